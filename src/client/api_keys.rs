@@ -12,7 +12,7 @@ const KEYS: &str = "/api/v1/keys";
 impl Client {
     /// The API keys that this client may manage, in the order of their names.
     pub async fn api_keys(&self) -> Result<Vec<ApiKey>, Error> {
-        Ok(self.must_read::<ApiKeyList>(KEYS).await?.items)
+        Ok(self.must_read_state::<ApiKeyList>(KEYS).await?.items)
     }
 
     /// Creates an API key. The result is the only one that contains its secret.

@@ -95,7 +95,7 @@ impl Client {
 
     /// The master key of the cluster, and those of each node.
     pub async fn keyring(&self) -> Result<Keyring, Error> {
-        self.must_read("/api/v1/keyring").await
+        self.must_read_state("/api/v1/keyring").await
     }
 
     /// Makes the newest master key of the nodes that of the cluster. Without `force`, all members must have it.

@@ -57,6 +57,8 @@ pub(super) struct Operation<'a> {
     /// How long a node may wait until its state is new enough.
     pub node_timeout: Duration,
     pub is_linearizable: bool,
+    /// The node may lack what the session has seen.
+    pub is_outside_session: bool,
     /// Decided once: what the session learns during the operation confirms no other node.
     pub prefers_confirmation: bool,
     /// The node has failed to confirm that it is current, so its response counts as stale.
@@ -67,8 +69,8 @@ pub(super) struct Operation<'a> {
     in_doubt: Option<String>,
     /// The reason that the last responding node gave for refusing the request.
     refused: Option<String>,
-    /// Set if a node has redirected to an address that this client cannot use. From then on, the client asks nodes to
-    /// forward the request.
+    /// Set if a node has redirected to an address that this client cannot use, or a write got no response. From then
+    /// on, the client asks nodes to forward the request.
     needs_forwarding: bool,
 }
 
@@ -82,7 +84,7 @@ pub(super) enum Attempt {
 /// Why an attempt has no result.
 pub(super) struct Retry {
     /// Includes the address of the node.
-    why: String,
+    pub why: String,
     after: Option<Duration>,
     in_doubt: bool,
     /// The status of the response, if there was one.
@@ -199,6 +201,7 @@ impl Client {
             is_linearizable: call.kind == Kind::Read && self.inner.config.consistency == Consistency::Linearizable,
             prefers_confirmation: self.prefers_confirmation(call),
             is_unconfirmed: false,
+            is_outside_session: false,
             has_progress: Arc::default(),
             in_doubt: None,
             refused: None,
@@ -268,6 +271,9 @@ impl Client {
                 Verdict::Retry { why, after, in_doubt } => {
                     self.avoid(&base);
                     let status = outcome.ok().map(|response| response.status());
+                    // The port of the leader may be dead for this client, while the other nodes reach it.
+                    operation.needs_forwarding |=
+                        call.kind.is_write() && status.is_none() && (base != first || in_doubt);
                     return Attempt::Retry(Retry { why: with_address(&base, why), after, in_doubt, status });
                 }
                 Verdict::Failed(error) => {
@@ -392,7 +398,8 @@ impl Client {
         let seen = self.session(|session| session.seen.clone());
         // Only a cluster with several groups sends a time.
         let has_time = seen.time != WallTime(0);
-        let follows_session = call.follows_session || config.consistency != Consistency::Eventual;
+        let follows_session =
+            !operation.is_outside_session && (call.follows_session || config.consistency != Consistency::Eventual);
         if has_time && (call.kind.is_write() || follows_session) {
             request = request.header(X_CONFMAN_SESSION, seen.to_string());
         }
@@ -431,6 +438,9 @@ impl Client {
 
     /// The nodes, in the order in which to ask them. Writes go to the leader first.
     pub(super) fn nodes_in_order(&self, call: &Call) -> Vec<String> {
+        if let Some(chosen) = &self.chosen_nodes {
+            return chosen.to_vec();
+        }
         let addresses = &self.inner.config.addresses;
         self.session(|session| {
             let leader = session

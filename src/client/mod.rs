@@ -55,6 +55,7 @@
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `call.rs`, `exchange.rs` | one operation, and its execution: nodes, rounds, deadlines |
 //! | `read.rs`, `staleness.rs` | the search for a current node; stale responses |
+//! | `survey/` | asks all nodes about the cluster, and merges their views |
 //! | `transfer.rs` | a deadline that follows progress |
 //! | `pool.rs` | idle connections |
 //! | `path.rs` | URL paths for names |
@@ -71,6 +72,8 @@
 mod api_keys;
 mod cache;
 mod call;
+#[cfg(feature = "program")]
+mod debug;
 mod environments;
 mod error;
 mod exchange;
@@ -92,6 +95,7 @@ mod reviews;
 mod rollouts;
 mod settings;
 mod staleness;
+mod survey;
 #[cfg(test)]
 pub(crate) mod tests;
 mod transfer;
@@ -119,6 +123,8 @@ pub use pages::{Page, Pages};
 pub use reviews::{ChangeAction, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
 pub use staleness::Staleness;
+#[doc(hidden)]
+pub use survey::Survey;
 pub use watch::Watch;
 
 #[doc(hidden)]
@@ -144,6 +150,8 @@ pub struct Client {
     is_resolved: bool,
     /// The timeout of an operation: that of the configuration, or less.
     timeout: Duration,
+    /// The base URLs to ask, in this order, instead of the addresses of the configuration.
+    chosen_nodes: Option<Arc<[String]>>,
 }
 
 struct Inner {
@@ -196,6 +204,7 @@ impl Client {
             is_effective: false,
             is_masked: false,
             is_resolved: false,
+            chosen_nodes: None,
         }
     }
 

@@ -236,7 +236,7 @@ impl Client {
 
     /// The state of the cluster, as one node sees it.
     pub async fn cluster(&self) -> Result<Cluster, Error> {
-        self.must_read("/api/v1/cluster").await
+        self.must_read(super::survey::PATH).await
     }
 
     /// Whether a node responds. Needs no API key.
@@ -265,6 +265,12 @@ impl Client {
     pub(super) async fn must_read<T: DeserializeOwned>(&self, path: &str) -> Result<T, Error> {
         let not_found = || Error::Unexpected { what: format!("404 for {path}"), may_have_happened: false };
         self.read_call(Call::get(path.to_owned()), Shows::Neither).await?.ok_or_else(not_found)
+    }
+
+    /// Like [`Client::must_read`], for replicated state: it prefers a node that a majority confirms.
+    pub(super) async fn must_read_state<T: DeserializeOwned>(&self, path: &str) -> Result<T, Error> {
+        let not_found = || Error::Unexpected { what: format!("404 for {path}"), may_have_happened: false };
+        self.read(path.to_owned()).await?.ok_or_else(not_found)
     }
 
     /// Executes a write for which the API defines no 404. A 404 also says nothing about an earlier attempt.

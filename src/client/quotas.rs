@@ -10,7 +10,7 @@ use crate::wire::{Quota, QuotaList, SetQuotaRequest};
 impl Client {
     /// The quotas of the namespaces that this client may read.
     pub async fn quotas(&self) -> Result<Vec<Quota>, Error> {
-        Ok(self.must_read::<QuotaList>("/api/v1/quotas").await?.items)
+        Ok(self.must_read_state::<QuotaList>("/api/v1/quotas").await?.items)
     }
 
     /// Limits a namespace together with all namespaces below it.

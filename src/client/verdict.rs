@@ -177,7 +177,7 @@ fn location(base: &str, response: &Response<Bytes>) -> Option<(String, String)> 
     split_url(header(response, header::LOCATION)?).filter(|(leader, _)| scheme(leader) == scheme(base))
 }
 
-fn scheme(base: &str) -> &str {
+pub(super) fn scheme(base: &str) -> &str {
     base.split_once("://").map_or("http", |(scheme, _)| scheme)
 }
 

@@ -4,6 +4,7 @@
 //! scrape calls it. Every node has a registry of its own, so that several can run in one process.
 
 mod durations;
+mod troubles;
 
 use std::fmt;
 use std::sync::{Arc, Mutex};
@@ -15,10 +16,14 @@ use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
 
 pub use durations::Durations;
+pub(crate) use troubles::{Subject, Trouble, WeakChecks};
 
 /// The metrics of one node. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Metrics(Arc<Mutex<Registry>>);
+pub struct Metrics {
+    registry: Arc<Mutex<Registry>>,
+    checks: troubles::Checks,
+}
 
 /// The media type of [`Metrics::text`].
 pub use prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
@@ -37,7 +42,7 @@ impl Metrics {
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Registry> {
-        self.0.lock().expect("no holder of this lock panics")
+        self.registry.lock().expect("no holder of this lock panics")
     }
 }
 

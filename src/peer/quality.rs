@@ -12,6 +12,12 @@ limits! {
     SAMPLES: usize = 3;
     /// A round trip is not reported if its last sample is older.
     SAMPLE_AGE_MAX: Duration = Duration::from_secs(10);
+    /// Pings give a sample each second. A longer gap than this is a loss of contact.
+    GAP_MAX: Duration = Duration::from_millis(2_500);
+    /// A link is unstable if the contact has returned this often...
+    UNSTABLE_GAPS: usize = 3;
+    /// ...within this time.
+    UNSTABLE_WITHIN: Duration = Duration::from_secs(60);
 }
 
 #[derive(Default)]
@@ -21,6 +27,8 @@ pub(super) struct Qualities(Mutex<BTreeMap<NodeId, Quality>>);
 struct Quality {
     samples: VecDeque<Duration>,
     sampled_at: Monotonic,
+    /// When the last losses of contact have ended, newest first.
+    gaps: VecDeque<Monotonic>,
     transfers: Transfers,
 }
 
@@ -48,6 +56,10 @@ impl Qualities {
     pub fn sample(&self, node: NodeId, sent: Monotonic, answered: Monotonic) {
         let mut all = self.lock();
         let quality = all.entry(node).or_default();
+        if !quality.samples.is_empty() && answered.since(quality.sampled_at) > GAP_MAX.get() {
+            quality.gaps.push_front(answered);
+            quality.gaps.truncate(UNSTABLE_GAPS.get());
+        }
         quality.samples.push_front(answered.since(sent));
         quality.samples.truncate(SAMPLES.get());
         quality.sampled_at = answered;
@@ -63,6 +75,16 @@ impl Qualities {
         let is_known =
             |it: &Quality| it.samples.len() == SAMPLES.get() && now.since(it.sampled_at) < SAMPLE_AGE_MAX.get();
         self.lock().iter().filter(|(_, it)| is_known(it)).map(|(node, it)| (*node, it.round_trip())).collect()
+    }
+
+    pub fn is_in_contact(&self, node: NodeId, now: Monotonic) -> bool {
+        self.lock().get(&node).is_some_and(|it| now.since(it.sampled_at) <= GAP_MAX.get())
+    }
+
+    /// The peers with which this node keeps losing contact.
+    pub fn unstable(&self, now: Monotonic) -> Vec<NodeId> {
+        let recent = |it: &Quality| it.gaps.iter().filter(|at| now.since(**at) < UNSTABLE_WITHIN.get()).count();
+        self.lock().iter().filter(|(_, it)| recent(it) == UNSTABLE_GAPS.get()).map(|(node, _)| *node).collect()
     }
 
     pub fn transfers(&self, node: NodeId) -> Transfers {
@@ -89,6 +111,18 @@ impl Qualities {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_link_is_unstable_after_three_gaps_within_a_minute() {
+        let qualities = Qualities::default();
+        let at = |seconds| Monotonic(Duration::from_secs(seconds));
+        let unstable = [5, 10, 11, 15, 20].map(|now| {
+            qualities.sample(NodeId(2), at(now), at(now));
+            qualities.unstable(at(now)).len()
+        });
+        assert_eq!(unstable, [0, 0, 0, 0, 1]);
+        assert_eq!(qualities.unstable(at(70)), []);
+    }
 
     #[test]
     fn a_round_trip_is_reported_once_it_is_steady_and_until_it_is_old() {

@@ -10,6 +10,10 @@ mod audit;
 mod basic_entry;
 mod change;
 mod cluster;
+#[cfg(feature = "node")]
+#[doc(hidden)]
+pub mod debug;
+pub(crate) mod diagnosis;
 mod documents;
 mod edited;
 mod entry;

@@ -32,7 +32,7 @@ fn a_lost_majority_is_an_alarm_and_the_last_data_directory_restores_what_was_com
     let doubtful = format!("{}/api/v1/config/app/doubtful", cluster.url(last));
     let is_appended = cluster.http.put(&doubtful, Some(ADMIN), r#"{"value":"2"}"#).expect("an answer").status == 504;
 
-    let status = wait_for("the alarm", || run(&cluster, "status").such_that(|status| status.contains("alarm")));
+    let status = wait_for("the alarm", || run(&cluster, "status").such_that(|status| status.contains("no-majority")));
     assert!(
         status.contains("no-majority") && status.contains("writes are impossible") && !status.contains("leader\t"),
         "{status}"

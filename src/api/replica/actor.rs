@@ -30,10 +30,11 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
 use crate::host::{BoxFuture, Host, Traces};
-use crate::metrics::Durations;
+use crate::metrics::{Durations, WeakChecks};
 use crate::model::latest::{Applied, Write};
 use crate::raft::{ChangeRequest, Changed, Steps};
 use crate::watch::latest::Hub;
+use crate::wire::Warning;
 
 limits! {
     /// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
@@ -87,6 +88,10 @@ pub(in crate::api) struct Shared {
     pub advice: Arc<SchemaChecks>,
     /// See [`ApiHandle::publish_timers`].
     pub timers: Mutex<TimerTrouble>,
+    /// The checks of the node. Used only in group 0.
+    pub checks: OnceLock<WeakChecks>,
+    /// The warning about log time in the last comparison of all members.
+    pub log_time_ahead: Mutex<Option<Warning>>,
     pub watches: Hub,
     pub tickets: Tickets,
     pub log_time: LogTime,
@@ -156,6 +161,8 @@ impl ApiHandle {
             quota_used: AtomicU64::new(0),
             advice: Arc::default(),
             timers: Mutex::default(),
+            checks: OnceLock::new(),
+            log_time_ahead: Mutex::default(),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
             watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),

@@ -75,6 +75,16 @@ impl ApiHandle {
             "Changes that still wait after their time, in the groups that this node leads.",
             health.timers.overdue.len() as f64,
         )?;
+        // With one kind that is always there, a healthy node differs from one of an older version.
+        let mut troubles = BTreeMap::from([("disk-full".to_owned(), 0.0)]);
+        for warning in self.own_warnings() {
+            *troubles.entry(warning.kind).or_default() += 1.0;
+        }
+        report.gauges(
+            "confman_troubles",
+            "Conditions that this node has found, and that need an operator.",
+            troubles.iter().map(|(kind, count)| ([("kind", kind.as_str())], *count)),
+        )?;
         let round_trips = self.shared.backend.peers.round_trips();
         report.gauges(
             "confman_link_round_trip_seconds",

@@ -21,6 +21,7 @@ fn forwarded_writes_and_status() {
             observed.fact("sent as", &hex::encode(forward::encode(&body)));
         });
         pins.check::<(NodeReport, Reads, Unencrypted, Health)>("Status");
+        pins.check::<crate::metrics::Trouble>("Trouble");
     });
 }
 

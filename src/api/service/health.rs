@@ -13,12 +13,12 @@ limits! {
 }
 
 impl Services {
-    /// Ends the watches of groups that stall, logs such groups and slow links, and drops old reports of instances. Runs
+    /// Ends the watches of groups that stall, logs them and all troubles, and drops old reports of instances. Runs
     /// as long as the node.
     pub(crate) async fn watch_health(self: Arc<Self>) {
         let host = self.groups.host();
         let mut known = BTreeSet::new();
-        let mut was_slow = false;
+        let mut logged = BTreeSet::new();
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
             self.rollouts.table().expire(host.clock.now());
@@ -38,11 +38,11 @@ impl Services {
                 self.groups.split_or_stall().notify_waiters();
             }
             known = stalled;
-            let main = self.main();
-            let slow = main.slow_link(&[(main.identity().node, main.health())].into());
-            if let (false, Some(warning)) = (std::mem::replace(&mut was_slow, slow.is_some()), slow) {
+            let warnings = self.main().own_warnings();
+            for warning in warnings.iter().filter(|warning| !logged.contains(&warning.kind)) {
                 tracing::warn!("{}", warning.detail);
             }
+            logged = warnings.into_iter().map(|warning| warning.kind).collect();
         }
     }
 }

@@ -1,6 +1,7 @@
 //! What hooks need to know of the groups: where to begin, what to send next, and how much is waiting.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Receivers, StoreError, Work};
 use crate::keys::StateView;
-use crate::metrics::Metrics;
+use crate::metrics::{Metrics, Subject, Trouble};
 use crate::model::latest::{Entry, Hook};
 use crate::model::{ApiKeyName, AuditEvent, EventFilter, Grants, Inheritance, Namespace, Role};
 
@@ -115,6 +116,8 @@ pub(crate) struct Hooks {
     receivers: OnceLock<Arc<dyn Receivers>>,
     /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
     failures: Mutex<BTreeMap<(String, GroupId), u32>>,
+    /// The number of paused hooks, if this node leads group 0.
+    paused: AtomicUsize,
 }
 
 impl Hooks {
@@ -133,6 +136,7 @@ impl Hooks {
             inherited: inherited.clone(),
             receivers: OnceLock::default(),
             failures: Mutex::default(),
+            paused: AtomicUsize::default(),
         })
     }
 
@@ -148,6 +152,20 @@ impl Hooks {
     /// The failed attempts since the last delivery, for each hook and group that this node serves.
     pub fn hook_failures(&self) -> MutexGuard<'_, BTreeMap<(String, GroupId), u32>> {
         self.failures.lock().expect("no holder of this lock can panic")
+    }
+
+    pub(crate) fn publish_paused(&self, count: usize) {
+        self.paused.store(count, Ordering::Relaxed);
+    }
+
+    /// It names no hook, because all readers see it.
+    pub(super) fn trouble(&self) -> Option<Trouble> {
+        let count = Some(self.paused.load(Ordering::Relaxed)).filter(|count| *count > 0)?;
+        let detail = format!(
+            "the restore has paused {count} of the hooks, and they send nothing. `confman hook list` shows them: set each \
+             one again, or delete it"
+        );
+        Some(Trouble::new("hooks-paused", detail).about(Subject::Cluster))
     }
 
     /// The failures of hooks, as one scrape sees them. Hooks that it may not see are summed under one label, so that an

@@ -163,6 +163,9 @@ impl Services {
 
     /// Registers the metrics of this node and its Raft groups.
     pub fn register(self: &Arc<Self>, metrics: &Metrics) {
+        self.main().shared.checks.get_or_init(|| metrics.checks());
+        let hooks = self.hooks.clone();
+        metrics.register_check(move || hooks.trouble());
         let services = self.clone();
         metrics.register(move |report| {
             let main = services.main();

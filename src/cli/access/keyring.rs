@@ -74,26 +74,28 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::NewKey { file } => add_key(file),
         Command::Status { connection } => {
-            show(connection.format()?, &connection.run(async |client| Ok(client.keyring().await?))?)
+            show(connection.format()?, &connection.run(async |client| Ok(client.keyring_of_all().await?))?)
         }
         Command::Reset { yes, force, connection } => {
             let (format, lost) =
                 (connection.format()?, connection.run_linearizable(async |client| unreadable(&client).await)?);
             lost.iter().for_each(|what| output::note(&format!("unreadable: {what}")));
             output::confirm_loss("Start a new keyring? These stay unreadable, even if the old key is found.", *yes)?;
-            let keyring = connection.run(async |client| Ok(client.reset_keyring(*force).await?))?;
+            let keyring =
+                connection.run(async |client| Ok(client.at_current_nodes().await?.reset_keyring(*force).await?))?;
             output::note("set each of these secrets again. Set each of these hooks again, and rotate its secret");
             show(format, &keyring)
         }
-        Command::Rotate { force, connection } => {
-            show(connection.format()?, &connection.run(async |client| Ok(client.rotate_keyring(*force).await?))?)
-        }
+        Command::Rotate { force, connection } => show(
+            connection.format()?,
+            &connection.run(async |client| Ok(client.at_current_nodes().await?.rotate_keyring(*force).await?))?,
+        ),
     }
 }
 
 /// All that is encrypted, if no node has the master key.
 async fn unreadable(client: &Client) -> Result<Vec<String>, Failure> {
-    let Keyring { master_key, nodes, .. } = client.keyring().await?;
+    let Keyring { master_key, nodes, .. } = client.keyring_of_all().await?;
     let needed = master_key.ok_or_else(|| Failure::refused("nothing was changed: the cluster has no keyring yet"))?;
     if let Some(NodeKeys { node, .. }) = nodes.iter().find(|it| it.master_keys.iter().flatten().any(|id| *id == needed))
     {

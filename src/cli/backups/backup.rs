@@ -1,6 +1,5 @@
 //! `confman backup`: writes the state of a running cluster at one revision to a file.
 
-use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, IsTerminal, Write};
 use std::os::unix::fs::MetadataExt;
@@ -12,6 +11,7 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use tempfile::TempPath;
+use tokio::runtime::Runtime;
 
 use super::offline::{self, Seekable};
 use crate::cli::connection::{ConnectionOptions, Endpoints};
@@ -67,7 +67,7 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     let partial = PartialFile::create(target)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::failed(format!("cannot start the transfer: {error}")))?;
-    let revision = runtime.block_on(receive(&endpoints, &partial))?;
+    let revision = receive(&runtime, &connection, &endpoints, &partial)?;
     partial.file.sync_all().map_err(|error| partial.failed(error))?;
     let backup = check(&partial.path)?;
     if backup.last.to_string() != revision {
@@ -122,31 +122,63 @@ fn check(path: &Path) -> Result<SnapshotReport, Failure> {
     }
 }
 
-/// Receives a backup from the first current node, or else from the first one that sends it. Returns the revision that the
-/// node announced.
-async fn receive(endpoints: &Endpoints, partial: &PartialFile) -> Result<String, Failure> {
+/// Receives a backup from the first current node, or else from the least stale one. Returns the revision that the node
+/// announced.
+fn receive(
+    runtime: &Runtime,
+    connection: &ConnectionOptions,
+    endpoints: &Endpoints,
+    partial: &PartialFile,
+) -> Result<String, Failure> {
+    let given = Vec::from_iter(endpoints.addresses.iter().map(|it| it.trim_end_matches('/').to_owned()));
+    let mut failures = Vec::new();
+    let mut ask = |nodes: &[String], is_linearizable| {
+        runtime.block_on(first_backup(nodes, is_linearizable, endpoints, &mut failures))
+    };
+    let mut response = ask(&given, true)?;
+    if response.is_none()
+        && let Ok(survey) = connection.run(async |client| Ok(client.survey_once().await?))
+    {
+        let members = Vec::from_iter(survey.members().into_iter().map(|(base, _)| base.clone()));
+        let unasked = Vec::from_iter(members.iter().filter(|base| !given.contains(base)).cloned());
+        if survey.staleness().is_none() {
+            response = ask(&unasked, true)?;
+        }
+        if response.is_none() {
+            response = ask(&members, false)?;
+        }
+    }
+    // A refusal says more than a node that is away.
+    let failure = failures.into_iter().max_by_key(|failure| failure.exit_code == REFUSED);
+    let response = response.ok_or_else(|| failure.unwrap_or_else(|| Failure::invalid("no address")))?;
+    runtime.block_on(write(response, partial))
+}
+
+/// Asks one node after the other, until one begins to send a backup.
+async fn first_backup(
+    nodes: &[String],
+    is_linearizable: bool,
+    endpoints: &Endpoints,
+    failures: &mut Vec<Failure>,
+) -> Result<Option<Response<Incoming>>, Failure> {
     let tls = endpoints.tls.load()?;
-    let mut last = Failure::invalid("no address");
-    let mut attempts = VecDeque::from_iter(endpoints.addresses.iter().map(|it| (it.trim_end_matches('/'), true)));
-    while let Some((base, is_linearizable)) = attempts.pop_front() {
-        last = match request_from(base, is_linearizable, endpoints, tls.as_ref()).await {
+    for base in nodes {
+        match request_from(base, is_linearizable, endpoints, tls.as_ref()).await {
             Ok(response) if response.status() == 200 => {
                 if !is_linearizable {
                     output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
                 }
-                return write(response, partial).await;
+                return Ok(Some(response));
             }
-            Ok(response) => {
-                attempts.extend((is_linearizable && response.status() == 503).then_some((base, false)));
-                refusal(&format!("{base}{PATH}"), response).await
+            // A stale node may still accept a key that was revoked.
+            Ok(response) if matches!(response.status().as_u16(), 401 | 403) => {
+                return Err(refusal(&format!("{base}{PATH}"), response).await);
             }
-            Err(failure) => failure,
-        };
-        if last.exit_code != UNAVAILABLE {
-            break;
+            Ok(response) => failures.push(refusal(&format!("{base}{PATH}"), response).await),
+            Err(failure) => failures.push(failure),
         }
     }
-    Err(last)
+    Ok(None)
 }
 
 async fn request_from(

@@ -8,7 +8,7 @@ use clap::Subcommand;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::output::{self, Cell, Listing, Tone, plain};
-use crate::client::{Client, Error};
+use crate::client::{Client, Error, Survey};
 use crate::wire::{Group, Slug, SplitPreview};
 
 /// A dry run reads all changes in the history.
@@ -96,24 +96,28 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);
-            listing.print(connection.run(async |client| Ok(client.groups().await?))?, row)?;
+            listing.print(connection.run(async |client| Ok(list(&client).await?))?, row)?;
             listing.end()
         }
         Command::Show { group, connection } => {
             let format = connection.format()?;
-            let group =
-                connection.run(async |client| client.group(*group).await.map_err(|error| failure(*group, error)))?;
+            let group = connection.run(async |client| {
+                let survey = survey(&client).await?;
+                find(&client, &survey, *group).await.map_err(|error| failure(*group, error))
+            })?;
             output::print_result(format, &group, &details(&group))
         }
         Command::Split { prefixes, slots, dry_run, yes, connection } => {
             let (format, prefixes, slots) =
                 (connection.format()?, Vec::from_iter(prefixes.iter().map(String::as_str)), slots.as_deref());
             if *dry_run {
-                let preview =
-                    connection.run_within(TIMEOUT, async |client| preview(&client, &prefixes, slots).await)?;
+                let preview = connection.run_within(TIMEOUT, async |client| {
+                    preview(&client.at_current_nodes().await?, &prefixes, slots).await
+                })?;
                 return output::print_result(format, &preview, &describe(&preview));
             }
             let group = connection.run_within(TIMEOUT, async |client| {
+                let client = client.at_current_nodes().await?;
                 output::remark(
                     describe(&preview(&client, &prefixes, slots).await?)
                         .replacen("would move", "the split moves", 1)
@@ -131,7 +135,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Cancel { group, connection } => {
             let format = connection.format()?;
-            connection.run(async |client| client.cancel_split(*group).await.map_err(|error| failure(*group, error)))?;
+            connection.run(async |client| {
+                client.at_current_nodes().await?.cancel_split(*group).await.map_err(|error| failure(*group, error))
+            })?;
             output::print_result(
                 format,
                 &serde_json::json!({ "group": group }),
@@ -141,6 +147,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Move { group, voters, connection } => {
             let format = connection.format()?;
             let moved = connection.run_within(TIMEOUT, async |client| {
+                let client = client.at_current_nodes().await?;
                 let moving = client.move_group(*group, voters).await.map_err(|error| failure(*group, error))?;
                 wait(&client, moving, |group| group.target.is_none()).await
             })?;
@@ -153,6 +160,25 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             output::print_result(format, &moved, &format!("moved group {group} to nodes {}\n", nodes(&moved.voters)))
         }
     }
+}
+
+/// Asks all nodes, and says so if none is current.
+async fn survey(client: &Client) -> Result<Survey, Error> {
+    let survey = client.survey().await?;
+    if let Some(staleness) = survey.staleness() {
+        output::note(&staleness.to_string());
+    }
+    Ok(survey)
+}
+
+async fn list(client: &Client) -> Result<Vec<Group>, Error> {
+    let survey = survey(client).await?;
+    let groups = survey.at_current_nodes(client).groups().await?;
+    Ok(groups.into_iter().map(|group| survey.complete(group)).collect())
+}
+
+async fn find(client: &Client, survey: &Survey, group: u32) -> Result<Group, Error> {
+    Ok(survey.complete(survey.at_current_nodes(client).group(group).await?))
 }
 
 /// What a split would move. Warns about each prefix without a namespace, which may be misspelt.
@@ -198,7 +224,8 @@ async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> boo
             ));
         }
         tokio::time::sleep(POLL_INTERVAL).await;
-        match client.group(group.group).await {
+        let now = async { find(client, &client.survey().await?, group.group).await };
+        match now.await {
             Ok(now) => group = now,
             Err(Error::Unavailable { .. }) => {}
             Err(error) if error.slug() == Some(Slug::NotFound) => {

@@ -8,12 +8,12 @@ use super::status;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::{Failure, output};
 use crate::client::Client;
-use crate::wire::{AddMemberRequest, MemberChanged, ReplaceMemberRequest};
+use crate::wire::{AddMemberRequest, Formats, MemberChanged, ReplaceMemberRequest};
 
 /// A change may have to wait for a node to catch up. Nodes respond within 20 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// For the look at the groups after a removal. The removed node may be the only one that the client knows.
-const GROUPS_TIMEOUT: Duration = Duration::from_secs(2);
+const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the state of a node that is catching up is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A distant node learns of a new member late. The member counts as removed if this many polls in a row lack it.
@@ -146,12 +146,14 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Remove { node, yes, change: Change { force, connection } } => {
             let format = connection.format()?;
             connection.run_within(TIMEOUT, async |client| {
+                let client = client.at_current_nodes().await?;
                 let removal = Removal::look_up(&client, node).await?;
                 removal.confirm("remove", yes)?;
                 client.remove_member(node, force).await?;
                 removal.note();
+                let groups = async { client.at_current_nodes().await?.groups().await };
                 // The node is removed, even if this request fails.
-                if let Ok(Ok(groups)) = tokio::time::timeout(GROUPS_TIMEOUT, client.groups()).await {
+                if let Ok(Ok(groups)) = tokio::time::timeout(GROUPS_TIMEOUT, groups).await {
                     super::group::too_small(&groups).for_each(|warning| output::remark(&warning));
                 }
                 Ok(())
@@ -161,15 +163,26 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
         }
         Command::Transfer { node, connection } => {
             let format = connection.format()?;
-            let leader = connection.run_within(TIMEOUT, async |client| Ok(client.transfer_leader(node).await?))?;
+            let leader = connection.run_within(TIMEOUT, async |client| {
+                Ok(client.at_current_nodes().await?.transfer_leader(node).await?)
+            })?;
             output::print_result(format, &leader, &format!("leadership transferred to node {node}\n"))
         }
         Command::FinishUpgrade { connection } => {
             let format = connection.format()?;
-            let formats = connection.run_within(TIMEOUT, async |client| Ok(client.finish_upgrade().await?))?;
+            let formats = connection.run_within(TIMEOUT, async |client| finish_upgrade(&client).await)?;
             output::print_result(format, &formats, &format!("upgrade finished: format level {}\n", formats.level))
         }
     }
+}
+
+/// A node of the old version knows of no upgrade, and would report success.
+async fn finish_upgrade(client: &Client) -> Result<Formats, Failure> {
+    let survey = client.survey().await?;
+    if let Some(old) = survey.cluster.unknown_upgrade() {
+        return Err(Failure::refused(format!("nothing was changed: {}", old.detail)));
+    }
+    Ok(survey.at_newest_node(client).finish_upgrade().await?)
 }
 
 /// The removal of a node, as shown to the user.
@@ -211,7 +224,7 @@ fn change_members(
 ) -> Result<(), Failure> {
     let format = connection.format()?;
     let changed = connection.run_within(TIMEOUT, async |client| {
-        let mut changed = request(&client).await?;
+        let mut changed = request(&client.at_current_nodes().await?).await?;
         if changed.pending {
             output::remark(&format!(
                 "node {node} is catching up. You can stop this command: the leader completes the change"
@@ -220,7 +233,7 @@ fn change_members(
         let mut absent_polls = 0;
         while changed.pending {
             tokio::time::sleep(POLL_INTERVAL).await;
-            let members = client.members().await?;
+            let members = client.at_current_nodes().await?.members().await?;
             let Some(member) = members.items.iter().find(|member| member.id == node) else {
                 absent_polls += 1;
                 if absent_polls < ABSENT_POLLS_MAX {

@@ -5,7 +5,8 @@ use serde::Serialize;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Screen, Tone, plain};
-use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Warning};
+use crate::client::Error;
+use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Slug, Warning};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -15,8 +16,8 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-Shows the cluster as one node sees it: role, term, applied revision, replication lag in log entries, version and
-address of each node. An alarm means that an operator has to act.
+Asks all nodes, and merges what they say: role, term, applied revision, replication lag in log entries, version and
+address of each node. An alarm means that an operator has to act, and names the cause and the next step.
 
 Examples:
   confman status
@@ -28,16 +29,25 @@ Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.connection.format()?;
-    let cluster = arguments.connection.run(async |client| Ok(client.cluster().await?))?;
+    let cluster = arguments.connection.run(async |client| client.survey().await.map_err(failure))?.cluster;
     match format {
         Format::Text => output::print_painted(&describe(&cluster, Screen::stdout())),
         Format::Json => output::print_json(&Status::of(cluster)),
     }
 }
 
-/// The JSON of the command. Its alarms include the warnings of the node, so that a script has one list to check.
+fn failure(error: Error) -> Failure {
+    let is_key_refused = error.slug() == Some(Slug::Unauthorized);
+    let mut failure = Failure::from(error);
+    if is_key_refused && let Some(advice) = &mut failure.advice {
+        advice.push_str(". If it has expired early, log time may be ahead: try a key from the configuration of a node");
+    }
+    failure
+}
+
+/// The JSON of the command. Its alarms include the warnings, so that a script has one list to check.
 #[derive(Serialize)]
-struct Status {
+pub(in crate::cli) struct Status {
     cluster: String,
     node: u64,
     nodes: Vec<ClusterNode>,
@@ -49,7 +59,7 @@ struct Status {
 }
 
 impl Status {
-    fn of(status: Cluster) -> Status {
+    pub fn of(status: Cluster) -> Status {
         let alarms = alarms(&status).collect();
         let Cluster { cluster, node, nodes, formats, groups, .. } = status;
         Status { cluster, node, nodes, formats, groups, alarms }
@@ -71,10 +81,10 @@ fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
     named.chain(cluster.warnings.iter().cloned())
 }
 
-fn describe(cluster: &Cluster, screen: Screen) -> String {
+pub(in crate::cli) fn describe(cluster: &Cluster, screen: Screen) -> String {
     let mut text = String::new();
     if screen.is_terminal() {
-        text += &screen.paint(&format!("cluster {}, seen by node {}\n\n", cluster.cluster, cluster.node), Tone::Plain);
+        text += &screen.paint(&format!("cluster {}\n\n", cluster.cluster), Tone::Plain);
     }
     let rows: Vec<_> = cluster.nodes.iter().map(row).collect();
     text += &screen.table(&["NODE", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "ADDRESS"], &rows);
@@ -90,7 +100,8 @@ fn describe(cluster: &Cluster, screen: Screen) -> String {
     }
     for Warning { kind, nodes, detail } in alarms(cluster) {
         let nodes: Vec<String> = nodes.iter().map(u64::to_string).collect();
-        text += &screen.paint(&format!("alarm: {kind}, nodes {}: {detail}", nodes.join(", ")), Tone::Bad);
+        let nodes = if nodes.is_empty() { String::new() } else { format!(", nodes {}", nodes.join(", ")) };
+        text += &screen.paint(&format!("alarm: {kind}{nodes}: {detail}"), Tone::Bad);
         text.push('\n');
     }
     text

@@ -255,6 +255,7 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   const status = await cluster.api("GET cluster");
   status.alarms = [{ kind: "state-damaged", nodes: [2], detail: MARKUP }];
   status.warnings = [{ kind: "constructor", nodes: [], detail: "of a later version" }];
+  status.warnings.push({ kind: "disk-full", nodes: [3], detail: "free some space" });
   status.formats = { level: 2, next: 3, waitsFor: ["node 4 runs 0.2.0"] };
   const replica = { ...status.nodes[0].groups[0], role: "learner", lag: 12_000 };
   status.nodes.push({ ...status.nodes[0], node: 4, voter: false, version: "0.2.0", groups: [replica] });
@@ -262,7 +263,7 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   await page.route("**/api/v1/cluster", (route) => route.fulfill({ json: status }));
   await visit(page, "cluster");
   const expected = [MARKUP, "It repairs itself", "Of a later version", "Node 4 lags", "Upgrade the remaining nodes"];
-  for (const text of expected) await sees(page, text);
+  for (const text of [...expected, "Disk full (node 3)"]) await sees(page, text);
   await page.getByRole("cell", { name: "learner lag 12,000" }).waitFor();
   await inspect(page);
   // With two Raft groups, a hook has two positions.

@@ -71,6 +71,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has the alarm {{ $labels.kind }}"
           runbook: src/docs/monitoring.md#alarm
+      - alert: ConfmanTrouble
+        # The excluded kinds have alerts of their own.
+        expr: confman_troubles{kind!~"disk-full|disk-slow|slow-link|certificate-expires"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}"
+          runbook: src/docs/monitoring.md#trouble
       - alert: ConfmanDiskFull
         expr: confman_storage_full == 1
         for: 1m

@@ -14,6 +14,7 @@ use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;
+use crate::wire::diagnosis::diagnose;
 use crate::wire::{self, Slug};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
@@ -42,7 +43,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (view, health) = state.api().cluster_and_health().await;
     let identity = state.api().identity();
-    let body = wire::Cluster {
+    let mut body = wire::Cluster {
         cluster: identity.cluster.clone(),
         node: identity.node.0,
         nodes: view.members.iter().map(|member| node(member, &view)).collect(),
@@ -51,8 +52,10 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
             .filter(|groups| groups.len() > 1)
             .unwrap_or_default(),
         alarms: view.alarms.iter().map(alarm).collect(),
-        warnings: state.api().warnings(&state.services().status.describe(&view.members), &health),
+        warnings: state.api().warnings(&view.members, &state.services().status.describe(&view.members), &health),
     };
+    let of_connections = diagnose(&body, &[&body], "This node may be cut off: `confman status` asks the others too");
+    body.warnings.splice(..0, of_connections);
     Ok(shape::json(StatusCode::OK, None, &body))
 }
 

@@ -76,7 +76,11 @@ impl Deliveries {
         let Duties { main, services, apply, .. } = &self.duties;
         let found = if self.duties.leads() { self.duties.records::<Hook>(main, usize::MAX).await } else { None };
         let (mut hooks, restored) = (found.unwrap_or_default(), main.view().summary().restored);
+        let all = hooks.len();
         hooks.retain(|record| !Hook::is_paused(record, restored));
+        if apply.group() == main.group() {
+            services.hooks.publish_paused(all - hooks.len());
+        }
         let is_served = |name: &String| hooks.binary_search_by(|record| record.id.name.cmp(name)).is_ok();
         services.hooks.hook_failures().retain(|(name, group), _| *group != apply.group() || is_served(name));
         self.served().retain(|name, it| is_served(name) || it.has_courier || !it.progress.attempts.is_empty());

@@ -1,4 +1,4 @@
-//! Metrics of when certificates expire.
+//! When certificates expire: metrics and warnings.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,11 +9,14 @@ use rustls::pki_types::pem::PemObject;
 use time::OffsetDateTime;
 
 use super::names::expiry_of;
+use super::port::EXPIRES_SOON;
 use super::{PortTls, read};
-use crate::metrics::Metrics;
+use crate::metrics::{Metrics, Trouble};
 
 /// More than a configuration file names.
 const CLIENTS_MAX: usize = 1024;
+/// A new authority has to reach all nodes and clients, which takes longer than a renewal.
+const AUTHORITY_EXPIRES_SOON: time::Duration = time::Duration::days(30);
 
 /// The first expiry of the certificates in the text of a file. Those after the first one count only while they are
 /// valid: files often keep old authorities.
@@ -59,12 +62,48 @@ pub fn register_expiry_metrics(metrics: &Metrics, ports: Vec<PortTls>, provider_
     if ports.is_empty() && of_provider.is_none() {
         return;
     }
+    let all = move || {
+        Vec::from_iter(ports.iter().flat_map(PortTls::expiries).chain(of_provider.map(|at| ("oidc-authority", at))))
+    };
+    let checked = all.clone();
+    metrics.register_check(move || trouble(&checked(), OffsetDateTime::now_utc()));
     metrics.register(move |report| {
-        let all = ports.iter().flat_map(PortTls::expiries).chain(of_provider.map(|at| ("oidc-authority", at)));
         report.gauges(
             "confman_certificate_expiry_timestamp_seconds",
             "When the first certificate of this kind expires, as Unix time.",
-            all.map(|(kind, at)| ([("kind", kind)], at.unix_timestamp() as f64)),
+            all().into_iter().map(|(kind, at)| ([("kind", kind)], at.unix_timestamp() as f64)),
         )
     });
+}
+
+fn trouble(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<Trouble> {
+    let mut ending = Vec::new();
+    // The certificate of a client is no trouble of the node.
+    for (kind, at) in expiries.iter().filter(|(kind, _)| *kind != "client") {
+        let (what, notice) = match kind.strip_suffix("-authority") {
+            Some(kind) => (format!("{kind} certificate authority"), AUTHORITY_EXPIRES_SOON),
+            None => (format!("{kind} certificate"), EXPIRES_SOON),
+        };
+        if *at < now + notice {
+            let verb = if *at < now { "has expired" } else { "expires" };
+            ending.push(format!("its {what} {verb} on {}", at.date()));
+        }
+    }
+    let detail =
+        || format!("needs new certificates: {}. Renew them, or new connections fail: see tls.md", ending.join(", "));
+    (!ending.is_empty()).then(|| Trouble::new("certificate-expires", detail()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_authority_is_named_earlier_than_a_certificate() {
+        let now = OffsetDateTime::UNIX_EPOCH;
+        let after = |kind, days| trouble(&[(kind, now + time::Duration::days(days))], now).map(|it| it.detail);
+        assert_eq!([after("peer-authority", 31), after("peer", 20), after("client", 1)], [None, None, None]);
+        assert!(after("peer-authority", 20).unwrap().contains("peer certificate authority expires on 1970-01-21"));
+        assert!(after("http", -1).unwrap().contains("http certificate has expired"));
+    }
 }

@@ -36,6 +36,7 @@ fn a_rollout_of_version_0_4_survives_the_upgrade_and_its_commands_keep_required_
     refused(admin.send("PUT policies/prod", required.clone()), 409, "upgrade-in-progress");
     admin.send("PUT policies/prod", json!({ "rolloutRequired": false, "rolloutMinOutcomes": 0 })).expect(200);
 
+    assert!(run(&cluster, "status").contains("upgrade-unfinished"));
     run(&cluster, "cluster finish-upgrade");
     printed(&run_with(&old, &cluster, &format!("change advance {}", text(&change["id"]))), 0);
     wait_for("the publication", || {

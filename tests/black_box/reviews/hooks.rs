@@ -212,11 +212,14 @@ fn a_restore_fires_nothing() {
     let suspended = admin.show(&unconfirmed);
     assert!(suspended["state"] == "unconfirmed" && suspended["confirmBy"].is_null(), "{suspended}");
     assert_eq!(admin.get("hooks/ci")["paused"], true);
+    let warnings = || admin.get("cluster")["warnings"].to_string();
+    wait_for("the warning", || warnings().such_that(|it| it.contains("hooks-paused")));
     new.set("app", "after", "1");
     hold_for(Duration::from_secs(1), || assert!(!receiver.has("after")));
 
     assert_eq!(admin.send("PUT hooks/ci", receiver.hook()).expect(200).json()["paused"], false);
     receiver.wait_event("after");
+    assert!(!warnings().contains("hooks-paused"));
     admin.step("confirm", &unconfirmed).expect(200);
     admin.verify_audit();
 }

@@ -1,16 +1,18 @@
-//! Slow links, members without progress, failed timers and missing master keys: what each node knows of them, and the
-//! warnings for operators.
+//! Slow links, members without progress, failed timers, missing master keys and other troubles: what each node knows of
+//! them, and the warnings for operators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::{MemberView, clocks};
 use crate::api::latest::ApiHandle;
 use crate::api::{GroupView, Staleness};
 use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId};
 use crate::config::{RaftConfig, format_duration};
+use crate::metrics::{Subject, Trouble, WeakChecks};
 use crate::wire::Warning;
 
 limits! {
@@ -29,6 +31,9 @@ pub(crate) struct Health {
     pub missing_key: Option<String>,
     /// In the groups that it leads.
     pub timers: TimerTrouble,
+    /// Sent after the other fields, and only to nodes that request it: version 0.4.0 cannot read it.
+    #[serde(skip)]
+    pub troubles: Vec<Trouble>,
 }
 
 /// The ids of the change requests that need a person.
@@ -69,34 +74,63 @@ impl ApiHandle {
             timers.overdue.extend(own.overdue);
         }
         let missing_key = self.shared.vault.get().and_then(|vault| vault.missing_key());
-        Health { slow_links, missing_key, timers, stalled: stalled.map(|(group, age)| (group, age.time)).collect() }
+        let stalled = stalled.map(|(group, age)| (group, age.time)).collect();
+        let troubles = self.shared.checks.get().map(WeakChecks::run).unwrap_or_default();
+        Health { slow_links, stalled, missing_key, timers, troubles }
     }
 
-    /// The warnings of `GET /api/v1/cluster`.
-    pub(crate) fn warnings(&self, groups: &[GroupView], health: &BTreeMap<NodeId, Health>) -> Vec<Warning> {
-        let lacking = groups.iter().filter(|group| group.lacks_majority());
-        let mut warnings = Vec::from_iter(lacking.map(|group| no_majority(group, groups.len(), self.identity().node)));
+    /// The warnings of `GET /api/v1/cluster` that follow from the reports of the members.
+    pub(crate) fn warnings(
+        &self,
+        members: &[MemberView],
+        groups: &[GroupView],
+        health: &BTreeMap<NodeId, Health>,
+    ) -> Vec<Warning> {
+        let mut warnings = Vec::from_iter(self.log_time_ahead(members));
+        for (node, health) in health {
+            let mut reported = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(*node, trouble)));
+            // Both ends report a link, and a node may have been removed since.
+            reported.retain(|new| !warnings.iter().any(|known| known.kind == new.kind && known.nodes == new.nodes));
+            reported.retain(|new| new.nodes.iter().all(|node| members.iter().any(|member| member.node.0 == *node)));
+            warnings.extend(reported);
+        }
         warnings.extend(self.slow_link(health));
-        warnings.extend(health.iter().filter_map(|(node, health)| no_progress(*node, health, groups)));
+        warnings.extend(health.keys().filter_map(|node| no_progress(*node, health, groups)));
+        warnings.extend(groups.iter().filter(|group| stands_still(group, health)).map(no_progress_anywhere));
         warnings.extend(health.iter().flat_map(|(node, health)| of_safety_nets(*node, health)));
         warnings
     }
 
+    /// The troubles and slow links of this node, and on the leader also the warning about log time.
+    pub(in crate::api) fn own_warnings(&self) -> Vec<Warning> {
+        let node = self.identity().node;
+        let health = self.health();
+        let mut warnings = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(node, trouble)));
+        warnings.extend(self.slow_link(&[(node, health)].into()));
+        warnings.extend(self.shared.log_time_ahead.lock().expect("no holder of this lock can panic").clone());
+        warnings
+    }
+
+    pub(super) fn log_time_ahead(&self, members: &[MemberView]) -> Option<Warning> {
+        let backend = &self.shared.backend;
+        clocks::behind_log_time(members, backend.state.status().log_time.max(backend.peers.heard().get()))
+    }
+
     /// One warning for all slow links, because all nodes need the settings for the slowest one.
-    pub(in crate::api) fn slow_link(&self, health: &BTreeMap<NodeId, Health>) -> Option<Warning> {
+    fn slow_link(&self, health: &BTreeMap<NodeId, Health>) -> Option<Warning> {
         slow_link(self.shared.backend.consensus.config()?, health)
     }
 }
 
-fn no_majority(GroupView { group, voters, down, .. }: &GroupView, groups: usize, node: NodeId) -> Warning {
-    let writes = if groups > 1 { format!("writes to group {group}") } else { "writes".to_owned() };
-    let (working, all) = (voters.len() - down.len(), voters.len());
-    let detail = format!(
-        "{writes} are impossible, because node {node} reaches only {working} of {all} voters and a majority is {}. \
-         Start the others or repair the network; if they are lost, see `confman restore`",
-        all / 2 + 1
-    );
-    Warning { kind: "no-majority".to_owned(), nodes: down.iter().map(|node| node.0).collect(), detail }
+fn of_trouble(reporter: NodeId, Trouble { kind, detail, subject }: &Trouble) -> Warning {
+    match *subject {
+        Subject::Own => Warning::new(kind, [reporter.0], format!("node {reporter} {detail}")),
+        Subject::Link(other) => {
+            Warning::new(kind, BTreeSet::from([reporter.0, other.0]), format!("node {reporter} {detail}"))
+        }
+        Subject::Member(node) => Warning::new(kind, [node.0], format!("node {node} {detail}")),
+        Subject::Cluster => Warning::new(kind, [], detail.clone()),
+    }
 }
 
 fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> impl Iterator<Item = Warning> {
@@ -127,10 +161,26 @@ fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> 
         .filter_map(move |(kind, detail)| Some(Warning { kind: kind.to_owned(), nodes: vec![node.0], detail: detail? }))
 }
 
-/// A group without a majority has its own warning.
-fn no_progress(node: NodeId, health: &Health, groups: &[GroupView]) -> Option<Warning> {
-    let counts = |it: &&GroupView| !it.lacks_majority() && (it.voters.contains(&node) || it.learners.contains(&node));
-    let stalled = groups.iter().filter(counts).filter_map(|it| health.stalled.get_key_value(&it.group));
+/// Whether a group has a leader, and all voters that follow it make no progress.
+fn stands_still(group: &GroupView, health: &BTreeMap<NodeId, Health>) -> bool {
+    let is_stalled = |node: &NodeId| health.get(node).is_some_and(|health| health.stalled.contains_key(&group.group));
+    group.leader.as_ref().is_some_and(is_stalled) && group.voters.difference(&group.down).all(is_stalled)
+}
+
+fn no_progress_anywhere(group: &GroupView) -> Warning {
+    let detail = format!(
+        "group {} has a leader, but makes no progress. Repair what the other alarms name, and check the disks of its \
+         voters and the network between them",
+        group.group
+    );
+    Warning::new("no-progress", [], detail)
+}
+
+/// A node is not to blame if its group has no leader, or stands still.
+fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupView]) -> Option<Warning> {
+    let works = |it: &GroupView| it.leader.is_some() && !stands_still(it, health);
+    let counts = |it: &&GroupView| works(it) && (it.voters.contains(&node) || it.learners.contains(&node));
+    let stalled = groups.iter().filter(counts).filter_map(|it| health[&node].stalled.get_key_value(&it.group));
     let seconds = stalled.clone().map(|(_, age)| age.as_secs()).max()?;
     let names = Vec::from_iter(stalled.map(|(group, _)| format!("group {group}")));
     let place = if groups.len() > 1 { format!(" in {}", names.join(", ")) } else { String::new() };

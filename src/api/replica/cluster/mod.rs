@@ -2,7 +2,10 @@
 
 mod clocks;
 pub(in crate::api) mod group_view;
+pub(in crate::api) mod handover;
 pub(in crate::api) mod health;
+#[cfg(test)]
+mod tests;
 pub(in crate::api) mod upgrade;
 
 use std::collections::BTreeMap;
@@ -262,7 +265,7 @@ impl ApiHandle {
         NodeReport {
             version: self.shared.identity.version.clone(),
             key_set: self.shared.key_set.load(Ordering::Relaxed),
-            clock: self.shared.host.clock.wall(),
+            clock: self.shared.host.clock.uncorrected_wall(),
             history: *self.shared.history.lock().expect("no holder of this lock can panic"),
             groups: vec![GroupReport {
                 group: self.shared.identity.group,
@@ -286,13 +289,17 @@ impl ApiHandle {
     /// Handles a request for this node's report ([`FrameKind::Status`]).
     ///
     /// `question` is empty, or contains the newest format level that the other node reads. Since version 0.4.0, a byte
-    /// follows that asks for the health too.
+    /// follows that asks for the health too. Since version 0.5.0, a second one asks for the troubles.
     pub fn handle_status(&self, question: &[u8]) -> Bytes {
         let report = self.report();
         match postcard::take_from_bytes::<Level>(question) {
             Err(_) => forward::encode(&report),
             Ok((_, [])) => forward::encode(&(&report, report.reads, report.unencrypted)),
-            Ok(_) => forward::encode(&(&report, report.reads, report.unencrypted, self.health())),
+            Ok((_, [_])) => forward::encode(&(&report, report.reads, report.unencrypted, self.health())),
+            Ok(_) => {
+                let health = self.health();
+                forward::encode(&(&report, report.reads, report.unencrypted, &health, &health.troubles))
+            }
         }
     }
 
@@ -339,10 +346,13 @@ impl ApiHandle {
             self.shared.host.sleep(COMPARE_EVERY.get()).await;
             if self.shared.backend.status.borrow().role != RaftRole::Leader {
                 told.clear();
+                *self.shared.log_time_ahead.lock().expect("no holder of this lock can panic") = None;
                 self.shared.compared_alarms.lock().expect("no holder of this lock can panic").clear();
                 continue;
             }
-            let alarms = self.cluster().await.alarms;
+            let ClusterView { alarms, members, .. } = self.cluster().await;
+            *self.shared.log_time_ahead.lock().expect("no holder of this lock can panic") =
+                self.log_time_ahead(&members);
             let mut by_kind = BTreeMap::new();
             alarms.iter().for_each(|alarm| *by_kind.entry(alarm.kind).or_default() += 1);
             *self.shared.compared_alarms.lock().expect("no holder of this lock can panic") = by_kind;
@@ -378,11 +388,13 @@ impl ApiHandle {
             return Ok((self.report(), self.health()));
         }
         let deadline = self.shared.host.clock.now().after(wait);
-        let question = Bytes::from(postcard::to_stdvec(&(Level::NEWEST, true)).expect("numbers always encode"));
+        let question = Bytes::from(postcard::to_stdvec(&(Level::NEWEST, true, true)).expect("numbers always encode"));
         let (to, group) = (PeerTarget { node, address: member.peer.clone() }, self.shared.identity.group);
         let call = self.shared.backend.peers.call(to, group, FrameKind::Status, question, deadline);
         match self.shared.host.until(deadline, call).await {
             Some(Ok(answer)) => forward::decode(&answer)
+                .map(|(report, health, troubles)| (report, Health { troubles, ..health }))
+                .or_else(|_| forward::decode(&answer))
                 .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default())))
                 .map(|((report, reads, unencrypted), health)| (NodeReport { reads, unencrypted, ..report }, health))
                 .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default()))),
@@ -470,115 +482,4 @@ fn history_that_differs(members: &[MemberView]) -> Option<Alarm> {
                   nodes the same, and restart those that had others";
     let nodes = known.into_iter().map(|(node, _)| node).collect();
     differs.then(|| Alarm { kind: AlarmKind::HistoryDiffers, nodes, detail: detail.to_owned() })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::api::testing::{World, member};
-    use crate::peer::PeerError;
-
-    fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport {
-        let group = GroupReport {
-            group: GroupId::MAIN,
-            role: RaftRole::Follower,
-            term: Term(5),
-            leader: Some(NodeId(1)),
-            last_log: applied.map(|applied| applied.index),
-            committed: applied,
-            applied,
-            snapshot: None,
-            purged: None,
-            state_hash,
-            alarm: None,
-            caught_up: true,
-        };
-        let history = HistoryLimits::default();
-        NodeReport {
-            version: "0.1.0".to_owned(),
-            key_set,
-            clock: WallTime(0),
-            history,
-            groups: vec![group],
-            reads: Reads::default(),
-            unencrypted: Unencrypted::default(),
-        }
-    }
-
-    fn view(node: u64, report: Result<NodeReport, String>) -> MemberView {
-        MemberView { node: NodeId(node), member: member(node), voter: true, report }
-    }
-
-    /// The previous and the next release must use the same encoding.
-    #[test]
-    fn a_report_keeps_its_bytes() {
-        let mut report = report(Some(LogId::new(2, 7)), 9, 3);
-        let roles = [RaftRole::Leader, RaftRole::Follower, RaftRole::Candidate, RaftRole::Learner];
-        let group = report.groups.remove(0);
-        report.groups = roles.map(|role| GroupReport { role, ..group.clone() }).into();
-        expect_test::expect!["0405302e312e300300000004000005010101070102070102070000090001000105010101070102070102070000090001000205010101070102070102070000090001000305010101070102070102070000090001"].assert_eq(&hex::encode(forward::encode(&report)));
-    }
-
-    #[test]
-    fn states_are_compared_at_equal_applied_ids_only() {
-        let at = Some(LogId::new(5, 42));
-        let alike = [view(1, Ok(report(at, 7, 0))), view(2, Ok(report(at, 7, 0)))];
-        assert!(state_mismatches(&alike).is_empty());
-        let later = [view(1, Ok(report(at, 7, 0))), view(2, Ok(report(Some(LogId::new(5, 43)), 8, 0)))];
-        assert!(state_mismatches(&later).is_empty());
-        let empty = [view(1, Ok(report(None, 7, 0))), view(2, Ok(report(None, 8, 0)))];
-        assert!(state_mismatches(&empty).is_empty());
-        let differ = [view(1, Ok(report(at, 7, 0))), view(2, Err("down".to_owned())), view(3, Ok(report(at, 8, 0)))];
-        let found = state_mismatches(&differ);
-        let alarm = found.values().next().expect("nodes 1 and 3 differ");
-        assert_eq!((found.len(), &alarm.nodes), (1, &vec![NodeId(1), NodeId(3)]));
-        assert!(alarm.detail.contains("5:42"), "{}", alarm.detail);
-    }
-
-    #[test]
-    fn different_key_sets_are_noticed_among_those_who_answer() {
-        let alike = [view(1, Ok(report(None, 0, 3))), view(2, Err("down".to_owned()))];
-        assert_eq!(key_sets_that_differ(&alike), None);
-        let differ = [view(1, Ok(report(None, 0, 4))), view(2, Ok(report(None, 0, 3)))];
-        let alarm = key_sets_that_differ(&differ).expect("an alarm");
-        assert_eq!(alarm.nodes, vec![NodeId(1), NodeId(2)]);
-    }
-
-    #[test]
-    fn a_leader_compares_states_unasked() {
-        let world = World::new();
-        let node = world.node(1);
-        node.consensus.change(|status| status.role = RaftRole::Leader);
-        node.state.set_hash(7);
-        node.peers.answer(2, Ok(forward::encode(&report(node.state.applied(), 8, 0))));
-        let host = node.api.shared.host.clone();
-        let watching = node.api.clone().watch_states();
-        let until = host.clock.now().after(COMPARE_EVERY.get() * 2);
-        assert!(world.run(async move { host.until(until, watching).await.is_none() }));
-        assert_eq!(node.api.mismatches(&[]).len(), 1);
-    }
-
-    #[test]
-    fn a_silent_member_is_named_and_an_alarm_stays() {
-        let world = World::new();
-        let node = world.node(1);
-        node.state.set_hash(7);
-        let mut theirs = report(node.state.applied(), 8, 0);
-        theirs.clock = node.api.shared.host.clock.wall();
-        node.peers.answer(2, Ok(forward::encode(&theirs)));
-        node.peers.hang(3);
-        let api = node.api.clone();
-        let seen = world.run(async move { api.cluster().await });
-        assert_eq!(seen.members.len(), 3);
-        assert_eq!(seen.members[2].report, Err("no answer within 500 ms".to_owned()));
-        assert_eq!(seen.alarms.len(), 1);
-
-        theirs.groups[0].state_hash = 7;
-        node.peers.answer(2, Ok(forward::encode(&theirs)));
-        node.peers.answer(3, Err(PeerError::Unreachable("refused".to_owned())));
-        let api = node.api.clone();
-        let seen = world.run(async move { api.cluster().await });
-        assert_eq!(seen.alarms.len(), 1, "it stays until someone looked");
-        assert_eq!(seen.members[2].report, Err("the peer cannot be reached: refused".to_owned()));
-    }
 }

@@ -140,7 +140,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let builds = Builds { tls: tls.clone(), key: endpoints.key.clone(), timeout: endpoints.timeout };
     let credentials = endpoints.key.map(|key| format!("X-API-Key: {key}\r\n")).unwrap_or_default();
     let (report, warning) = connection.run_linearizable(async |client| {
-        let cluster = client.cluster().await?;
+        let cluster = client.survey().await?.cluster;
         if is_encrypted {
             refuse_plain_nodes(&cluster)?;
         }

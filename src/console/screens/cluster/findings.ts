@@ -62,6 +62,31 @@ const ALARMS: Record<
   ],
 };
 
+/** The titles of the warnings whose detail has the next step. */
+const TITLES = new Map([
+  ["disk-full", "Disk full"],
+  ["disk-slow", "Slow disk"],
+  ["disk-stuck", "Stuck disk"],
+  ["store-slow", "Slow store"],
+  ["store-stuck", "Stuck store"],
+  ["rolled-back", "Disk rolled back"],
+  ["catching-up", "Catching up"],
+  ["link-unstable", "Unstable link"],
+  ["link-mtu", "Large packets are lost"],
+  ["log-time-ahead", "Log time is ahead"],
+  ["hooks-paused", "Hooks are paused"],
+  ["certificate-expires", "A certificate expires"],
+  ["log-dropped", "Log lines dropped"],
+  ["descriptors-exhausted", "Too many open files"],
+  ["port-dead", "Clients cannot connect"],
+  ["key-file", "Unusable key file"],
+  ["resolver-failing", "Name resolution fails"],
+  ["issuer-keys-missing", "Keys of an issuer are missing"],
+]);
+
+/** These findings are made from the nodes, groups and formats, which older versions report too. */
+const DERIVED = new Set(["unreachable", "no-leader", "upgrade-unfinished"]);
+
 export interface Finding {
   tone: "danger" | "warning" | "accent";
   title: string;
@@ -74,14 +99,19 @@ export function findingsOf(cluster: Cluster): Finding[] {
   const add = (tone: Finding["tone"], title: string, detail: string | undefined, advice: string): void =>
     void found.push({ tone, title, detail, advice });
   for (const { kind, nodes, detail } of [...(cluster.warnings ?? []), ...cluster.alarms]) {
+    if (DERIVED.has(kind)) continue;
     // Later versions may add kinds.
-    const [title, advice] = new Map(Object.entries(ALARMS)).get(kind) ?? [kind, "See `confman status`."];
+    const [title, advice] = new Map(Object.entries(ALARMS)).get(kind) ?? [
+      TITLES.get(kind) ?? kind,
+      "See `confman status`.",
+    ];
     add("danger", nodes.length > 0 ? `${title} (node ${nodes.join(", ")})` : title, detail, advice);
   }
   for (const { node, reachable, error, groups, unencrypted = [] } of cluster.nodes) {
     if (!reachable) {
       const advice = "Restart the node. If its data is lost, replace it with `confman cluster replace`.";
-      add("danger", `Node ${node} is unreachable`, error, advice);
+      const cause = cluster.warnings?.find(({ kind, nodes }) => kind === "unreachable" && nodes.includes(node));
+      add("danger", `Node ${node} is unreachable`, cause?.detail ?? error, cause ? "See `confman status`." : advice);
     }
     if (groups.some(({ lag }) => lag > LAG_MAX)) {
       const advice = "Check its disk and its CPU. After a restart, the lag decreases by itself.";

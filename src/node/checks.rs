@@ -1,0 +1,166 @@
+//! What a node reports about its disks, its stores and its links.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join;
+
+use super::groups::Replicas;
+use crate::base::NodeId;
+use crate::base::limits::limits;
+use crate::host::{Host, Pace, Work};
+use crate::metrics::{Metrics, Subject, Trouble};
+use crate::peer::{PeerHandle, PeerTarget};
+use crate::raft::{self, RaftHandle, Staleness};
+
+limits! {
+    /// A disk or a store is stuck while one call has taken this long.
+    STUCK_AFTER: Duration = Duration::from_secs(2);
+    /// The usual time of a sync from which a disk is slow.
+    SLOW_SYNC: Duration = Duration::from_millis(200);
+    /// The same for a batch of entries in the store.
+    SLOW_APPLY: Duration = Duration::from_millis(400);
+    /// The pause between two probes of the threads that read, or of a suspect link.
+    PROBE_PAUSE: Duration = Duration::from_secs(3);
+}
+
+const CHECK_DISK: &str = "Check the disk, and what else uses it (iostat -x, dmesg). If it is broken, replace the node";
+
+pub(super) struct Checks {
+    host: Host,
+    peers: PeerHandle,
+    raft: RaftHandle,
+    others: Replicas,
+    reads: Pace,
+    /// The leaders to which only small frames pass.
+    narrow_links: Mutex<Vec<NodeId>>,
+}
+
+impl Checks {
+    /// `raft` is that of group 0.
+    pub fn new(host: &Host, peers: &PeerHandle, raft: &RaftHandle, others: &Replicas) -> Checks {
+        Checks {
+            host: host.clone(),
+            peers: peers.clone(),
+            raft: raft.clone(),
+            others: others.clone(),
+            reads: Pace::default(),
+            narrow_links: Mutex::default(),
+        }
+    }
+
+    pub fn start(self, metrics: &Metrics) {
+        let checks = Arc::new(self);
+        checks.host.spawn("checks", join(checks.clone().probe_reads(), checks.clone().probe_links()).map(drop));
+        metrics.register_check(move || {
+            checks.of_storage().into_iter().chain(checks.of_lag()).chain(checks.of_other_members())
+        });
+    }
+
+    fn replicas(&self) -> Vec<RaftHandle> {
+        self.others.all().iter().map(|other| other.raft.clone()).chain([self.raft.clone()]).collect()
+    }
+
+    fn of_storage(&self) -> Vec<Trouble> {
+        let status = self.raft.subscribe().borrow().clone();
+        // The log and the store may wait for space, which is no fault of their own.
+        if status.storage_full {
+            let detail = format!(
+                "has a full disk: {} MiB are free, which is less than storage.reserveBytes. It refuses writes while it \
+                 leads. Free some space, enlarge the disk, or keep less history",
+                status.disk_free >> 20
+            );
+            return vec![Trouble::new("disk-full", detail)];
+        }
+        let replicas = self.replicas();
+        let longest = |time: fn(&RaftHandle) -> Duration| replicas.iter().map(time).max().unwrap_or_default();
+        let now = self.host.clock.now();
+        let mut troubles = Vec::new();
+        let mut add = |kind, what: String| troubles.push(Trouble::new(kind, format!("{what}. {CHECK_DISK}")));
+        let waiting = longest(|it| it.log_times().waiting);
+        let usual = longest(|it| it.log_times().usual);
+        if waiting >= STUCK_AFTER.get() {
+            add("disk-stuck", format!("has waited {} s for the disk of its log", waiting.as_secs()));
+        } else if usual >= SLOW_SYNC.get() {
+            add("disk-slow", format!("has a slow disk: a sync of its log takes {} ms", usual.as_millis()));
+        }
+        let waiting = longest(|it| it.store_times().waiting).max(self.reads.wait(now));
+        let usual = longest(|it| it.store_times().usual);
+        if waiting >= STUCK_AFTER.get() {
+            add("store-stuck", format!("has waited {} s for its store", waiting.as_secs()));
+        } else if usual >= SLOW_APPLY.get() {
+            add("store-slow", format!("has a slow store: it takes {} ms to apply a write", usual.as_millis()));
+        }
+        troubles
+    }
+
+    fn of_lag(&self) -> Option<Trouble> {
+        let ages = self.replicas().into_iter().map(|raft| raft.age());
+        let seconds = ages.filter(|age| age.staleness == Staleness::CatchingUp).map(|age| age.time.as_secs()).max()?;
+        let detail =
+            format!("catches up, and its data may be {seconds} s old. If that lasts, check its disk and its bandwidth");
+        Some(Trouble::new("catching-up", detail))
+    }
+
+    fn of_other_members(&self) -> Vec<Trouble> {
+        let mut troubles = Vec::new();
+        for node in self.raft.rolled_back() {
+            let detail = "has lost log entries that it had acknowledged: its disk was rolled back to an old copy. Stop \
+                          it, delete its data directory, and use `confman cluster replace`";
+            troubles.push(Trouble::new("rolled-back", detail).about(Subject::Member(node)));
+        }
+        for node in self.peers.unstable_links() {
+            let detail =
+                format!("keeps losing contact with node {node}. Check the network, and both for pauses and restarts");
+            troubles.push(Trouble::new("link-unstable", detail).about(Subject::Link(node)));
+        }
+        for node in self.narrow_links().iter() {
+            let detail = format!("reaches node {node} only with small packets. Correct the MTU of the network");
+            troubles.push(Trouble::new("link-mtu", detail).about(Subject::Link(*node)));
+        }
+        troubles
+    }
+
+    /// If reads of the store hang, they soon occupy all their threads.
+    async fn probe_reads(self: Arc<Self>) {
+        loop {
+            self.host.sleep(PROBE_PAUSE.get()).await;
+            self.reads.measure(&*self.host.clock, self.host.offload(Work::Read, || ())).await;
+        }
+    }
+
+    async fn probe_links(self: Arc<Self>) {
+        loop {
+            self.host.sleep(PROBE_PAUSE.get()).await;
+            let mut narrow = Vec::new();
+            for (node, address) in self.suspect_leaders() {
+                let passes = raft::large_frames_pass(&self.host, &self.peers, &PeerTarget { node, address }).await;
+                if !passes && self.suspect_leaders().contains_key(&node) {
+                    narrow.push(node);
+                }
+            }
+            *self.narrow_links() = narrow;
+        }
+    }
+
+    /// The leaders that respond, although their replica on this node makes no progress, with their addresses.
+    fn suspect_leaders(&self) -> BTreeMap<NodeId, String> {
+        let mut leaders = BTreeMap::new();
+        for raft in self.replicas() {
+            let status = raft.subscribe().borrow().clone();
+            if let Some((node, member)) = status.leader_member()
+                && raft.age().staleness == Staleness::Stalled
+                && self.peers.is_in_contact(node)
+            {
+                leaders.insert(node, member.peer.clone());
+            }
+        }
+        leaders
+    }
+
+    fn narrow_links(&self) -> MutexGuard<'_, Vec<NodeId>> {
+        self.narrow_links.lock().expect("no holder of this lock can panic")
+    }
+}
