@@ -368,6 +368,15 @@ async fn a_redirect_of_another_server_is_not_followed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_leader_with_a_dead_port_is_reached_through_other_nodes() {
+    for scripts in [["307>b 201", "refuse refuse"], ["hang", "201"]] {
+        let (client, net, _host) = client(&scripts);
+        assert_eq!(write(&client).await, "created");
+        assert!(net.state().requests.pop().expect("a request").headers().contains_key("authorization"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn redirect_loops_end() {
     let (round, back) = ("307>b ".repeat(200).leak(), "307>a ".repeat(200).leak());
     let (client, net, _host) = client(&[round, back]);

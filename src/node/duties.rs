@@ -7,7 +7,7 @@ use rand::RngExt;
 
 use super::{deliveries, retention, timers, upgrade};
 use crate::api::latest::{ApiHandle, WriteError};
-use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services};
+use crate::api::{Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, hand_over_if_handicapped};
 use crate::apply::ApplyHandle;
 use crate::apply::latest::model_view;
 use crate::base::limits::limits;
@@ -54,6 +54,7 @@ impl Duties {
         );
         host.spawn("timers", timers::run(self.clone()));
         host.spawn("rollouts", self.services.rollouts.clone().drive(self.clone(), CHECK_INTERVAL.get()));
+        host.spawn("handover", hand_over_if_handicapped(api.clone(), self.services.main().clone()));
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 

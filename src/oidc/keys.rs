@@ -6,24 +6,29 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, StatusCode, header};
-use jsonwebtoken::jwk::{Jwk, KeyAlgorithm, PublicKeyUse};
-use jsonwebtoken::{AlgorithmFamily, DecodingKey, Header};
+use jsonwebtoken::jwk::{Jwk, KeyOperations, PublicKeyUse};
+use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
+use super::token::{self, Header};
 use super::{TokenError, key_file};
 use crate::base::{Monotonic, sha256};
 use crate::config::{IssuerConfig, is_safe_url};
 use crate::host::{Host, Transport};
+use crate::metrics::{Metrics, Trouble};
 
 /// How often the keys are fetched, because the provider may withdraw one.
 const REFRESH_AFTER: Duration = Duration::from_secs(600);
 /// The time between two attempts. A client that invents keys must not make the node ask the provider all the time.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
+const DISK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many requests may wait for an unknown key. While the provider is slow, anybody can send such requests.
 const WAITING_MAX: usize = 16;
+/// How long a failed attempt is reported. Each token causes a new one.
+const REPORTED_FOR: Duration = Duration::from_secs(60);
 const UNPUBLISHED_MAX: usize = 64;
 
 /// Kubernetes refuses to send its keys as `application/json`.
@@ -42,6 +47,8 @@ struct Inner {
     /// One task at a time makes an attempt to fetch them.
     attempts: Mutex<Attempts>,
     waiting: Semaphore,
+    /// When and why the last attempt has failed, while no keys are known.
+    failure: Arc<RwLock<Option<(Monotonic, String)>>>,
 }
 
 #[derive(Default)]
@@ -57,7 +64,7 @@ struct Attempts {
 struct SigningKey {
     id: Option<String>,
     /// The only algorithm that it may be used with, if it names one.
-    algorithm: Option<KeyAlgorithm>,
+    algorithm: Option<Algorithm>,
     key: DecodingKey,
 }
 
@@ -84,6 +91,7 @@ impl SigningKeys {
             token_endpoint: RwLock::default(),
             attempts: Mutex::default(),
             waiting: Semaphore::new(WAITING_MAX),
+            failure: Arc::default(),
         });
         let (host, inner) = (host.clone(), Arc::downgrade(&keys));
         host.clone().spawn("oidc-keys", async move {
@@ -123,6 +131,20 @@ impl SigningKeys {
         Ok(())
     }
 
+    /// Reports a node that refuses all tokens of the provider.
+    pub fn register(&self, metrics: &Metrics) {
+        let failure = self.0.failure.clone();
+        let clock = self.0.host.clock.clone();
+        metrics.register_check(move || {
+            let (at, why) = failure.read().expect("no holder of this lock can panic").clone()?;
+            let detail = format!(
+                "has no keys of an identity provider, and refuses its tokens: {why}. Check the provider, and the \
+                 resolver, the authority and the token file of this node"
+            );
+            (clock.now().since(at) < REPORTED_FOR).then(|| Trouble::new("issuer-keys-missing", detail))
+        });
+    }
+
     pub fn token_endpoint(&self) -> Option<String> {
         self.0.token_endpoint.read().expect("no holder of this lock can panic").clone()
     }
@@ -135,8 +157,10 @@ impl SigningKeys {
     async fn fetch_again(&self) -> MutexGuard<'_, Attempts> {
         let Inner { host, issuer, attempts, .. } = &*self.0;
         let mut attempts = attempts.lock().await;
+        // A disk that hangs must not keep a withdrawn key in use.
+        let disk_deadline = || host.clock.now().after(DISK_TIMEOUT);
         if attempts.tried_at.is_none()
-            && let Some(saved) = key_file::read(&*host.files, issuer).await
+            && let Some(Some(saved)) = host.until(disk_deadline(), key_file::read(&*host.files, issuer)).await
         {
             self.learn(&saved);
         }
@@ -145,12 +169,18 @@ impl SigningKeys {
             return attempts;
         }
         attempts.tried_at = Some(now);
-        match self.fetch().await {
+        let fetched = self.fetch().await;
+        *self.0.failure.write().expect("no holder of this lock can panic") = match (&fetched, self.known()) {
+            (Err(why), None) => Some((now, why.clone())),
+            _ => None,
+        };
+        match fetched {
             Ok(keys) => {
                 tracing::debug!(keys = keys.len(), "fetched the keys of the identity provider");
                 self.learn(&keys);
                 attempts.fetched_at = Some(now);
-                if let Err(error) = key_file::write(&*host.files, issuer, keys).await {
+                let saved = host.until(disk_deadline(), key_file::write(&*host.files, issuer, keys)).await;
+                if let Err(error) = saved.unwrap_or(Err(std::io::ErrorKind::TimedOut.into())) {
                     tracing::warn!(issuer = issuer.name, %error, "cannot save the keys of the identity provider");
                 }
             }
@@ -213,9 +243,10 @@ impl SigningKeys {
 
 fn matching(keys: &[SigningKey], header: &Header) -> Vec<DecodingKey> {
     let may_fit = |key: &&SigningKey| {
-        header.kid.as_ref().is_none_or(|id| key.id.as_ref() == Some(id))
+        // The id is optional on both sides (RFC 7515, section 4.1.4; RFC 7517, section 4.5).
+        (header.kid.is_none() || key.id.is_none() || key.id == header.kid)
             && key.key.family() == header.alg.family()
-            && key.algorithm.is_none_or(|algorithm| algorithm == KeyAlgorithm::from(header.alg))
+            && key.algorithm.is_none_or(|algorithm| algorithm == header.alg)
     };
     keys.iter().filter(may_fit).map(|key| key.key.clone()).collect()
 }
@@ -223,10 +254,15 @@ fn matching(keys: &[SigningKey], header: &Header) -> Vec<DecodingKey> {
 impl SigningKey {
     /// `None` for a key that is not for signatures, or of an unknown or symmetric kind.
     fn read(value: serde_json::Value) -> Option<SigningKey> {
+        let algorithm = match value["alg"].as_str() {
+            Some(name) => Some(token::algorithm(name)?),
+            None => None,
+        };
         let jwk: Jwk = serde_json::from_value(value).ok()?;
         let key = DecodingKey::from_jwk(&jwk).ok().filter(|key| key.family() != AlgorithmFamily::Hmac)?;
         let is_for_signatures = jwk.common.public_key_use.is_none_or(|purpose| purpose == PublicKeyUse::Signature);
-        let (id, algorithm) = (jwk.common.key_id, jwk.common.key_algorithm);
-        is_for_signatures.then_some(SigningKey { id, algorithm, key })
+        // RFC 7517, section 4.3.
+        let may_verify = jwk.common.key_operations.is_none_or(|all| all.contains(&KeyOperations::Verify));
+        (is_for_signatures && may_verify).then_some(SigningKey { id: jwk.common.key_id, algorithm, key })
     }
 }

@@ -6,6 +6,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the verification of a token, and the tokens that were verified recently |
+//! | `token.rs` | the header, the claims and the signature of a token |
 //! | `keys.rs` | the keys of the provider |
 //! | `key_file.rs` | their copy in the data directory |
 //! | `signature.rs` | signatures |
@@ -19,6 +20,7 @@ mod keys;
 mod signature;
 #[cfg(test)]
 mod tests;
+mod token;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, RwLock};
@@ -26,16 +28,17 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{DecodingKey, Validation, decode, decode_header};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use self::claims::Claims;
 use self::keys::SigningKeys;
+use self::token::Token;
+pub use self::token::is_token;
 use crate::base::{WallTime, sha256};
 use crate::config::{ClaimGrant, GrantTemplate, IssuerConfig, OidcConfig};
 use crate::host::{Host, Transport};
+use crate::metrics::Metrics;
 use crate::model::Grants;
 
 /// How much the clocks of the provider and of a node may differ.
@@ -107,11 +110,6 @@ pub(crate) fn provider_of<'a>(token: &str, all: &[&'a IdentityProvider]) -> Resu
     found.ok_or_else(|| TokenError::Invalid("its issuer is in neither [auth.oidc] nor [[auth.issuers]]".to_owned()))
 }
 
-/// Whether this has the form of a signed token (RFC 7515, section 3.1).
-pub fn is_token(secret: &[u8]) -> bool {
-    secret.starts_with(b"eyJ") && secret.iter().filter(|byte| **byte == b'.').count() == 2
-}
-
 /// Providers sign other things with the same keys, like logouts (RFC 8725, section 3.11; RFC 9068, section 2.1).
 fn is_for_access(typ: &str) -> bool {
     let typ = typ.to_ascii_lowercase();
@@ -144,6 +142,12 @@ impl IdentityProvider {
         signature::install();
         let (keys, rules) = (SigningKeys::new(host, transport, &issuer), RwLock::new(Rules::new(&issuer)));
         IdentityProvider { issuer, host: host.clone(), keys, rules, sessions: Mutex::default() }
+    }
+
+    /// Reports to `metrics` while the keys of the provider are missing.
+    pub(crate) fn reporting_to(self, metrics: &Metrics) -> IdentityProvider {
+        self.keys.register(metrics);
+        self
     }
 
     /// From now on, tokens have these grants. Sessions with other ones end. Nothing changes if the grants are for
@@ -227,41 +231,29 @@ impl IdentityProvider {
     /// Checks the signature, the issuer and the audience. The time is checked with the clock of the host.
     async fn verify(&self, token: &str) -> Result<Claims, TokenError> {
         let invalid = |why: &str| TokenError::Invalid(why.to_owned());
-        let header = decode_header(token).map_err(|_| invalid("it is not signed in a way that is supported"))?;
+        let token = Token::parse(token).ok_or_else(|| invalid("it is not signed in a way that is supported"))?;
+        let header = &token.header;
         if !header.typ.as_deref().is_none_or(is_for_access) {
             return Err(invalid("its header typ says that it is neither an access token nor an ID token"));
         }
-        let mut validation = Validation::new(header.alg);
-        validation.validate_exp = false;
-        validation.set_required_spec_claims(&["exp", "iss", "aud"]);
-        validation.set_issuer(&[&self.config().issuer]);
-        validation.set_audience(&[&self.config().audience]);
-        let decode_with = |keys: Vec<DecodingKey>| {
-            let mut results = keys.into_iter().map(|key| decode::<Claims>(token, &key, &validation));
-            results
-                .find(|result| !result.as_ref().is_err_and(|error| matches!(error.kind(), ErrorKind::InvalidSignature)))
-        };
-        let mut decoded = decode_with(self.keys.matching(&header));
-        if decoded.is_none() {
-            self.keys.look_for(&header).await?;
-            decoded = decode_with(self.keys.matching(&header));
-        }
-        match decoded {
-            // A logout token need not have a type (OpenID Connect Back-Channel Logout 1.0, section 2.4).
-            Some(Ok(data)) if data.claims.get("events").is_some_and(Value::is_object) => {
-                Err(invalid("it reports an event, like a logout"))
+        let is_signed = || self.keys.matching(header).iter().any(|key| token.is_signed_by(key));
+        if !is_signed() {
+            self.keys.look_for(header).await?;
+            if self.keys.matching(header).is_empty() {
+                return Err(invalid("the identity provider does not publish the key that signed it"));
             }
-            Some(Ok(data)) => Ok(data.claims),
-            Some(Err(error)) => Err(TokenError::Invalid(match error.kind() {
-                ErrorKind::InvalidIssuer => format!("its issuer is not {}", self.config().issuer),
-                ErrorKind::InvalidAudience => format!("its audience is not {}", self.config().audience),
-                ErrorKind::MissingRequiredClaim(claim) => format!("it has no valid claim {claim}"),
-                _ => "it is damaged, or has an extension that is not supported".to_owned(),
-            })),
-            None if self.keys.matching(&header).is_empty() => {
-                Err(invalid("the identity provider does not publish the key that signed it"))
+            if !is_signed() {
+                return Err(invalid("its signature is wrong"));
             }
-            None => Err(invalid("its signature is wrong")),
         }
+        let claims =
+            token.claims().ok_or_else(|| invalid("it is damaged, or has an extension that is not supported"))?;
+        claims::require(&claims, "iss", "issuer", &self.config().issuer)?;
+        claims::require(&claims, "aud", "audience", &self.config().audience)?;
+        // A logout token need not have a type (OpenID Connect Back-Channel Logout 1.0, section 2.4).
+        if claims.get("events").is_some_and(Value::is_object) {
+            return Err(invalid("it reports an event, like a logout"));
+        }
+        Ok(claims)
     }
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use bytes::Bytes;
 use http::{HeaderValue, Request, Response, header};
 
+use super::detached::Repeated;
 use crate::host::{BoxFuture, Connection, SendError, Transport};
 
 /// Sends the token to the origin of `url`, and to no other. The file is read for each connection: tokens are rotated.
 pub(crate) fn with_token_file(inner: Arc<dyn Transport>, url: &str, file: &Path) -> Arc<dyn Transport> {
     let origin = Vec::from_iter(url.split('/').take(3)).join("/");
-    Arc::new(WithToken { inner, origin, file: file.to_owned() })
+    Arc::new(WithToken { inner, origin, file: file.to_owned(), reads: Repeated::default() })
 }
 
 /// The header `Authorization` for the token in this file.
@@ -28,6 +29,7 @@ struct WithToken {
     inner: Arc<dyn Transport>,
     origin: String,
     file: PathBuf,
+    reads: Repeated<Result<HeaderValue, String>>,
 }
 
 impl Transport for WithToken {
@@ -37,8 +39,8 @@ impl Transport for WithToken {
         }
         Box::pin(async move {
             let file = self.file.clone();
-            let read = tokio::task::spawn_blocking(move || read_token_file(&file));
-            let token = read.await.map_err(|error| error.to_string())??;
+            let read = self.reads.join_or_start(move || read_token_file(&file));
+            let token = read.result().await.map_err(|error| error.to_string())??;
             Ok(Box::new(Authorized { inner: self.inner.connect(&self.origin).await?, token }) as Box<dyn Connection>)
         })
     }

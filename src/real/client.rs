@@ -13,13 +13,14 @@ use hyper::header::{HOST, HeaderValue, USER_AGENT};
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::clock::SystemClock;
 use super::counted::Counted;
 use super::entropy::SystemEntropy;
+use super::resolver::resolve;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
 use super::tls::{ClientTls, TlsOptions, default_tls, refused_certificate};
@@ -122,7 +123,7 @@ pub(super) fn has_port(authority: &str) -> bool {
 
 pub(super) async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream, String> {
     let address = if has_port(authority) { authority.to_owned() } else { format!("{authority}:{port}") };
-    let addresses: Vec<SocketAddr> = lookup_host(&address).await.map_err(|error| error.to_string())?.collect();
+    let addresses = resolve(&address).await.map_err(|error| error.to_string())?;
     let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
     tune(&stream, KEEPALIVE_AFTER).map_err(|error| error.to_string())?;
     // Some sandboxes lack the option. Without it, a large request on a thin link needs a longer timeout.

@@ -17,6 +17,7 @@
 //! | `memory_budget.rs` | the memory limits |
 //! | `server_problem.rs` | the problems that the server reports itself |
 //! | `refusal.rs` | closes connections so that the client can read the response |
+//! | `watchdog.rs` | notices when clients cannot connect |
 
 mod connection;
 mod connection_state;
@@ -25,9 +26,11 @@ mod memory_budget;
 mod refusal;
 mod server_problem;
 mod socket;
+mod watchdog;
 
 use std::convert::Infallible;
 use std::future::Future;
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
@@ -41,6 +44,7 @@ use tower::Service;
 
 use self::connection::{Connections, Phase};
 use self::connection_table::ConnectionTable;
+pub(crate) use self::watchdog::Watchdog;
 use super::listen::{ACCEPT_PAUSE, one_connection_failed};
 use super::sockets::tune;
 use super::tls::PortTls;
@@ -68,6 +72,21 @@ pub async fn serve_http<S>(
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future: Send>,
     S: Clone + Send + Sync + 'static,
 {
+    serve_watched_http(listener, service, config, tls, &Watchdog::default(), shutdown).await;
+}
+
+/// Like [`serve_http`], and tells `watchdog` what it accepts.
+pub(crate) async fn serve_watched_http<S>(
+    listener: TcpListener,
+    service: S,
+    config: &HttpConfig,
+    tls: Option<PortTls>,
+    watchdog: &Watchdog,
+    shutdown: impl Future<Output = ()>,
+) where
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future: Send>,
+    S: Clone + Send + Sync + 'static,
+{
     let (phase, _) = watch::channel(Phase::Running);
     // Every connection has a sender. When all senders are dropped, all connections are closed.
     let (open, mut all_closed) = mpsc::channel::<()>(1);
@@ -75,7 +94,12 @@ pub async fn serve_http<S>(
     let slots = Arc::new(Semaphore::new(config.connections_max));
     let refusals = Arc::new(Semaphore::new(REFUSALS_MAX));
     let mut shutdown = pin!(shutdown);
-    while let Some(stream) = accept(&listener, shutdown.as_mut()).await {
+    while let Some((stream, remote)) = accept(&listener, &connections.table, watchdog, shutdown.as_mut()).await {
+        let watchdog = watchdog.clone();
+        if watchdog.is_probe(remote) {
+            tokio::spawn(async move { watchdog.note_connection() });
+            continue;
+        }
         if let Err(error) = tune(&stream, KEEPALIVE_AFTER) {
             tracing::debug!(%error, "a new client connection failed");
             continue;
@@ -90,11 +114,13 @@ pub async fn serve_http<S>(
         if let Some(slot) = slot {
             let served = connections.serve(stream);
             tokio::spawn(async move {
+                watchdog.note_connection();
                 served.await;
                 drop((slot, open));
             });
         } else if let Ok(slot) = refusals.clone().try_acquire_owned() {
             tokio::spawn(async move {
+                watchdog.note_connection();
                 refusal::refuse(stream, connections.tls).await;
                 drop((slot, open));
             });
@@ -130,8 +156,10 @@ async fn evict_one(slots: &Arc<Semaphore>, table: &ConnectionTable) -> Option<Ow
 /// The next connection; `None` once `shutdown` completes.
 async fn accept(
     listener: &TcpListener,
+    table: &ConnectionTable,
+    watchdog: &Watchdog,
     mut shutdown: std::pin::Pin<&mut impl Future<Output = ()>>,
-) -> Option<TcpStream> {
+) -> Option<(TcpStream, SocketAddr)> {
     let mut is_reported = false;
     loop {
         let accepted = std::future::poll_fn(|cx| match shutdown.as_mut().poll(cx) {
@@ -139,10 +167,13 @@ async fn accept(
             Poll::Pending => listener.poll_accept(cx).map(Some),
         });
         match accepted.await? {
-            Ok((stream, _)) => return Some(stream),
+            Ok(accepted) => return Some(accepted),
             Err(error) if one_connection_failed(&error) => {}
             Err(error) => {
-                // Probably too many open files. Closing connections will free some.
+                // An idle connection must not keep a descriptor that the log or a new client needs.
+                if watchdog.note_error(&error) {
+                    table.request_eviction();
+                }
                 if !std::mem::replace(&mut is_reported, true) {
                     tracing::warn!(%error, "cannot accept connections from clients; retrying");
                 }

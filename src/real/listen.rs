@@ -2,9 +2,10 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tokio::net::{TcpListener, TcpSocket, lookup_host};
+use tokio::net::{TcpListener, TcpSocket};
 
 use super::OpenError;
+use super::resolver::resolve;
 
 /// The pause of an accept loop after an error that would occur again at once, like too many open files.
 pub(super) const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -19,7 +20,7 @@ pub async fn listen(setting: &'static str, address: &str, backlog: u32) -> Resul
         _ => OpenError::Listen { setting, address: address.to_owned(), source },
     };
     let mut last = io::Error::new(io::ErrorKind::AddrNotAvailable, "the name has no address");
-    for found in lookup_host(address).await.map_err(failed)? {
+    for found in resolve(address).await.map_err(failed)? {
         match listen_on(found, backlog) {
             Ok(listener) => return Ok(listener),
             Err(error) => last = error,

@@ -13,6 +13,7 @@ mod clock;
 mod counted;
 #[cfg(feature = "node")]
 mod data_dir;
+mod detached;
 mod entropy;
 #[cfg(feature = "node")]
 mod files;
@@ -30,6 +31,11 @@ mod open;
 #[cfg(feature = "node")]
 mod open_files;
 #[cfg(feature = "node")]
+mod peer_names;
+#[cfg(feature = "node")]
+#[doc(hidden)]
+pub mod output;
+#[cfg(feature = "node")]
 mod pool;
 #[cfg(feature = "node")]
 mod priority;
@@ -42,6 +48,7 @@ mod read_only;
 #[cfg(feature = "node")]
 mod receivers;
 mod replace;
+mod resolver;
 mod sockets;
 #[cfg(feature = "node")]
 mod spawn;
@@ -67,7 +74,11 @@ pub use client::{HttpTransport, client_host};
 #[cfg(feature = "tls")]
 pub use client::{begin_response, client_host_with_tls};
 #[cfg(feature = "node")]
+pub(crate) use detached::{Detached, STUCK_AFTER};
+#[cfg(feature = "node")]
 pub use http::serve_http;
+#[cfg(feature = "node")]
+pub(crate) use http::{Watchdog, serve_watched_http};
 #[cfg(feature = "node")]
 pub use lifeline::{FATAL_EXIT_CODE, ProcessLifeline};
 #[cfg(feature = "node")]
@@ -81,6 +92,8 @@ pub use open_files::connections_within_file_limit;
 /// The asynchronous runtime that openraft runs on in a real node.
 #[cfg(feature = "node")]
 pub use openraft_rt_tokio::TokioRuntime as Runtime;
+#[cfg(feature = "node")]
+pub(crate) use peer_names::watch_resolver;
 #[cfg(feature = "node")]
 pub use process::register_process_metrics;
 #[cfg(feature = "node")]

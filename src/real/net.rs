@@ -12,7 +12,9 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 
+use super::client::connect_to_any;
 use super::listen::{ACCEPT_PAUSE, one_connection_failed};
+use super::peer_names::PEER_NAMES;
 use super::sockets::tune;
 use super::tls::{PortTls, begins_with_tls};
 use crate::host::{BoxFuture, Link, LinkReceiver, LinkSender, PeerNet};
@@ -65,7 +67,7 @@ impl PeerNet for TcpPeers {
     fn connect(&self, addr: &str) -> BoxFuture<'static, io::Result<Link>> {
         let (addr, shared) = (addr.to_owned(), self.0.clone());
         Box::pin(async move {
-            let stream = TcpStream::connect(&*addr).await?;
+            let stream = connect_to_any(&PEER_NAMES.addresses(&addr).await?).await?;
             let Some(PeerTls { port, connects: true }) = &shared.tls else { return link(stream, addr, None) };
             let host = addr.rsplit_once(':').map_or(&*addr, |(host, _)| host);
             tune(&stream, KEEPALIVE_AFTER)?;

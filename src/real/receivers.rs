@@ -2,22 +2,32 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::{Request, Response, Uri};
-use tokio::net::lookup_host;
+use tokio::time::timeout;
 
 use super::client::{HttpConnection, connect_to_any};
-use super::tls::default_tls;
+use super::detached::Repeated;
+use super::resolver::resolve;
+use super::tls::{ClientTls, TlsError, default_tls};
 use crate::config::HookTargets;
 use crate::host::{BoxFuture, Receivers};
 
+/// How long the check of a new hook waits for the resolver. Each call checks the addresses again.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+
 /// It uses no proxy, because the address that a proxy connects to cannot be checked.
 pub fn hook_receivers(targets: HookTargets) -> Arc<dyn Receivers> {
-    Arc::new(Allowed(targets))
+    Arc::new(Allowed { targets, tls: Repeated::default() })
 }
 
-struct Allowed(HookTargets);
+struct Allowed {
+    targets: HookTargets,
+    /// Reads the authorities of the system.
+    tls: Repeated<Result<ClientTls, TlsError>>,
+}
 
 enum Refusal {
     Unresolved(String),
@@ -29,9 +39,9 @@ impl Allowed {
     async fn addresses(&self, uri: &Uri) -> Result<Vec<SocketAddr>, Refusal> {
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
         let port = uri.port_u16().unwrap_or(if is_secure(uri) { 443 } else { 80 });
-        let all = lookup_host((host, port)).await;
+        let all = resolve(&format!("{}:{port}", uri.host().unwrap_or_default())).await;
         let all = all.map_err(|error| Refusal::Unresolved(format!("cannot resolve {host}: {error}")))?;
-        let allowed = Vec::from_iter(all.filter(|address| self.0.allow(host, *address)));
+        let allowed = Vec::from_iter(all.into_iter().filter(|address| self.targets.allow(host, *address)));
         if allowed.is_empty() {
             return Err(Refusal::NotAllowed(format!("the setting hooks.allow allows no address of {host}")));
         }
@@ -47,9 +57,10 @@ impl Receivers for Allowed {
     fn allows(&self, url: &str) -> BoxFuture<'_, Result<(), String>> {
         let uri = url.parse::<Uri>();
         Box::pin(async move {
-            match self.addresses(&uri.map_err(|error| error.to_string())?).await {
-                Ok(_) | Err(Refusal::Unresolved(_)) => Ok(()),
-                Err(Refusal::NotAllowed(why)) => Err(why),
+            let uri = uri.map_err(|error| error.to_string())?;
+            match timeout(CHECK_TIMEOUT, self.addresses(&uri)).await {
+                Ok(Err(Refusal::NotAllowed(why))) => Err(why),
+                Ok(Ok(_) | Err(Refusal::Unresolved(_))) | Err(_) => Ok(()),
             }
         })
     }
@@ -63,8 +74,8 @@ impl Receivers for Allowed {
             let authority = uri.authority().map_or("", |authority| authority.as_str());
             let mut connection = match is_secure(&uri) {
                 true => {
-                    HttpConnection::secure(stream, authority, &default_tls().map_err(|error| error.to_string())?)
-                        .await?
+                    let tls = self.tls.join_or_start(default_tls).result().await.map_err(|error| error.to_string())?;
+                    HttpConnection::secure(stream, authority, &tls.map_err(|error| error.to_string())?).await?
                 }
                 false => HttpConnection::over(stream, authority).await?,
             };

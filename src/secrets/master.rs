@@ -66,7 +66,7 @@ impl MasterKeys {
         self.0.iter().map(MasterKey::id).collect()
     }
 
-    pub(super) fn find(&self, id: &str) -> Option<&MasterKey> {
+    pub(crate) fn find(&self, id: &str) -> Option<&MasterKey> {
         self.0.iter().find(|key| key.id() == id)
     }
 }

@@ -74,7 +74,11 @@ impl Vault {
 
     pub fn set_master_keys(&self, masters: MasterKeys) {
         let mut inner = self.lock();
-        (inner.masters, inner.known) = (masters, None);
+        inner.masters = masters;
+        let row = inner.known.take().map(|(row, _)| row);
+        drop(inner);
+        // A key that is still missing must not look present until the next read.
+        drop(self.open(row));
     }
 
     pub fn master_keys(&self) -> MasterKeys {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::api::groups::locator::Locator;
@@ -18,7 +19,7 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, NodeId, RequestId};
 use crate::model::latest::{Denial, Op, Write};
 use crate::model::{Grants, Key, Keyring, Namespace, Role};
-use crate::secrets::DataKeys;
+use crate::secrets::{DataKeys, MasterKey};
 
 limits! {
     /// How long a member may take to name its master keys.
@@ -68,11 +69,17 @@ impl Secrets {
         if let Keys::Unused = keys().await? {
             let masters = vault.master_keys();
             let master = masters.newest().ok_or_else(no_master_key)?;
-            let keyring = vault.with_rng(|rng| DataKeys::new(rng).wrap(master, rng));
-            let operation = Write::from(Op::set_resource(Keyring::NAME, None, &keyring));
+            let creation = |master: &MasterKey| {
+                let keyring = vault.with_rng(|rng| DataKeys::new(rng).wrap(master, rng));
+                Write::from(Op::set_resource(Keyring::NAME, None, &keyring))
+            };
+            let mut operation = creation(master);
+            self.writes.require_level(&operation).await?;
+            if let Some(id) = Box::pin(self.key_of_others(&master.id())).await {
+                operation = creation(masters.find(&id).ok_or(SubmitError::Denied(Denial::Locked(id)))?);
+            }
             let (actor, request_id) = ("confman".to_owned(), request_id.clone());
             let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
-            self.writes.require_level(&request.operation).await?;
             // The write of the client was not executed.
             self.writes
                 .route(request)
@@ -80,6 +87,28 @@ impl Secrets {
                 .map_err(|error| if error == WriteError::OutcomeUnknown { WriteError::NoLeader } else { error })?;
         }
         opened(keys().await?)
+    }
+
+    /// The newest master key of a majority of the voters, if they all lack `own`. A wrong key file on one machine must
+    /// not lock the others out of all secrets.
+    async fn key_of_others(&self, own: &String) -> Option<String> {
+        let status = self.groups.main().members();
+        let majority = status.voters.len() / 2 + 1;
+        let mut responses = FuturesUnordered::new();
+        for node in status.voters.iter() {
+            responses.push(self.transport.call(*node, GroupId::MAIN, ListMasterKeys, STATUS_TIMEOUT.get()));
+        }
+        let mut votes = BTreeMap::<String, usize>::new();
+        while let Some(response) = responses.next().await {
+            let ids = response.unwrap_or_default();
+            let Some(choice) = (if ids.contains(own) { Some(own) } else { ids.last() }) else { continue };
+            let count = votes.entry(choice.clone()).or_default();
+            *count += 1;
+            if *count == majority {
+                return (choice != own).then(|| choice.clone());
+            }
+        }
+        None
     }
 
     /// The keyring with the newest master key of this node, and one more data key. The caller writes it.

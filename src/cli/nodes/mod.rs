@@ -3,10 +3,14 @@
 //! | file | contents |
 //! |---|---|
 //! | `serve.rs`, `logging.rs` | `confman serve`: runs one node; its log on stderr |
+//! | `reload.rs` | what a node does at SIGHUP |
+//! | `journal/` | what a node remembers for `confman debug` |
 //! | `dev/` | `confman dev`: a local cluster of child processes |
 //! | `configuration.rs` | loads the configuration of a node; `confman config` |
 
 pub(super) mod configuration;
 pub(super) mod dev;
+pub(super) mod journal;
 mod logging;
+mod reload;
 pub(super) mod serve;

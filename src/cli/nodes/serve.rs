@@ -1,20 +1,23 @@
 //! `confman serve`: runs one node until a signal stops it.
 
+use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{self, Either};
+use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle};
 
 use super::configuration::ConfigArguments;
-use super::logging::{self, Logging};
+use super::journal;
+use super::logging;
+use super::reload::{Reloader, detach};
 use crate::cli::Failure;
-use crate::cli::access::keyring;
-use crate::cli::signals::{self, Request, Signals};
+use crate::cli::signals::{self, Signals};
 use crate::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
 use crate::host::{Host, Transport};
-use crate::node::{Node, StartError, Startup};
+use crate::node::{Metrics, Node, StartError, Startup, Trouble};
 use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
 
 #[derive(clap::Args)]
@@ -38,8 +41,9 @@ master keys and the log level, and reads the TLS certificates again.";
 const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    logging::detach()?;
     let loaded = arguments.config.load()?;
-    let logging = logging::start(&loaded.log)?;
+    let logging = logging::start(&loaded.log, journal::begin(&loaded))?;
     if !loaded.ignored.is_empty() {
         tracing::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
     }
@@ -50,9 +54,10 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let actor_threads = clients.metrics().num_workers().div_ceil(PROCESSORS_PER_ACTOR_THREAD);
     let actors = start(Builder::new_multi_thread().thread_name("actors").worker_threads(actor_threads))?;
     let outcome = clients.block_on(async {
-        let signals = Signals::catch().map_err(signals::unhandled)?;
-        let tls = Tls::open(&loaded)?;
-        run_node(Reloader { arguments: &arguments.config, logging, loaded, tls }, signals, actors.handle()).await
+        let mut signals = Signals::catch().map_err(signals::unhandled)?;
+        let files = loaded.clone();
+        let Some(tls) = unless_stopped(&mut signals, detach(move || Tls::open(&files))).await else { return Ok(()) };
+        run_node(Reloader::new(&arguments.config, logging, loaded, tls?), signals, actors.handle()).await
     });
     // The remaining tasks have been told to stop, or are no longer needed.
     clients.shutdown_timeout(Duration::from_secs(1));
@@ -61,6 +66,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 }
 
 /// TLS of both ports, and to the identity providers. `None` where it is not used.
+#[derive(Clone)]
 pub(in crate::cli) struct Tls {
     http: Option<PortTls>,
     peer: Option<PeerTls>,
@@ -92,8 +98,7 @@ impl Tls {
 
     /// What would make handshakes fail.
     pub fn check(&self, config: &NodeConfig) -> Vec<Finding> {
-        let host = |address: &str| Some(address.parse::<http::Uri>().ok()?.host()?.to_owned());
-        let for_clients = host(&config.http.url).filter(|_| config.http.url.starts_with("https://"));
+        let for_clients = host_for_clients(config);
         let mut findings = Vec::from_iter(self.http.iter().flat_map(|port| port.check(for_clients.as_deref())));
         findings.extend(self.peer.iter().flat_map(|peer| peer.port.check(host(&config.peer.address).as_deref())));
         for (issuer, _) in &self.issuers {
@@ -108,46 +113,38 @@ impl Tls {
         findings
     }
 
-    fn ports(&self) -> impl Iterator<Item = &PortTls> {
+    /// Reports a certificate that no client accepts, like an expired one.
+    fn register(&self, metrics: &Metrics, config: &NodeConfig) {
+        let Some((port, host)) = self.http.clone().zip(host_for_clients(config)) else { return };
+        metrics.register_check(move || {
+            let Finding { what, .. } = port.check(Some(&host)).into_iter().find(|finding| finding.is_certain)?;
+            let detail = format!("has a certificate that clients refuse: {what}. Replace it, or correct the clock");
+            Some(Trouble::new("port-dead", detail))
+        });
+    }
+
+    pub(super) fn ports(&self) -> impl Iterator<Item = &PortTls> {
         self.http.iter().chain(self.peer.as_ref().map(|peer| &peer.port))
     }
 }
 
-/// The configuration of the running node, and how to reload it.
-struct Reloader<'a> {
-    arguments: &'a ConfigArguments,
-    logging: Logging,
-    loaded: Loaded,
-    tls: Tls,
+fn host(address: &str) -> Option<String> {
+    Some(address.parse::<http::Uri>().ok()?.host()?.to_owned())
 }
 
-impl Reloader<'_> {
-    /// Reloads the configuration, and applies the settings that can change without a restart. An invalid configuration
-    /// changes nothing.
-    fn reload(&mut self, node: &Node) {
-        self.tls.ports().for_each(|port| port.reload(true));
-        let changed = self.arguments.load().and_then(|loaded| self.logging.change(&loaded.log).map(|()| loaded));
-        let loaded = match changed {
-            Ok(loaded) => loaded,
-            Err(failure) => {
-                tracing::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
-                return;
-            }
-        };
-        node.reload_keys(loaded.node.api_keys.clone());
-        match keyring::read_file(&loaded) {
-            Ok(keys) => node.reload_master_keys(keys),
-            Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
+/// The name that clients expect in the certificate, if they use TLS.
+fn host_for_clients(config: &NodeConfig) -> Option<String> {
+    if config.http.url.starts_with("https://") { host(&config.http.url) } else { None }
+}
+
+/// Waits for files or for the resolver before the node starts. `None` if a signal stops it first.
+async fn unless_stopped<T>(signals: &mut Signals, step: impl Future<Output = T>) -> Option<T> {
+    match future::select(pin!(step), pin!(signals.next_stop())).await {
+        Either::Left((done, _)) => Some(done),
+        Either::Right((signal, _)) => {
+            tracing::info!(signal, "stopped during startup");
+            None
         }
-        node.reload_issuers(&loaded.interfaces.issuers);
-        let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
-        let keys = loaded.node.api_keys.len();
-        tracing::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
-        if !need_restart.is_empty() {
-            tracing::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
-        }
-        // The other settings stay those of the running node, for the comparison at the next reload.
-        self.loaded.log = loaded.log;
     }
 }
 
@@ -155,15 +152,9 @@ impl Reloader<'_> {
 async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Handle) -> Result<(), Failure> {
     let config = reloader.loaded.node.clone();
     let failed = |error: &dyn std::fmt::Display| Failure::failed(error.to_string());
-    // The port is checked first, because it fails fast.
-    let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
-    let (client_tls, peer_tls) = (reloader.tls.http.clone(), reloader.tls.peer.clone());
-    let (host, peers) = once_released(async || {
-        let (dir, listen, tls) = (config.data_dir.clone(), config.peer.listen.clone(), peer_tls.clone());
-        let opened = actors.spawn(async move { RealHost::open(&dir, &listen, tls).await });
-        opened.await.unwrap_or_else(|lost| Err(OpenError::System(lost.into())))
-    })
-    .await?;
+    let client_tls = reloader.tls.http.clone();
+    let opened = unless_stopped(&mut signals, open_host(&config, reloader.tls.peer.clone(), actors)).await;
+    let Some((http, host, peers)) = opened.transpose()? else { return Ok(()) };
     for port in reloader.tls.ports() {
         tokio::spawn(port.clone().follow_files());
     }
@@ -177,7 +168,12 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
         "starting"
     );
     warn_if_unencrypted(&config);
-    for Finding { what, .. } in reloader.tls.check(&config) {
+    let (tls, checked) = (reloader.tls.clone(), config.clone());
+    // The check reads token files, which the start does not need.
+    let check = tokio::time::timeout(real::STUCK_AFTER, detach(move || Ok(tls.check(&checked))));
+    let read = unless_stopped(&mut signals, future::join(check, reloader.first_master_keys())).await;
+    let Some((findings, master_keys)) = read else { return Ok(()) };
+    for Finding { what, .. } in findings.unwrap_or(Ok(Vec::new()))? {
         tracing::warn!("{what}");
     }
     let mut http_config = config.http.clone();
@@ -191,6 +187,9 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
         http_config.connections_max = connections_max;
     }
     let startup = Startup::new(&host, config.storage.reserve_bytes);
+    let journal = reloader.logging.journal.clone();
+    let startup = startup.with_journal(journal.clone());
+    logging::register(startup.metrics());
     real::register_process_metrics(startup.metrics());
     let among_actors = actors.enter();
     real::watch_runtime(startup.metrics());
@@ -212,13 +211,16 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     let startup = startup.with_issuers(reloader.tls.issuers.clone());
     let targets = reloader.loaded.hooks.clone();
     let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
-    let master_keys = keyring::read_file(&reloader.loaded);
-    let master_keys =
-        master_keys.inspect_err(|why| tracing::warn!(why, "starting without master keys, and so without secrets"));
-    let startup = startup.with_master_keys(master_keys.unwrap_or_default());
+    let startup = startup.with_master_keys(master_keys);
     let startup = startup.with_interfaces(reloader.loaded.interfaces.clone());
+    reloader.register(startup.metrics());
+    reloader.tls.register(startup.metrics(), &config);
+    real::watch_resolver(startup.metrics());
+    let watchdog = real::Watchdog::default();
+    let address = http.local_addr().map_err(|error| failed(&error))?;
+    actors.spawn(watchdog.clone().run(address, startup.metrics().clone()));
     let mut outcome = Ok(None);
-    real::serve_http(http, startup.service(), &http_config, client_tls, async {
+    real::serve_watched_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
         // clients, and a signal can stop the node.
         let starting = actors.spawn(start_node(host, config, startup.clone()));
@@ -231,13 +233,9 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
                 return tracing::info!(signal, "stopped during startup");
             }
         };
+        journal::keep_in(&reloader.loaded.node.data_dir, journal.clone());
         tracing::info!(url = http_config.url, "serving");
-        let signal = loop {
-            match signals.next().await {
-                Request::Stop(signal) => break signal,
-                Request::Reload => reloader.reload(&node),
-            }
-        };
+        let signal = reloader.serve(&node, &mut signals).await;
         node.end_watches();
         tracing::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
         outcome = Ok(Some(node));
@@ -245,9 +243,27 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     .await;
     if let Some(node) = outcome? {
         node.stop().await;
+        journal::stopped(&journal);
         tracing::info!("stopped");
     }
     Ok(())
+}
+
+/// Opens the port for clients, and the host with its port for other nodes.
+async fn open_host(
+    config: &NodeConfig,
+    peer_tls: Option<PeerTls>,
+    actors: &Handle,
+) -> Result<(TcpListener, Host, SocketAddr), Failure> {
+    // The port is checked first, because it fails fast.
+    let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
+    let (host, peers) = once_released(async || {
+        let (dir, listen, tls) = (config.data_dir.clone(), config.peer.listen.clone(), peer_tls.clone());
+        let opened = actors.spawn(async move { RealHost::open(&dir, &listen, tls).await });
+        opened.await.unwrap_or_else(|lost| Err(OpenError::System(lost.into())))
+    })
+    .await?;
+    Ok((http, host, peers))
 }
 
 /// How long a start waits for a port or for the data directory, and how often it tries.

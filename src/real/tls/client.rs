@@ -32,8 +32,13 @@ pub struct ClientTls(Arc<ClientConfig>);
 /// HTTPS with the authorities of the system, and without a client certificate.
 pub(in crate::real) fn default_tls() -> Result<ClientTls, TlsError> {
     // Reading all authorities of the system takes some milliseconds, so it is done once, and only if needed.
-    static DEFAULT: OnceLock<Result<ClientTls, TlsError>> = OnceLock::new();
-    DEFAULT.get_or_init(|| ClientTls::new(&TlsOptions::default())).clone()
+    static DEFAULT: OnceLock<ClientTls> = OnceLock::new();
+    if let Some(tls) = DEFAULT.get() {
+        return Ok(tls.clone());
+    }
+    // An error is not kept: the process may have lacked a file descriptor.
+    let tls = ClientTls::new(&TlsOptions::default())?;
+    Ok(DEFAULT.get_or_init(|| tls).clone())
 }
 
 impl ClientTls {

@@ -1,4 +1,5 @@
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
@@ -15,11 +16,12 @@ use super::expiry::{ClientExpiries, first_expiry};
 use super::explain::{explain, explain_pair};
 use super::{TlsError, authorities, certificates, private_key, provider, read};
 use crate::config::TlsConfig;
+use crate::real::detached::{Repeated, STUCK_AFTER};
 
 /// How often the files are read again.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// From this time before a certificate expires, the log has a warning every day.
-const EXPIRES_SOON: time::Duration = time::Duration::days(7);
+pub(super) const EXPIRES_SOON: time::Duration = time::Duration::days(7);
 const DAY: time::Duration = time::Duration::DAY;
 
 /// How long a refused client may take to close its connection. Less than the timeout of a handshake between nodes.
@@ -54,12 +56,16 @@ struct Shared {
     config: TlsConfig,
     current: RwLock<Current>,
     clients: ClientExpiries,
+    reads: Repeated<Result<Files, TlsError>>,
+    /// How often an operator has asked for a read.
+    requests: AtomicU64,
 }
 
 struct Current {
     /// What was read last, valid or not.
     files: Result<Files, TlsError>,
-    is_valid: bool,
+    /// Why these files cannot be used.
+    error: Option<TlsError>,
     loaded: Loaded,
     warned_at: Option<OffsetDateTime>,
 }
@@ -147,27 +153,33 @@ impl PortTls {
         let named = |error: TlsError| TlsError(format!("{}: {error}", port.setting()));
         let files = Files::read(config).map_err(named)?;
         let loaded = files.load(port, config).map_err(named)?;
-        let current = Current { files: Ok(files), is_valid: true, loaded, warned_at: None };
+        let current = Current { files: Ok(files), error: None, loaded, warned_at: None };
         Ok(PortTls(Arc::new(Shared {
             port,
             config: config.clone(),
             current: RwLock::new(current),
             clients: ClientExpiries::default(),
+            reads: Repeated::default(),
+            requests: AtomicU64::new(0),
         })))
     }
 
     /// Reads the files again. If they are invalid, the old certificate stays in use, and the log says why: once, or at
     /// each call if `repeats_errors`.
     pub fn reload(&self, repeats_errors: bool) {
+        self.install(Files::read(&self.0.config), repeats_errors);
+    }
+
+    fn install(&self, files: Result<Files, TlsError>, repeats_errors: bool) {
         let Shared { port, config, current, .. } = &*self.0;
         let setting = port.setting();
-        let files = Files::read(config);
         let mut current = current.write().expect("no code that holds this lock can panic");
-        if current.files == files && (current.is_valid || !repeats_errors) {
+        if current.files == files && (current.error.is_none() || !repeats_errors) {
             return;
         }
         let loaded = files.as_ref().map_err(Clone::clone).and_then(|files| files.load(*port, config));
-        (current.files, current.is_valid) = (files, loaded.is_ok());
+        current.files = files;
+        current.error = loaded.as_ref().err().cloned();
         match loaded {
             Ok(loaded) => {
                 let expires = loaded.expires.map(|at| at.to_string()).unwrap_or_default();
@@ -181,18 +193,39 @@ impl PortTls {
     /// Reloads the files when they change, for as long as the node runs, and warns before the certificate expires.
     pub async fn follow_files(self) {
         loop {
-            let tls = self.clone();
-            // A file may be on a slow disk.
-            let polled = tokio::task::spawn_blocking(move || {
-                tls.reload(false);
-                tls.warn_if_expiring(OffsetDateTime::now_utc());
-            });
-            if polled.await.is_err() {
-                tracing::error!("{}: the certificate is no longer read again: restart the node", self.0.port.setting());
-                return;
-            }
+            self.read_again(false).await;
+            self.warn_if_expiring(OffsetDateTime::now_utc());
             tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+
+    /// Like [`PortTls::reload`], without blocking. A read that an operator has asked for never joins an earlier one.
+    pub(crate) async fn read_again(&self, is_requested: bool) {
+        let Shared { config, reads, requests, .. } = &*self.0;
+        if is_requested {
+            requests.fetch_add(1, Ordering::Relaxed);
+            reads.abandon();
+        }
+        let request = requests.load(Ordering::Relaxed);
+        let paths = config.clone();
+        let read = reads.join_or_start(move || Files::read(&paths));
+        let files = match tokio::time::timeout(STUCK_AFTER, read.result()).await {
+            Ok(Ok(files)) => files,
+            Ok(Err(error)) => Err(TlsError(error.to_string())),
+            Err(_) => {
+                Err(TlsError(format!("reading {}, its key or its authority hangs", config.certificate.display())))
+            }
+        };
+        // A later request has newer files.
+        if request == requests.load(Ordering::Relaxed) {
+            self.install(files, is_requested);
+        }
+    }
+
+    /// Why the files that were read last are not in use.
+    pub(crate) fn file_error(&self) -> Option<String> {
+        let current = self.0.current.read().expect("no code that holds this lock can panic");
+        current.error.as_ref().map(|error| format!("{}: {error}", self.0.port.setting()))
     }
 
     fn warn_if_expiring(&self, now: OffsetDateTime) {

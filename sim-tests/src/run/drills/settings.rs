@@ -97,7 +97,20 @@ impl Model {
         let (own, keys) = (&self.nodes[&node], [admin_key("simulated", ADMIN_KEY), admin_key("second", "second-key")]);
         drill.node(node)?.reload_keys(keys[..=usize::from(own.has_more_api_keys)].to_vec());
         drill.node(node)?.reload_master_keys(master_keys(own.master_keys));
-        Ok(())
+        self.hands_over(drill).await
+    }
+
+    /// A leader without the master key hands over to a node that has it.
+    async fn hands_over(&mut self, drill: &Drill) -> Checked {
+        if self.has(self.leader, self.master_key) {
+            return Ok(());
+        }
+        sleep(SECOND * 4).await;
+        self.leader = drill.cluster.leader().ok_or("there is no leader".to_owned())?;
+        // A restarted node has the first key for a moment, so the number of changes is not known.
+        self.nodes.values_mut().for_each(|it| it.leaders_seen = 0);
+        let is_on_any = NODES.iter().any(|node| self.has(*node, self.master_key));
+        same("whether the leader has the master key", is_on_any, self.has(self.leader, self.master_key))
     }
 
     /// Each kind with its nodes.
