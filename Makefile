@@ -54,7 +54,7 @@ contract: ## A live cluster against its own OpenAPI document, with Schemathesis 
 fuzz: ## Fuzz frames, log records, snapshots, requests and imports, each for: make fuzz [TIME=60] [TARGETS="frames ..."]
 	@scripts/fuzz $(TIME) $(TARGETS)
 
-chaos: ## Real nodes under network faults and kills, by default with a fresh seed: make chaos [SEED=42] [TIME=1h]
+chaos: ## Real nodes with bad networks and sick machines, by default with a fresh seed: make chaos [SEED=42] [TIME=1h]
 	cargo build --release --locked
 	@scripts/chaos --binary "$(TARGET)/release/confman" --time $(TIME) $(if $(filter file,$(origin SEED)),,--seed $(SEED)) $(ARGS)
 

@@ -14,7 +14,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-from .faults import HOSTS, KINDS
+from . import machine
+from .faults import FAMILIES, HOSTS, KINDS
 from .measure import measure
 from .network import Network
 from .rounds import Options, run_clusters
@@ -32,7 +33,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="scripts/chaos",
         description=__doc__,
-        epilog="kinds of fault:\n" + "\n".join(f"  {name:12} {kind.__doc__}" for name, kind in KINDS.items()),
+        epilog="kinds of fault:\n" + "\n".join(f"  {name:14} {words}" for name, words in KINDS.items()),
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument
@@ -40,18 +41,33 @@ def parse() -> argparse.Namespace:
     add("--binary", type=Path, default=binary, help="default: CONFMAN_BIN, or target/release/confman")
     add("--seed", type=int, default=random.randrange(10**9), help="default: a fresh one")
     add("--time", type=duration, default="5m", help="no round begins after this time (default: 5m)")
-    add("--kinds", nargs="+", choices=KINDS, default=list(KINDS), metavar="KIND", help="only these kinds of fault")
-    add("--keep-going", action="store_true", help="continue after a broken law")
+    only = "only these kinds of fault; `networks` are those down to cut-restart, and `machines` the others"
+    add("--kinds", nargs="+", choices=[*KINDS, *FAMILIES], default=list(KINDS), metavar="KIND", help=only)
+    add("--upgrade-from", type=Path, metavar="PROGRAM", help="begin with this version, and upgrade between rounds")
+    add("--soak", action="store_true", help="one cluster with TLS and groups for the whole time; checks its memory")
+    add("--keep-going", action="store_true", help="continue after a broken law, and list all at the end")
     add("--measure", action="store_true", help="measure latency and failover at several round trips instead")
     arguments = parser.parse_args()
     arguments.binary = arguments.binary.resolve()
-    if not shutil.which(arguments.binary):
-        parser.error(f"{arguments.binary} is not a program")
+    arguments.upgrade_from = arguments.upgrade_from and arguments.upgrade_from.resolve()
+    for program in filter(None, (arguments.binary, arguments.upgrade_from)):
+        if not shutil.which(program):
+            parser.error(f"{program} is not a program")
+    arguments.kinds = [kind for name in arguments.kinds for kind in FAMILIES.get(name, [name])]
     return arguments
 
 
-async def run(arguments: argparse.Namespace, network: Network, folder: Path) -> int:
-    options = Options(arguments.binary, arguments.seed, arguments.time, arguments.kinds, arguments.keep_going)
+async def run(arguments: argparse.Namespace, network: Network, folder: Path, shim: Path | None) -> int:
+    options = Options(
+        arguments.binary,
+        arguments.seed,
+        arguments.time,
+        arguments.kinds,
+        arguments.keep_going,
+        arguments.soak,
+        arguments.upgrade_from,
+        shim,
+    )
     task = asyncio.create_task(
         measure(options.binary, network, folder) if arguments.measure else run_clusters(options, network, folder)
     )
@@ -63,7 +79,9 @@ async def run(arguments: argparse.Namespace, network: Network, folder: Path) -> 
 
 
 def work(arguments: argparse.Namespace, folder: Path) -> int:
-    for tool, package in (("ip", "iproute2"), ("setpriv", "util-linux")):
+    has_ailments = not arguments.measure and any(kind in FAMILIES["machines"] for kind in arguments.kinds)
+    tools = {"ip": "iproute2", "setpriv": "util-linux"} | ({"cc": "gcc", "mount": "mount"} if has_ailments else {})
+    for tool, package in tools.items():
         if not shutil.which(tool):
             print(f"chaos: {tool} is not installed (package {package})")
             return UNSUPPORTED
@@ -73,7 +91,7 @@ def work(arguments: argparse.Namespace, folder: Path) -> int:
         print(f"chaos: needs root or user namespaces, and access to /dev/net/tun: {error}")
         return UNSUPPORTED
     try:
-        return asyncio.run(run(arguments, network, folder))
+        return asyncio.run(run(arguments, network, folder, machine.prepare(folder) if has_ailments else None))
     finally:
         network.close()
 

@@ -43,10 +43,11 @@ class Client:
         self.network, self.node, self.tls = network, node, tls
         self.writer: asyncio.StreamWriter | None = None
         self.reader = asyncio.StreamReader()
+        self.wants_redirects = False
 
-    async def call(self, method: str, path: str, body: object = None) -> Response:
+    async def call(self, method: str, path: str, body: object = None, timeout_s: float = TIMEOUT_S) -> Response:
         try:
-            async with asyncio.timeout(TIMEOUT_S):
+            async with asyncio.timeout(timeout_s):
                 response = await self.send(method, path, body, "application/json")
                 response.body = b"".join([piece async for piece in self.pieces(response)])
                 return response
@@ -87,7 +88,8 @@ class Client:
         writer = self.writer if self.writer and not self.reader.at_eof() else await self.connect()
         content = "" if body is None else json.dumps(body)
         # A follower forwards writes that have `Authorization`.
-        head = f"{method} {path} HTTP/1.1\r\nHost: {address(self.node)}:{PORT}\r\nAuthorization: Bearer {KEY}\r\n"
+        credential = f"X-API-Key: {KEY}" if self.wants_redirects else f"Authorization: Bearer {KEY}"
+        head = f"{method} {path} HTTP/1.1\r\nHost: {address(self.node)}:{PORT}\r\n{credential}\r\n"
         if content:
             head += f"Content-Type: application/json\r\nContent-Length: {len(content)}\r\n"
         writer.write(f"{head}Accept: {accept}\r\n\r\n{content}".encode())

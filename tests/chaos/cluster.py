@@ -1,5 +1,7 @@
 """The processes of one cluster, with default settings."""
 
+import asyncio
+import json
 import shutil
 import signal
 import ssl
@@ -12,15 +14,22 @@ from .client import API, KEY, PORT, Client, Response
 from .faults import Shape
 from .history import Broken
 from .link import mesh
+from .machine import ENDS_WITH_US, Machine, master_key
 from .network import Network, address
 from .stalls import Stalls
 
 # For each step that needs no tight bound.
 PATIENCE_S = 60
+# The exit code of a node that has stopped itself.
+FATAL = 70
 
 
 def namespace(group: int) -> str:
     return f"group-{group}"
+
+
+def host_name(node: int) -> str:
+    return f"host-{node}.test"
 
 
 class Cluster:
@@ -28,12 +37,21 @@ class Cluster:
         self.binary, self.shape, self.network, self.stalls, self.folder = binary, shape, network, stalls, folder
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self.tls: ssl.SSLContext | None = None
+        self.machines: dict[int, Machine] = {}
+        # The programs of the nodes that are not upgraded yet.
+        self.old: dict[int, Path] = {}
+        self.has_shim = False
 
-    async def create(self) -> None:
+    async def create(self, shim: Path | None = None, release: Path | None = None) -> None:
+        """With the shim, nodes find each other by name, and can get ailments. With a release, they begin with it."""
+        self.has_shim = shim is not None
+        self.old = dict.fromkeys(self.shape.nodes, release) if release else {}
         (self.folder / "data").mkdir(parents=True)
         self.network.set_links(mesh(self.shape.nodes))
         if self.shape.has_tls:
             self.create_certificates()
+        for node in self.shape.nodes:
+            self.machines[node] = Machine(self.folder, node, self.files(node), shim)
         for node in self.shape.voters:
             self.start(node)
         await self.wait_ready(self.shape.voters)
@@ -45,39 +63,50 @@ class Cluster:
             await self.split(group)
 
     def create_certificates(self) -> None:
-        hosts = ",".join(map(address, self.shape.nodes))
+        hosts = ",".join(f"{address(node)}+{host_name(node)}" for node in self.shape.nodes)
         command = [str(self.binary), "tls", "new", "--authority", "tls", "--host", hosts]
         subprocess.run(command, cwd=self.folder, env={}, capture_output=True, check=True)
         self.tls = ssl.create_default_context(cafile=self.folder / "tls/authority.pem")
 
     def member(self, node: int) -> dict[str, object]:
         scheme = "https" if self.shape.has_tls else "http"
-        return {"id": node, "peer": f"{address(node)}:7500", "url": f"{scheme}://{address(node)}:{PORT}"}
+        peer = host_name(node) if self.has_shim else address(node)
+        return {"id": node, "peer": f"{peer}:7500", "url": f"{scheme}://{address(node)}:{PORT}"}
+
+    def files(self, node: int) -> dict[str, str]:
+        files = {"node.toml": self.configuration(node), "master.key": master_key("1")}
+        if self.shape.has_tls:
+            files["tls.key"] = (self.folder / f"tls/{address(node)}.key").read_text()
+        return files
 
     def configuration(self, node: int) -> str:
         host = address(node)
         tables: list[tuple[str, dict[str, object]]] = [
-            ("", {"cluster": "chaos", "node": node, "dataDir": f"data/{node}"}),
+            ("", {"cluster": "chaos", "node": node, "dataDir": f"../data/{node}"}),
             ("[http]", {"listen": f"{host}:{PORT}"}),
-            ("[peer]", {"secret": "the-secret-of-the-chaos-test"}),
+            ("[peer]", {"listen": f"{host}:7500", "secret": "the-secret-of-the-chaos-test"}),
+            ("[secrets]", {"keyFile": "master.key"}),
             ("[[auth.apiKeys]]", {"name": "chaos", "role": "admin", "key": KEY}),
             *(("[[members]]", self.member(each)) for each in self.shape.nodes if each in [node, *self.shape.voters]),
         ]
         if self.shape.has_tls:
-            tls: dict[str, object] = {"mode": "required", "certificate": f"tls/{host}.pem", "key": f"tls/{host}.key"}
-            tables += [("[http.tls]", tls), ("[peer.tls]", {**tls, "authority": "tls/authority.pem"})]
+            tls: dict[str, object] = {"mode": "required", "certificate": f"../tls/{host}.pem", "key": "tls.key"}
+            tables += [("[http.tls]", tls), ("[peer.tls]", {**tls, "authority": "../tls/authority.pem"})]
         return "\n".join(
             f"{title}\n" + "".join(f"{name} = {value!r}\n" for name, value in table.items()) for title, table in tables
         )
 
     def start(self, node: int) -> None:
-        file = self.folder / f"node-{node}.toml"
-        file.write_text(self.configuration(node))
-        command = ["setpriv", "--pdeathsig", "KILL", str(self.binary), "serve", "--config", str(file)]
-        with file.with_suffix(".log").open("ab") as log, self.network.on(node):
-            self.processes[node] = subprocess.Popen(
-                command, executable=shutil.which("setpriv"), env={}, stdin=subprocess.DEVNULL, stdout=log, stderr=log
-            )
+        with self.network.on(node):
+            self.processes[node] = self.machines[node].run(self.old.get(node, self.binary))
+
+    async def upgrade_next(self) -> int:
+        node = min(self.old)
+        await self.stop(node)
+        del self.old[node]
+        self.start(node)
+        await self.wait_ready([node])
+        return node
 
     def kill(self, *nodes: int) -> None:
         for node in nodes:
@@ -96,21 +125,31 @@ class Cluster:
         async def obstacle() -> str | None:
             return f"node {node} still runs" if process.poll() is None else None
 
-        await self.stalls.wait("clean stop", PATIENCE_S, obstacle)
+        try:
+            await self.stalls.wait("clean stop", PATIENCE_S, obstacle)
+        except Broken:
+            self.kill(node)
+            raise
         if process.returncode == 0:
             del self.processes[node]
         self.check_alive()
 
     def check_alive(self) -> None:
-        for node, process in self.processes.items():
-            if process.poll() is not None:
-                last = (self.folder / f"node-{node}.log").read_text().strip().rpartition("\n")[2]
+        for node, process in list(self.processes.items()):
+            if process.poll() is None:
+                continue
+            del self.processes[node]
+            machine = self.machines[node]
+            if not (process.returncode == FATAL and machine.ailment and machine.ailment.may_end_node):
+                last = machine.log.read_text(errors="replace").strip().rpartition("\n")[2]
                 raise Broken(f"survival: node {node} ended with code {process.returncode}: {last}")
 
     def close(self) -> None:
         for process in self.processes.values():
             process.kill()
             process.wait()
+        for machine in self.machines.values():
+            machine.close()
         shutil.rmtree(self.folder / "data", ignore_errors=True)
 
     def client(self, node: int) -> Client:
@@ -119,6 +158,26 @@ class Cluster:
     async def call(self, node: int, method: str, path: str, body: object = None) -> Response:
         with closing(self.client(node)) as client:
             return await client.call(method, path, body)
+
+    async def status(self, host: int, nodes: list[int]) -> Any:
+        """The JSON of `confman status` with the addresses of these nodes, or its error as text."""
+        output, error = await asyncio.to_thread(self.run_status(host, nodes).communicate)
+        return json.loads(output) if '"alarms"' in output else f"status fails: {output}{error}"
+
+    def run_status(self, host: int, nodes: list[int]) -> subprocess.Popen[str]:
+        addresses = ",".join(str(self.member(node)["url"]) for node in nodes)
+        environment = {"CONFMAN_KEY": KEY, "CONFMAN_ADDRESS": addresses}
+        if self.shape.has_tls:
+            environment["CONFMAN_CA"] = str(self.folder / "tls/authority.pem")
+        with self.network.on(host):
+            return subprocess.Popen(
+                [*ENDS_WITH_US, self.binary, "status", "--output", "json"],
+                executable=shutil.which("setpriv"),
+                env=environment,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+            )
 
     async def insist(self, node: int, method: str, path: str, body: object = None) -> Any:
         """Repeats a request until it succeeds, and returns its JSON."""

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
 
+from .ailments import AILMENTS, Ailment, slow_log
 from .link import Link, Links, mesh
 
 HOSTS = [1, 2, 3, 4, 5, 6]
@@ -41,6 +42,7 @@ class Plan:
 
     majority: list[int]
     links: Links
+    kind: str = ""
     words: list[str] = field(default_factory=list)
     killed: set[int] = field(default_factory=set)
     frozen: set[int] = field(default_factory=set)
@@ -48,6 +50,12 @@ class Plan:
     restarted: set[int] = field(default_factory=set)
     # A node, and the bytes that it misses before the round.
     backlog: tuple[int, int] | None = None
+    sick: dict[int, Ailment] = field(default_factory=dict)
+
+    def ended(self) -> set[int]:
+        """The nodes whose processes may not survive the round."""
+        sick = {node for node, ailment in self.sick.items() if ailment.stops or ailment.may_end_node}
+        return self.killed | self.crashed | self.restarted | sick | ({self.backlog[0]} if self.backlog else set())
 
     def around(self, node: int, others: list[int] | None = None) -> list[Link]:
         """Both directions between a node and some others, by default all."""
@@ -61,7 +69,8 @@ class Plan:
         """The running nodes that have a reliable link to each possible leader."""
         running = [node for node in shape.nodes if node not in self.killed | self.frozen]
         leaders = [node for node in shape.voters if node in running and self.has_quorum(node, shape, running)]
-        return [node for node in running if all(link.is_reliable() for link in self.around(node, leaders))]
+        able = [node for node in running if node not in self.sick or self.sick[node].keeps_up]
+        return [node for node in able if all(link.is_reliable() for link in self.around(node, leaders))]
 
     def has_quorum(self, node: int, shape: Shape, running: list[int]) -> bool:
         voters = [other for other in shape.voters if other in running]
@@ -173,9 +182,13 @@ def cut_restart(plan: Plan, node: int, random: Random) -> str:
 
 OF_LINKS = (partition, one_way, partial, slow, thin, backlog, loss, large, flap)
 OF_PROCESSES = (kill, crash, freeze, restart, cut_restart)
-KINDS: dict[str, Callable[[Plan, int, Random], str]] = {
+FAULTS: dict[str, Callable[[Plan, int, Random], str]] = {
     kind.__name__.replace("_", "-"): kind for kind in OF_LINKS + OF_PROCESSES
 }
+SLOW_MAJORITY = "slow-majority"
+KINDS = {name: kind.__doc__ for name, kind in [*FAULTS.items(), *AILMENTS.items()]}
+KINDS[SLOW_MAJORITY] = "each sync of the logs of a majority takes 600 ms"
+FAMILIES = {"networks": list(FAULTS), "machines": [*AILMENTS, SLOW_MAJORITY]}
 
 
 def draw(random: Random, shape: Shape, kinds: list[str], leaders: list[int]) -> Plan:
@@ -184,10 +197,26 @@ def draw(random: Random, shape: Shape, kinds: list[str], leaders: list[int]) -> 
     if random.random() < 0.7:
         voters.sort(key=lambda node: node != leader)
     minority = len(voters) // 2
-    plan, first = Plan(voters[minority:], mesh(shape.nodes)), random.choice(kinds)
+    first = random.choice(kinds)
+    plan = Plan(voters[minority:], mesh(shape.nodes), first)
+    if first not in FAULTS:
+        for node in plan.majority if first == SLOW_MAJORITY else voters[:minority] + shape.learners:
+            ailment = plan.sick[node] = draw_ailment(random, shape, first)
+            plan.restarted.update([node] if ailment.restarts else [])
+            more = " and restarts" * ailment.restarts + " and stops" * ailment.stops
+            plan.words.append(f"{'leader' if node in leaders else 'node'} {node} {ailment.words}{more}")
+        return plan
+    kinds = [kind for kind in kinds if kind in FAULTS]
     faults = [(node, random.choice([first, random.choice(kinds)])) for node in voters[:minority] + shape.learners]
     if "slow" in kinds and all(kind != "slow" for _, kind in faults) and random.random() < 0.25:
         faults.append((plan.majority[0], "slow"))
     for node, kind in faults:
-        plan.words.append(f"{'leader' if node in leaders else 'node'} {node} {KINDS[kind](plan, node, random)}")
+        plan.words.append(f"{'leader' if node in leaders else 'node'} {node} {FAULTS[kind](plan, node, random)}")
     return plan
+
+
+def draw_ailment(random: Random, shape: Shape, kind: str) -> Ailment:
+    while True:
+        ailment = slow_log(random) if kind == SLOW_MAJORITY else AILMENTS[kind](random)
+        if shape.has_tls or not ailment.file or ailment.file[0] != "tls.key":
+            return ailment

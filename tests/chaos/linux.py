@@ -5,8 +5,10 @@ import fcntl
 import os
 import struct
 
+CLONE_NEWNS = 0x00020000
 CLONE_NEWUSER = 0x10000000
 CLONE_NEWNET = 0x40000000
+MS_REMOUNT = 32
 PR_SET_PDEATHSIG = 1
 TUNSETIFF = 0x400454CA
 IFF_TUN = 0x0001
@@ -15,7 +17,7 @@ IFF_NO_PI = 0x1000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
-def call(name: str, *arguments: int) -> None:
+def call(name: str, *arguments: int | bytes | None) -> None:
     if getattr(LIBC, name)(*arguments) != 0:
         code = ctypes.get_errno()
         raise OSError(code, os.strerror(code), name)

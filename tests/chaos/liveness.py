@@ -35,7 +35,8 @@ def last_upset(history: History, majority: list[int], start: float, now: float, 
             if not ends or stalls.exceeds(before, after, PAUSE_S):
                 upsets.append((after, f"no {name} for {after - before:.0f} s"))
     for old, new in pairwise(sorted(history.writes, key=lambda write: write.change.revision)):
-        if old.change.revision.term != new.change.revision.term and not stalls.excused(old.start, new.end):
+        is_new_term = new.end >= start and old.change.revision.term != new.change.revision.term
+        if is_new_term and not stalls.excused(old.start, new.end):
             upsets.append((new.end, f"yet another election, before {new.change.revision}"))
     return max(upsets)
 

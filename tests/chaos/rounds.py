@@ -1,5 +1,6 @@
 """Runs one cluster after the other, each for some rounds of faults, and reports."""
 
+import itertools
 import shutil
 import time
 from contextlib import ExitStack, closing
@@ -8,15 +9,20 @@ from pathlib import Path
 from pprint import pformat
 from random import Random
 
-from . import faults
+from . import faults, soak
+from .client import API
 from .cluster import Cluster
 from .history import Broken
+from .link import mesh
 from .network import Network
 from .stalls import Stalls
 from .trial import Trial
 from .workload import Workload
 
 ROUNDS_PER_CLUSTER = 8
+# In a soak, the rounds between two steps of the upgrade.
+ROUNDS_PER_UPGRADE = 3
+DRAWS_MAX = 500
 
 
 @dataclass(frozen=True)
@@ -26,6 +32,56 @@ class Options:
     time_s: int
     kinds: list[str]
     keeps_going: bool
+    soaks: bool
+    release: Path | None
+    shim: Path | None
+
+    def flags(self) -> str:
+        """Those that change the faults of a seed."""
+        kinds = "" if self.kinds == list(faults.KINDS) else f" --kinds {' '.join(self.kinds)}"
+        upgrade = f" --upgrade-from {self.release}" if self.release else ""
+        return kinds + upgrade + (f" --soak --time {self.time_s}" if self.soaks else "")
+
+
+class Upgrade:
+    """Replaces the old version node by node, and then enables the new formats."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.is_finished = cluster, not cluster.old
+
+    async def step(self) -> None:
+        if self.cluster.old:
+            print(f"  node {await self.cluster.upgrade_next()} is upgraded")
+        elif not self.is_finished:
+            await self.cluster.insist(1, "POST", f"{API}/cluster/finish-upgrade")
+            self.is_finished = True
+            print("  the upgrade is finished")
+
+
+class Dealer:
+    """Draws the faults of each round. A soak gets each kind once, before it gets one again."""
+
+    def __init__(self, options: Options, cluster: Cluster, random: Random) -> None:
+        self.options, self.cluster, self.random = options, cluster, random
+        self.dealt: set[str] = set()
+
+    async def deal(self, witnesses: set[int]) -> faults.Plan:
+        shape, leaders = self.cluster.shape, await self.cluster.leaders()
+        for _ in range(2):
+            for _ in range(DRAWS_MAX):
+                plan = faults.draw(self.random, shape, self.options.kinds, leaders)
+                if plan.kind not in self.dealt and not plan.ended() & witnesses and self.fits_versions(plan):
+                    self.dealt.update([plan.kind] if self.options.soaks else [])
+                    return plan
+            self.dealt.clear()
+        return faults.Plan(shape.voters, mesh(shape.nodes), words=["no fault of these kinds is possible now"])
+
+    def fits_versions(self, plan: faults.Plan) -> bool:
+        """An old version makes no promise about a sick machine, or about a slow majority. It passes on no new alarm."""
+        old = set(self.cluster.old)
+        if not old or not plan.sick:
+            return True
+        return plan.kind != faults.SLOW_MAJORITY and not old & set(plan.sick) and not old >= set(plan.majority)
 
 
 async def run_clusters(options: Options, network: Network, folder: Path) -> bool:
@@ -36,19 +92,20 @@ async def run_clusters(options: Options, network: Network, folder: Path) -> bool
     failures: list[str] = []
     while True:
         random = Random(seed)
-        next_seed, shape = random.randrange(10**9), faults.Shape.draw(random)
+        next_seed, shape = random.randrange(10**9), soak.SHAPE if options.soaks else faults.Shape.draw(random)
         print(f"chaos: seed {seed}: {shape}")
         cluster = Cluster(options.binary, shape, network, stalls, folder / f"seed-{seed}")
         if broken := await run_cluster(options, cluster, random, deadline):
-            failures.append(f"seed {seed}: {broken[0]}")
-            kinds = "" if options.kinds == list(faults.KINDS) else f" --kinds {' '.join(options.kinds)}"
-            print(f"chaos: logs in {cluster.folder}; the same faults: scripts/chaos --seed {seed}{kinds}")
+            failures += [f"seed {seed}: {violation}" for violation in broken]
+            print(f"chaos: logs in {cluster.folder}; the same faults: scripts/chaos --seed {seed}{options.flags()}")
         else:
             shutil.rmtree(cluster.folder)
         seed, now = next_seed, time.monotonic()
         if now >= deadline or (failures and not options.keeps_going):
             break
     times = f"{now - start:.0f} s, of which {stalls.excused(start, now):.0f} s were excused for stalls of the machine"
+    if len(failures) > 1:
+        print(f"chaos: {len(failures)} violations in {times}:", *failures, sep="\n  ")
     print(f"chaos: FAILED, {failures[0]}" if failures else f"chaos: GOOD, seed {options.seed}, {times}")
     return not failures
 
@@ -58,39 +115,55 @@ async def run_cluster(options: Options, cluster: Cluster, random: Random, deadli
     trial = Trial(cluster, workloads)
     reported: list[str] = []
 
-    def report() -> None:
+    def report(when: str) -> None:
         for violation in trial.broken[len(reported) :]:
             print(f"    BROKEN {violation}")
-            reported.append(violation)
+            reported.append(f"{violation} [{when}]")
             (cluster.folder / "broken.txt").write_text("\n".join([*reported, ""]))
 
+    when = "at the start"
     with closing(cluster), ExitStack() as clients:
         try:
-            await cluster.create()
+            await cluster.create(options.shim, options.release)
             for workload in workloads:
                 await clients.enter_context(closing(workload)).start()
             await trial.become_current("start", cluster.shape.nodes)
-            for number in range(1, ROUNDS_PER_CLUSTER + 1):
-                await run_round(
-                    trial, number, faults.draw(random, cluster.shape, options.kinds, await cluster.leaders())
-                )
-                report()
+            soaking = soak.Soak(cluster, workloads, deadline) if options.soaks else None
+            dealer, upgrade = Dealer(options, cluster, random), Upgrade(cluster)
+            for number in itertools.count(1) if soaking else range(1, ROUNDS_PER_CLUSTER + 1):
+                when = f"round {number}"
+                try:
+                    if not soaking or number % ROUNDS_PER_UPGRADE == 1:
+                        await upgrade.step()
+                    plan = await dealer.deal(await soaking.witnesses() if soaking else set())
+                    when += f": {', '.join(plan.words)}"
+                    await run_round(trial, when, plan)
+                except Broken as broken:
+                    if not options.keeps_going:
+                        raise
+                    trial.broken.append(str(broken))
+                    await trial.revive()
+                report(when)
                 if time.monotonic() >= deadline or (trial.broken and not options.keeps_going):
                     break
+            when = "at the end"
+            trial.broken += soaking.finish() if soaking else []
+            while not upgrade.is_finished:
+                await upgrade.step()
             await trial.finish()
         except Broken as broken:
             trial.broken.append(str(broken))
-    report()
+    report(when)
     if trial.broken:
         histories = pformat([workload.history for workload in workloads], width=240)
         offset = time.time() - time.monotonic()
         (cluster.folder / "histories.txt").write_text(f"Add {offset:.3f} to get Unix times.\n{histories}\n")
-    return trial.broken
+    return reported
 
 
-async def run_round(trial: Trial, number: int, plan: faults.Plan) -> None:
+async def run_round(trial: Trial, title: str, plan: faults.Plan) -> None:
     start = time.monotonic()
-    print(f"  {time.strftime('%H:%M:%SZ', time.gmtime())} round {number}: {', '.join(plan.words)}", end="")
+    print(f"  {time.strftime('%H:%M:%SZ', time.gmtime())} {title}", end="")
     try:
         await trial.round(plan)
     finally:

@@ -9,6 +9,7 @@ from itertools import islice
 from . import liveness, safety
 from .client import API
 from .cluster import PATIENCE_S, Cluster
+from .examination import Examination
 from .faults import Plan
 from .history import Broken
 from .link import mesh
@@ -16,11 +17,12 @@ from .workload import Workload
 
 
 class Trial:
-    """Collects violations in `broken`. Raises Broken for one after which the cluster is of no further use."""
+    """Collects violations in `broken`. Raises Broken for one that ends the round."""
 
     def __init__(self, cluster: Cluster, workloads: list[Workload]) -> None:
         self.cluster, self.workloads = cluster, workloads
         self.shape, self.network, self.stalls = cluster.shape, cluster.network, cluster.stalls
+        self.examination = Examination(cluster, workloads)
         self.broken: list[str] = []
 
     def note(self, workload: Workload, *laws: Iterable[str]) -> None:
@@ -35,6 +37,8 @@ class Trial:
     async def round(self, plan: Plan) -> None:
         start, reachable = time.monotonic(), plan.reachable(self.shape)
         await self.inject(plan)
+        provocations = (self.examination.provoke(*each, writer=plan.majority[0]) for each in plan.sick.items())
+        await asyncio.gather(*map(self.attempt, provocations))
         checks = [self.serves(workload, plan.majority) for workload in self.workloads]
         checks += [self.serves_after_restart(node) for node in plan.restarted]
         if plan.backlog and plan.backlog[0] in reachable:
@@ -43,13 +47,25 @@ class Trial:
         await asyncio.gather(*map(self.attempt, checks))
         if len(self.broken) == count:
             await self.attempt(self.become_current("catch-up", reachable))
+        if plan.sick:
+            await self.examine(plan)
         self.cluster.check_alive()
         try:
-            await self.heal(plan)
+            await self.heal()
+            for workload in self.workloads:
+                await self.attempt(self.examination.has_right_time(workload))
         finally:
             for workload in self.workloads:
                 laws = (liveness.honest_age, liveness.readiness)
                 self.note(workload, *(law(workload.history, start, self.stalls) for law in laws))
+
+    async def examine(self, plan: Plan) -> None:
+        host = plan.majority[0]
+        checks = [self.examination.serves_new_clients(workload, host) for workload in self.workloads]
+        await asyncio.gather(*map(self.attempt, [*checks, self.examination.is_diagnosed(plan.sick, host)]))
+        for node, ailment in plan.sick.items():
+            if ailment.stops:
+                await self.cluster.stop(node)
 
     async def inject(self, plan: Plan) -> None:
         if plan.backlog:
@@ -58,6 +74,8 @@ class Trial:
         self.network.set_links(plan.links)
         for node in plan.frozen:
             self.cluster.processes[node].send_signal(signal.SIGSTOP)
+        for node, ailment in plan.sick.items():
+            self.cluster.machines[node].afflict(ailment, self.cluster.processes[node])
         self.cluster.kill(*plan.killed, *plan.crashed)
         for node in plan.restarted:
             await self.cluster.stop(node)
@@ -71,13 +89,25 @@ class Trial:
             await workload.write_ballast(writer, size // len(workloads))
             await workload.write_once(writer)
 
-    async def heal(self, plan: Plan) -> None:
+    async def heal(self) -> None:
         self.network.set_links(mesh(self.shape.nodes))
-        for node in plan.frozen:
-            self.cluster.processes[node].send_signal(signal.SIGCONT)
-        for node in plan.killed:
-            self.cluster.start(node)
+        for node, machine in self.cluster.machines.items():
+            process = self.cluster.processes.get(node)
+            machine.cure(process)
+            if process:
+                process.send_signal(signal.SIGCONT)
+            else:
+                self.cluster.start(node)
         await self.become_current("recovery without faults", self.shape.nodes, PATIENCE_S)
+
+    async def revive(self) -> None:
+        """Ends the faults of a round that was cut short, and restarts the nodes if they do not recover."""
+        try:
+            await self.heal()
+        except Broken as broken:
+            self.broken.append(str(broken))
+            self.cluster.kill(*self.cluster.processes)
+            await self.heal()
 
     async def serves(self, workload: Workload, majority: list[int]) -> None:
         start = time.monotonic()
@@ -139,6 +169,8 @@ class Trial:
             return next((problem for status in statuses for problem in safety.agreement(status)), None)
 
         await self.stalls.wait("agreement", PATIENCE_S, obstacle)
+        if self.cluster.has_shim:
+            await self.examination.is_diagnosed({}, host=1)
 
     async def is_safe(self, workload: Workload) -> None:
         history = workload.history

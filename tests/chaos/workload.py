@@ -40,6 +40,7 @@ class Workload:
         self.cluster, self.group, self.random = cluster, group, random
         self.entries = f"{API}/config/{namespace(group)}"
         self.key = f"{self.entries}/register"
+        self.secret = f"{self.entries}/secret"
         self.history = History()
         self.tasks: list[asyncio.Task[None]] = []
         self.is_writing = True
@@ -48,6 +49,7 @@ class Workload:
     async def start(self) -> None:
         nodes = self.cluster.shape.nodes
         origin = (await self.cluster.insist(1, "PUT", f"{self.entries}/origin", {"value": ""}))["revision"]
+        await self.cluster.insist(1, "PUT", self.secret, {"value": "first", "secret": True})
         await self.write_once(1)
         steps = [(self.write, PAUSE_S), (self.read, PAUSE_S), (self.read_eventual, EVENTUAL_PAUSE_S)]
         clients = [self.repeat(node, *step) for node in nodes for step in steps]

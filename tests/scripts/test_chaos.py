@@ -11,7 +11,7 @@ from typing import Any
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
-from chaos import faults, liveness, safety
+from chaos import ailments, faults, health, liveness, safety
 from chaos.history import ABSENT, Change, History, Operation, Revision
 from chaos.link import Link, mesh
 from chaos.stalls import RECOVERY_S, Stalls
@@ -152,6 +152,24 @@ class Liveness(Recorded):
         stalls, now = Stalls(), time.monotonic()
         stalls.probing_since[1] = now - 10
         self.assertFalse(stalls.exceeds(now - 11, now, 2))
+
+
+class Health(unittest.TestCase):
+    def test_status_must_name_the_sick_node_with_its_cause_and_no_other(self) -> None:
+        sick = {2: ailments.full_disk(Random(1))}
+        right = ("disk-full", 2)
+        for alarms, count in (([right], 0), ([], 1), ([("no-progress", 2)], 1), ([right, ("disk-slow", 1)], 1)):
+            status = {"nodes": [], "alarms": [{"kind": kind, "nodes": [node]} for kind, node in alarms]}
+            self.assertEqual(len(list(health.diagnosis(status, sick))), count, alarms)
+
+    def test_log_time_is_near_the_real_time(self) -> None:
+        found = [any(health.log_time("1970-01-01T01:00:00.000Z", now, now + 1)) for now in (3500, 3600, 3700)]
+        self.assertEqual(found, [True, False, True])
+
+    def test_memory_may_have_peaks_but_no_trend_and_no_restart(self) -> None:
+        peaks, trend, ended = [100, 100, 400] * 30, range(100, 140), [100] * 80 + [0]
+        found = [any(health.flat_memory([mib << 20 for mib in run], 1)) for run in (peaks, trend, ended)]
+        self.assertEqual(found, [False, True, True])
 
 
 class Faults(unittest.TestCase):
