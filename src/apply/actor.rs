@@ -1,3 +1,5 @@
+mod upkeep;
+
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -167,21 +169,6 @@ impl ApplyHandle {
         self.ask(|reply| Msg::Cut { time, reply }).await?
     }
 
-    /// Writes the state to disk. Otherwise the next start may have to apply the last log entries again, or to install a
-    /// snapshot if the log no longer has them.
-    pub async fn persist(&self, host: &Host) -> Result<(), StoreError> {
-        let store = lock(&self.published).store.clone();
-        // A closed store is opened again after a failure. Its last entries are still in the log.
-        let Some(store) = store else { return Ok(()) };
-        host.offload(Work::Read, move || store.store.persist()).await
-    }
-
-    /// See [`Store::shred`](crate::host::Store::shred). The published view is an open one until the next entry.
-    pub(crate) async fn shred(&self, host: &Host) -> Result<bool, StoreError> {
-        let Some(store) = lock(&self.published).store.clone() else { return Ok(false) };
-        host.offload(Work::Read, move || store.store.shred()).await
-    }
-
     /// Replaces the whole state with a snapshot: fills a new store, checks it against its state hash, and makes it the
     /// current one. `membership` is from [`ApplyHandle::snapshot_view`]. After [`ApplyError::NotCommitted`], the state
     /// is unchanged and the call can be repeated.
@@ -272,6 +259,8 @@ enum Msg {
         of: u64,
         rows: Result<Option<CurrentRows>, StoreError>,
     },
+    /// Replaces the published view, which keeps old files of the store.
+    Republish,
     Scrub {
         reply: oneshot::Sender<bool>,
     },
@@ -345,6 +334,8 @@ impl Actor {
                     let _ = reply.send(());
                 }
                 Msg::Loaded { of, rows } => self.loaded(of, rows).await,
+                Msg::Republish if self.machine.is_some() && self.failed.is_none() => self.publish(),
+                Msg::Republish => {}
                 Msg::Scrub { reply } => drop(reply.send(self.scrub().await)),
                 Msg::Fork { group, feeder, reply }
                     if self.machine.is_some() && self.failed.is_none() && self.alarm.is_none() =>

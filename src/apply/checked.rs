@@ -23,6 +23,21 @@ impl CheckedView {
         let (store, expected) = (view.store_name().to_owned(), view.state_hash());
         CheckedView { group, store, view: view.stored(), expected, sum: Mutex::new(0), damage }
     }
+
+    fn count(&self, is_end: bool, rows: Vec<Row>) -> Result<Vec<Row>, StoreError> {
+        let mut sum = self.sum.lock().expect("nothing panics while it holds this lock");
+        for (key, value) in &rows {
+            if space_of(self.group, key) != Some(Space::Meta) {
+                *sum = sum.wrapping_add(row_hash(key, value));
+            }
+        }
+        if is_end && *sum != self.expected {
+            let what = format!("the state hash of its rows is {:032x}, but should be {:032x}", *sum, self.expected);
+            let what = self.damage.get_or_init(|| what).clone();
+            return Err(StoreError::new(&self.store, what));
+        }
+        Ok(rows)
+    }
 }
 
 impl StoreView for CheckedView {
@@ -32,17 +47,11 @@ impl StoreView for CheckedView {
 
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
         let rows = self.view.scan(range, limit, direction)?;
-        let mut sum = self.sum.lock().expect("nothing panics while it holds this lock");
-        for (key, value) in &rows {
-            if space_of(self.group, key) != Some(Space::Meta) {
-                *sum = sum.wrapping_add(row_hash(key, value));
-            }
-        }
-        if rows.len() < limit && *sum != self.expected {
-            let what = format!("the state hash of its rows is {:032x}, but should be {:032x}", *sum, self.expected);
-            let what = self.damage.get_or_init(|| what).clone();
-            return Err(StoreError::new(&self.store, what));
-        }
-        Ok(rows)
+        self.count(rows.len() < limit, rows)
+    }
+
+    fn scan_bytes(&self, range: &KeyRange, limit: usize, bytes_max: usize) -> Result<Vec<Row>, StoreError> {
+        let rows = self.view.scan_bytes(range, limit, bytes_max)?;
+        self.count(rows.is_empty(), rows)
     }
 }

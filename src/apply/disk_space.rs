@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use super::ApplyHandle;
 use crate::base::limits::limits;
 use crate::host::Host;
 
@@ -8,6 +9,8 @@ limits! {
     CHECK_INTERVAL: Duration = Duration::from_millis(200);
     /// How often a failed operation of the store is repeated while there is enough disk space.
     RETRIES_MAX: u32 = 10;
+    /// The pause after measuring the state, in multiples of the time that it took.
+    MEASURE_PAUSE_FACTOR: u32 = 10;
 }
 
 /// Prevents the store from filling the disk. An engine cannot recover if the disk becomes full during its own work.
@@ -78,6 +81,36 @@ impl DiskSpace {
         if warned {
             tracing::info!("the disk has space again: {who} continues");
         }
+    }
+
+    /// Waits until a snapshot of the state fits. The state shrinks in the meantime if history is removed.
+    pub(crate) async fn wait_for_snapshot(&self, apply: &ApplyHandle) {
+        let clock = &self.host.clock;
+        let (mut needed, mut measured, mut measure_at, mut warned) = (0, None, clock.now(), false);
+        loop {
+            let (began, state_hash) = (clock.now(), apply.status().state_hash);
+            if measured != Some(state_hash) && began >= measure_at {
+                // The build meets the same error, and handles it.
+                needed = apply.measure(&self.host).await.unwrap_or_default();
+                measured = Some(state_hash);
+                measure_at = clock.now().after(clock.now().since(began) * MEASURE_PAUSE_FACTOR.get());
+            }
+            if self.room_bytes().await > needed {
+                break;
+            }
+            if !std::mem::replace(&mut warned, true) {
+                tracing::warn!(needed, "the disk is full: building a snapshot waits for space");
+            }
+            self.pause().await;
+        }
+        if warned {
+            tracing::info!("the disk has space again: building a snapshot continues");
+        }
+    }
+
+    /// How much can be written before the store has to wait. An unknown free space stops no work.
+    pub(crate) async fn room_bytes(&self) -> u64 {
+        self.host.files.free_bytes().await.map_or(u64::MAX / 2, |free| free.saturating_sub(self.floor_bytes))
     }
 
     /// Whether there is currently enough space for the store.

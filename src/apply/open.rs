@@ -38,6 +38,10 @@ impl StoreView for LeasedView {
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
         self.view.scan(range, limit, direction)
     }
+
+    fn scan_bytes(&self, range: &KeyRange, limit: usize, bytes_max: usize) -> Result<Vec<Row>, StoreError> {
+        self.view.scan_bytes(range, limit, bytes_max)
+    }
 }
 
 /// The stores of a group, and the name of the current one.
@@ -143,11 +147,16 @@ impl StoreSet {
     }
 
     async fn open(&self, name: &str) -> Result<Loaded, Unusable> {
-        let store = self.open_store(name).await?;
+        // Opening deletes the files of an interrupted merge, which may be what fills the disk.
+        let early = if self.disk_space.is_sufficient().await { None } else { self.host.stores.open(name).await.ok() };
+        let store = match early {
+            Some(store) => Arc::new(OpenStore { name: name.to_owned(), store }),
+            None => self.open_store(name).await?,
+        };
         self.load(store).await
     }
 
-    /// An engine cannot open a store while the disk is full, even if the store is valid.
+    /// An engine may fail to open a store while the disk is full, even if the store is valid.
     async fn open_store(&self, name: &str) -> Result<Arc<OpenStore>, StoreError> {
         loop {
             self.disk_space.wait().await;

@@ -87,6 +87,13 @@ pub trait Store: Send + Sync {
     fn shred(&self) -> Result<bool, StoreError> {
         self.persist().map(|()| true)
     }
+
+    /// Like [`Store::shred`], as far as that leaves `spare_bytes` of the disk free. `state_bytes` is the size of all rows.
+    /// Returns false if another call may free more.
+    #[doc(hidden)]
+    fn reclaim(&self, _state_bytes: u64, _spare_bytes: u64) -> Result<bool, StoreError> {
+        Ok(true)
+    }
 }
 
 /// A readable state of a store. Reads are short and bounded.
@@ -94,6 +101,12 @@ pub trait StoreView: Send + Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError>;
     /// At most `limit` rows of `range`, starting at the end that `direction` names.
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError>;
+    /// A forward scan that may end early, once its values exceed `bytes_max`. Only an empty result ends the range.
+    #[doc(hidden)]
+    fn scan_bytes(&self, range: &KeyRange, limit: usize, _bytes_max: usize) -> Result<Vec<Row>, StoreError> {
+        self.scan(range, limit, Direction::Forward)
+    }
+
     /// Like a forward scan without copies, if the view has these keys in memory. A value that it lacks there is `None`.
     fn borrow_rows(&self, _range: &KeyRange, _limit: usize) -> Option<Vec<RowRef<'_>>> {
         None

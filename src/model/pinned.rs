@@ -11,9 +11,9 @@ use super::repair::RevertMark;
 use super::resource::{declaration, decode, encode};
 use super::rollout::Rollout;
 use super::{
-    Action, ApiKeyState, ApprovalTerms, ApprovingKey, AuditEvent, CanaryMark, Condition, Connections, Digest, Edits,
-    EndedHook, Erasure, FailedChange, Fingerprint, HeirRules, Inheritance, Key, Keyring, Limits, NamespaceState,
-    Resource, ResourceKind, RolloutPlan, SigningSecret, Take,
+    Action, ApiKeyState, ApprovalTerms, ApprovingKey, AuditEvent, CanaryMark, ClusterEvent, Condition, Connections,
+    Digest, Edits, EndedHook, Erasure, FailedChange, Fingerprint, HeirRules, Inheritance, Key, Keyring, Limits,
+    NamespaceState, Resource, ResourceKind, RolloutPlan, SigningSecret, Take,
 };
 use crate::base::WallTime;
 use crate::base::pins::Pins;
@@ -65,6 +65,7 @@ fn resources() {
         pins.check::<HeirRules>("HeirRules");
         pins.check::<EndedHook>("EndedHook");
         pins.check::<CanaryMark>("CanaryMark");
+        pins.check::<ClusterEvent>("ClusterEvent");
 
         check_bodies::<Policy>(pins);
         check_bodies::<ChangeRequest>(pins);
@@ -80,6 +81,8 @@ fn resources() {
         check_bodies::<EndedHook>(pins);
         check_bodies::<CanaryMark>(pins);
         check_bodies::<RevertMark>(pins);
+        check_bodies::<ClusterEvent>(pins);
+        check_bodies::<super::Requester>(pins);
         for kind in ResourceKind::all() {
             pins.require(&format!("Body.{}", kind.byte));
         }

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::latest::{ChangeRequest, ClosedChange, HeirPolicies, Hook, Op, OpenChange, Policy, View};
 use super::repair::RevertMark;
 use super::{
-    Action, CanaryMark, Digest, EndedHook, Erasure, FailedChange, Grants, HeirRules, Inheritance, Keyring, Missing,
-    Namespace, Role, Routes, codec,
+    Action, CanaryMark, ClusterEvent, Digest, EndedHook, Erasure, FailedChange, Grants, HeirRules, Inheritance,
+    Keyring, Missing, Namespace, Requester, Role, Routes, codec,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
@@ -31,6 +31,8 @@ static KINDS: &[Declared] = &[
     declared::<EndedHook>(),
     declared::<CanaryMark>(),
     declared::<RevertMark>(),
+    declared::<ClusterEvent>(),
+    declared::<Requester>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

@@ -8,14 +8,14 @@ use futures_util::{StreamExt, TryFutureExt, stream};
 
 use crate::api::latest::{OpenBackup, OpenBackupAt, ReadError};
 use crate::apply::{ApplyError, ApplyHandle, SnapshotView};
-use crate::host::{Files, Host, Work};
+use crate::host::{Host, Work};
 use crate::log::{SnapshotMeta, Snapshots};
 use crate::raft::GroupStorage;
 
-pub(super) fn opener(host: &Host, stores: &GroupStorage, reserve_bytes: u64) -> OpenBackup {
-    let (files, apply, snapshots) = (host.files.clone(), stores.apply.clone(), stores.snapshots.clone());
+pub(super) fn opener(stores: &GroupStorage, reserve_bytes: u64) -> OpenBackup {
+    let (apply, snapshots) = (stores.apply.clone(), stores.snapshots.clone());
     Arc::new(move || {
-        let opened = open(files.clone(), apply.clone(), snapshots.clone(), reserve_bytes);
+        let opened = open(apply.clone(), snapshots.clone(), reserve_bytes);
         Box::pin(opened.map_ok(|(meta, bytes)| (meta.last, bytes)))
     })
 }
@@ -30,7 +30,7 @@ pub(super) fn opener_at(host: &Host, stores: &GroupStorage, reserve_bytes: u64) 
             if last_change.is_some_and(|event| event.timestamp > time) {
                 return Err(ReadError::Compacted { oldest: taken.0.last, current: taken.0.last });
             }
-            let (meta, bytes) = copy(host.files.clone(), apply, snapshots, taken, reserve_bytes).await?;
+            let (meta, bytes) = copy(apply, snapshots, taken, reserve_bytes).await?;
             Ok((meta.last, bytes))
         })
     })
@@ -38,13 +38,12 @@ pub(super) fn opener_at(host: &Host, stores: &GroupStorage, reserve_bytes: u64) 
 
 /// The applied state, as the bytes of a snapshot file.
 pub(super) async fn open(
-    files: Arc<dyn Files>,
     apply: ApplyHandle,
     snapshots: Snapshots,
     reserve_bytes: u64,
 ) -> Result<(SnapshotMeta, BoxStream<'static, Result<Bytes, String>>), ReadError> {
     let taken = apply.snapshot_view().map_err(unreadable)?;
-    copy(files, apply, snapshots, taken, reserve_bytes).await
+    copy(apply, snapshots, taken, reserve_bytes).await
 }
 
 fn unreadable(error: ApplyError) -> ReadError {
@@ -55,20 +54,14 @@ fn unreadable(error: ApplyError) -> ReadError {
 }
 
 async fn copy(
-    files: Arc<dyn Files>,
     apply: ApplyHandle,
     snapshots: Snapshots,
     (parts, view, range): SnapshotView,
     reserve_bytes: u64,
 ) -> Result<(SnapshotMeta, BoxStream<'static, Result<Bytes, String>>), ReadError> {
     let meta = SnapshotMeta { last: parts.last, membership: parts.membership.clone() };
-    let copy = match snapshots.copy(&meta, view, range, reserve_bytes).await {
-        Ok(copy) => copy,
-        Err(error) if error.is_disk_full() => {
-            return Err(ReadError::StorageFull { free_bytes: files.free_bytes().await.unwrap_or_default() });
-        }
-        Err(error) => return Err(ReadError::Failed(error.to_string())),
-    };
+    let copy = snapshots.copy(&meta, view, range, reserve_bytes).await;
+    let copy = copy.map_err(|error| ReadError::Failed(error.to_string()))?;
     let bytes = stream::try_unfold((apply, parts, copy), |(apply, parts, mut copy)| async move {
         let next = copy.next().await;
         // The view compares its rows with the state hash, so a backup of damaged rows ends with an error.

@@ -6,9 +6,10 @@ use openraft::AsyncRuntime;
 
 use super::duties::Duties;
 use super::groups::Context;
+use super::reclaimer::{Reclaimer, Turns};
 use super::{StartError, backup};
 use crate::api::latest::ApiHandle;
-use crate::api::{self, Services};
+use crate::api::{self, Journal, Services};
 use crate::audit::AuditHandle;
 use crate::base::LogId;
 use crate::config::NodeConfig;
@@ -25,12 +26,14 @@ pub(super) struct Replica {
     pub server: RaftServer,
     pub audit: AuditHandle,
     pub storage: GroupStorage,
+    pub reclaiming: Turns,
 }
 
 /// What a replica gets from its node.
 pub(super) struct Surroundings<'a> {
     pub config: &'a NodeConfig,
     pub peers: &'a PeerHandle,
+    pub journal: &'a Journal,
     pub traces: Option<Arc<dyn Traces>>,
     /// `None` for group 0, which the other groups depend on.
     pub joining: Option<Joining<'a>>,
@@ -48,7 +51,7 @@ impl Replica {
     pub async fn start<R: AsyncRuntime>(
         host: &Host,
         storage: GroupStorage,
-        Surroundings { config, peers, traces, joining }: Surroundings<'_>,
+        Surroundings { config, peers, journal, traces, joining }: Surroundings<'_>,
     ) -> Result<Replica, StartError> {
         let (cluster, node, group) = (&config.cluster, config.node, storage.apply.group());
         let settings = RaftSettings {
@@ -70,7 +73,7 @@ impl Replica {
             status: raft.subscribe(),
             state: Arc::new(storage.apply.clone()),
             audit: audit.clone(),
-            open_backup: backup::opener(host, &storage, config.storage.reserve_bytes),
+            open_backup: backup::opener(&storage, config.storage.reserve_bytes),
             peers: Arc::new(peers.clone()),
         };
         let api = ApiHandle::start(host, &config.requests, who, backend);
@@ -78,6 +81,15 @@ impl Replica {
         if let (Some(traces), Some(config)) = (traces, &config.monitoring.traces) {
             api.export_traces(traces, config.sample_percent);
         }
+        let reclaiming = joining.as_ref().map(|it| it.context.reclaiming.clone()).unwrap_or_default();
+        let reclaimer = Reclaimer {
+            host: host.clone(),
+            config: config.storage.clone(),
+            storage: storage.clone(),
+            raft: raft.clone(),
+            turns: Turns::clone(&reclaiming),
+        };
+        host.spawn("reclaimer", reclaimer.run());
         let apply = storage.apply.clone();
         let (services, main) = match joining {
             Some(Joining { context, .. }) => {
@@ -96,7 +108,8 @@ impl Replica {
             main,
         };
         host.spawn("shredder", super::shredder::run(duties.clone(), storage.wal.clone()));
+        host.spawn("journal", journal.clone().follow(api.clone()));
         duties.start(config);
-        Ok(Replica { api, services, raft, server, audit, storage })
+        Ok(Replica { api, services, raft, server, audit, storage, reclaiming })
     }
 }

@@ -41,7 +41,6 @@ pub struct Salvaged {
     pub log_time: WallTime,
     /// The number of log entries after it.
     pub left_out: u64,
-    host: Host,
     storage: GroupStorage,
 }
 
@@ -118,14 +117,14 @@ async fn replica<R: AsyncRuntime>(
         return Ok(None);
     }
     let left_out = wal.last().map_or(0, |end| end.index.0.saturating_sub(last.index.0));
-    Ok(Some(Salvaged { last, log_time: apply.status().log_time, left_out, host: host.clone(), storage }))
+    Ok(Some(Salvaged { last, log_time: apply.status().log_time, left_out, storage }))
 }
 
 impl Salvaged {
     /// The section of the group in a backup. The sections of all groups, in the order of their numbers, are a backup.
     pub fn section(&self) -> BoxStream<'static, Result<Bytes, String>> {
         let GroupStorage { apply, snapshots, .. } = self.storage.clone();
-        let opened = backup::open(self.host.files.clone(), apply, snapshots, 0);
+        let opened = backup::open(apply, snapshots, 0);
         let bytes =
             opened.map_ok(|(_, bytes)| bytes).unwrap_or_else(|error| stream::iter([Err(error.to_string())]).boxed());
         bytes.flatten_stream().boxed()

@@ -1,6 +1,5 @@
 //! After an erasure, each replica removes the erased bytes from its own files: store, snapshot and log.
 
-use std::pin::pin;
 use std::time::Duration;
 
 use super::duties::Duties;
@@ -51,18 +50,8 @@ async fn last_erasure(duties: &Duties) -> Option<LogId> {
 
 async fn shred(duties: &Duties, wal: &Wal, erasure: LogId) -> Result<(), String> {
     let Duties { host, apply, raft, api, .. } = duties;
-    let mut store = pin!(apply.shred(host));
-    let is_clean = loop {
-        let applied = apply.status().applied;
-        match host.until(host.clock.now().after(STEP_PAUSE.get()), store.as_mut()).await {
-            Some(result) => break result.map_err(|error| error.to_string())?,
-            // Only a new entry replaces the published view.
-            None if apply.status().applied == applied => drop(duties.write(api, Op::Tick).await),
-            None => {}
-        }
-    };
-    if !is_clean {
-        return Err("a backup or a snapshot reads the old state, or the group has no leader".to_owned());
+    if !apply.shred(host).await.map_err(|error| error.to_string())? {
+        return Err("a backup or a snapshot reads the old state".to_owned());
     }
     let upto = wal.roll().await.map_err(|error| error.to_string())?.max(erasure.index);
     while wal.purged().is_none_or(|purged| purged.index < upto) {

@@ -5,6 +5,7 @@ mod journal;
 mod model_tests;
 mod offline;
 mod recent;
+mod tables;
 #[cfg(test)]
 mod tests;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::support::http::Http;
 use crate::support::load::{Load, pace};
 use crate::support::small_disk::SmallDisk;
-use crate::support::{ADMIN, Cluster, READER, SuchThat, entry_url, hold_for, skip, wait_for};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, confman, entry_url, hold_for, printed, skip, wait_for};
 
 #[test]
 fn a_full_disk_refuses_writes_loses_nothing_and_heals() {
@@ -44,6 +44,36 @@ fn a_full_disk_refuses_writes_loses_nothing_and_heals() {
     cluster.wait_ready();
     assert_eq!(cluster.get(1, "app", "before").expect("an answer").expect(200).value().as_deref(), Some("1"));
     assert_eq!(cluster.get(1, "app", "during").expect("an answer").expect(200).value().as_deref(), Some("3"));
+    cluster.node(1).kill();
+    drop(disk);
+}
+
+#[test]
+fn a_full_disk_allows_backups_and_deletes_and_frees_removed_history() {
+    let settings = "[storage]\nsegmentBytes = \"256KiB\"\nreserveBytes = \"32MiB\"\n[history]\nmaxBytes = \"64KiB\"\n";
+    let cluster = Cluster::prepare(1, settings);
+    let data = cluster.nodes[0].data.clone();
+    let Some(disk) = SmallDisk::mount(&data, 128) else {
+        return skip("freeing a full disk: a small disk cannot be mounted here (it takes root)");
+    };
+    let mut cluster = cluster.run_all();
+    let keys = Vec::from_iter((0..20).map(|n| format!("k{n}")));
+    keys.iter().for_each(|key| _ = cluster.set("app", key, &"x".repeat(300 << 10)));
+    // The store writes its rows, so that only the deletes can free space.
+    cluster.node(1).stop();
+    cluster.node(1).run();
+    cluster.wait_ready();
+    fs::write(data.join("ballast"), vec![1; (free_megabytes(&data) - 29) << 20]).expect("ballast");
+    let write = || cluster.http.put(&entry_url(cluster.url(1), "app", "small"), Some(ADMIN), r#"{"value":"1"}"#);
+    wait_for("a write to be refused", || write()?.with_status(&[507]));
+
+    let backup = cluster.nodes[0].config.with_file_name("backup").display().to_string();
+    printed(&confman(&["backup", &backup, "--address", cluster.url(1), "--key", ADMIN]), 0);
+    for key in &keys {
+        let url = entry_url(cluster.url(1), "app", key);
+        wait_for("a delete", || cluster.http.delete(&url, Some(ADMIN))?.with_status(&[204]));
+    }
+    wait_for("writes to work again", || write()?.with_status(&[200, 201]));
     cluster.node(1).kill();
     drop(disk);
 }

@@ -13,7 +13,7 @@ const WITHOUT_ENTRIES: &str = "
     group_of groups groups_of has_level head heads hook_metrics hook_sealer hooks_of_key
     identity is_initialized is_stalled key_status keyring_after_loss lag_in_all_groups leader_elsewhere learn level
     listed_groups local main measure_quotas members namespaces_changed open_hook preview publish_key_set ready receivers
-    registry restored rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade vault
+    record registry restored rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade vault
     verify_audit verify_audits wait_until warnings with_age";
 
 /// A replica executes the relayed request with a reader of its own.

@@ -212,7 +212,8 @@ impl Shelf {
 
     /// The end of the current write of a table. `None` while no table is written.
     pub fn is_busy_until(&self) -> Option<Duration> {
-        Some(self.lock().busy_until).filter(|until| *until > elapsed())
+        let inner = self.lock();
+        Some(inner.busy_until).filter(|until| *until > elapsed()).or_else(|| inner.disk.stores_hang_until())
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -440,6 +441,11 @@ impl Store for SimStore {
         self.process.event("commit-batch", format_args!("{} {operations} operations", self.name));
         self.process.reach(Point::AfterApplyBeforeReply);
         Ok(())
+    }
+
+    fn reclaim(&self, _state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
+        let free = self.shelf.lock().disk.free();
+        if free < TABLE_BYTES_MAX + spare_bytes { Ok(false) } else { self.shred() }
     }
 
     fn persist(&self) -> Result<(), StoreError> {

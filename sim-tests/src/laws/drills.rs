@@ -15,3 +15,7 @@ pub const MEETINGS: &str = "nodes find each other";
 /// Source: the guide on instances.
 pub const SPREAD: &str = "instances spread over the nodes again";
 pub const ERASURE: &str = "an erased value leaves all responses and files";
+/// Source: "Full disk" in the guide on failures.
+pub const SPACE: &str = "less history frees a full disk";
+/// Source: the guide on environments, on erasure, and "Full disk" in the one on failures.
+pub const LAGGARDS: &str = "a follower that lags keeps nothing on the other disks";

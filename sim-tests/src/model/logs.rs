@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
-use confman::model::{Namespace, Registry, RolloutStep};
+use confman::base::{GroupId, Level, LogId, WallTime};
+use confman::model::{ClusterEvent, Namespace, Registry, RolloutStep};
 
+use super::members::Members;
 use super::request::{Content, Name};
 use super::state::Cut;
 
@@ -52,7 +53,19 @@ pub enum Does {
     Request(String),
     /// Removes the history before this index.
     Trim(u64),
-    RaiseLevel,
+    RaiseLevel(Level),
+    /// Says who has asked for the next change of the members.
+    Requester {
+        actor: String,
+        request: String,
+    },
+    Members(Members),
+    /// Only appends an event to the audit log.
+    Event {
+        event: ClusterEvent,
+        actor: String,
+        request: String,
+    },
     /// Creates or rotates the keys of secrets.
     Keyring,
     /// Begins a split of these prefixes, unless it is refused.

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId, WallTime};
+use confman::model::Action;
 use serde_json::Value;
 
 use super::access::{Caller, Secrets};
 use super::logs::{Checked, Does, Logged, Logs};
+use super::members::MemberAudit;
 use super::pattern::Variables;
 use super::request::{Condition, Op, Request, Step, Write, is_within};
 use super::state::{Id, Stamp, State, text};
@@ -87,6 +89,7 @@ impl Model {
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
         let (state, secrets, executions, receipts, splitting) = Default::default();
         let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splitting };
+        let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
         let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
         for exchange in exchanges.iter().filter(|exchange| exchange.request.is_dry_run) {
@@ -140,12 +143,26 @@ impl Model {
                             (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
                         replay.writing(&caller, &stamp, None).void_approvals(change, keys);
                     }
+                    Does::Event { event, actor, request } => {
+                        let (first, stamp) =
+                            (replay.state.changes.len(), Stamp { actor: actor.clone(), ..stamp(request) });
+                        let id = Id::Event(event.key.as_ref().map(ToString::to_string));
+                        replay.state.change(&stamp, Action::from(event.action).as_str(), "", id, None);
+                        replay.state.note(first, "detail", event.detail.clone().into());
+                    }
                     Does::Keyring if audited.contains_key(at) => {
                         replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
                     }
-                    Does::RaiseLevel => _ = replay.executions.level_raised.get_or_insert(*at),
+                    Does::RaiseLevel(level) => {
+                        replay.executions.level_raised.get_or_insert(*at);
+                        members.raise(*level);
+                    }
+                    Does::Requester { actor, request } => members.request(actor, request),
+                    Does::Members(new) if *group == GroupId::MAIN => {
+                        members.change(&mut replay.state, stamp(""), new).map_err(|what| (None, what))?;
+                    }
                     Does::Prepare(prefixes) => replay.splitting.push(prefixes),
-                    Does::Nothing | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
+                    Does::Nothing | Does::Members(_) | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });

@@ -18,11 +18,13 @@ pub enum DrillKind {
     Budgets,
     Erasure,
     Spread,
+    Space,
+    Laggards,
 }
 
 pub(super) fn add(schedule: &mut Schedule) {
     use DrillKind::*;
-    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread];
+    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards];
     schedule.drill = Some(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
 }

@@ -67,7 +67,11 @@ impl Backups {
     async fn at_one_time(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
         let mut last_error = ReadError::Overloaded;
         for margin in MARGINS_MS.map(Duration::from_millis) {
-            let (splits, uncut) = (self.groups.splits(), self.groups_without_cut().await);
+            let (splits, mut uncut) = (self.groups.splits(), self.groups_without_cut().await);
+            if last_error != ReadError::Overloaded && self.groups.main().is_disk_full() {
+                // Log time stands still on a node that cannot store entries.
+                uncut.extend(self.groups.registry().ids());
+            }
             let time = self.groups.heard().get().after(margin);
             // The clocks of the leaders may be behind log time, which then hardly advances.
             let passing = async {
@@ -118,7 +122,7 @@ impl Backups {
             let groups = Vec::from_iter(uncut.iter().map(GroupId::to_string)).join(", ");
             backup.warning = Some(format!(
                 "the groups are not at one moment, so the backup may have a write without an earlier one of another \
-                 group. These groups have no majority, or a node of version 0.2.0: {groups}"
+                 group. These groups have no majority, a full disk, or a node of version 0.2.0: {groups}"
             ));
         }
         Ok(backup)

@@ -14,7 +14,7 @@ use crate::base::{LogId, WallTime};
 use crate::host::BoxFuture;
 
 limits! {
-    /// How many backups one node serves at once. Each uses as much disk space as a snapshot until its client has
+    /// How many backups one node serves at once. Each may use as much disk space as a snapshot until its client has
     /// received all of it, and can occupy one of the threads for files (`FILE_THREADS` in `real/open.rs`).
     pub(super) BACKUPS_MAX: usize = 2;
 }
@@ -55,6 +55,10 @@ impl ApiHandle {
     /// Makes backups of several groups possible.
     pub fn set_backup_at(&self, open: OpenBackupAt) {
         self.shared.open_backup_at.get_or_init(|| open);
+    }
+
+    pub(in crate::api) fn is_disk_full(&self) -> bool {
+        self.shared.backend.status.borrow().storage_full
     }
 
     /// Starts a backup of this replica alone: at a log time, or as it is now.

@@ -260,8 +260,8 @@ fn detail(status: u16, slug: Slug) -> &'static str {
             "nothing was written: too many requests are waiting. Try again after the time in Retry-After"
         }
         Slug::StorageFull => {
-            "nothing was written: the leader's disk has 1048576 bytes free, less than the reserve. Free disk space \
-             there; writes then resume by themselves"
+            "nothing was written: only 1048576 bytes of disk are free, less than the reserve. `confman status` names the \
+             nodes: free space there, or keep less history; writes then resume by themselves"
         }
         Slug::NotImplemented => {
             "send the body without Transfer-Encoding \"gzip, chunked\": chunked is the only one that this takes"

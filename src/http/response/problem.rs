@@ -156,8 +156,8 @@ impl From<WriteError> for Problem {
             WriteError::StorageFull { free_bytes } => Problem::new(
                 Slug::StorageFull,
                 format!(
-                    "nothing was written: the leader's disk has {free_bytes} bytes free, less than the reserve. Free \
-                     disk space there; writes then resume by themselves"
+                    "nothing was written: only {free_bytes} bytes of disk are free, less than the reserve. `confman status` \
+                     names the nodes: free space there, or keep less history; writes then resume by themselves"
                 ),
             )
             .member("freeBytes", free_bytes),
@@ -265,8 +265,8 @@ impl From<ReadError> for Problem {
             ReadError::StorageFull { free_bytes } => Problem::new(
                 Slug::StorageFull,
                 format!(
-                    "the node writes a backup to its disk first, and has only {free_bytes} bytes free: free disk \
-                     space, or use another node"
+                    "a node before version 0.5.0 writes its part of a backup to its disk first, and has only \
+                     {free_bytes} bytes free: free disk space there, or upgrade it"
                 ),
             )
             .member("freeBytes", free_bytes),

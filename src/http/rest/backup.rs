@@ -3,7 +3,7 @@
 use std::io;
 
 use axum::body::Body;
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use futures_util::stream;
 use schemars::Schema;
@@ -15,7 +15,7 @@ use crate::http::endpoint::{Access, Endpoint, Header, Media, answer, reads};
 use crate::http::request::admit::Call;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
+use crate::model::{ClusterAction, ClusterEvent, Role};
 use crate::wire::Slug;
 
 /// The media type of a backup. Its format is specific to Confman, and has checksums.
@@ -55,7 +55,13 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         other => other.into(),
     })?;
     let revision = backup.revision;
-    tracing::info!(request_id = call.context.request_id.as_str(), actor = call.caller().principal, %revision, "a backup is taken");
+    if call.method != Method::HEAD {
+        let (actor, request_id) = (&call.caller().principal, &call.context.request_id);
+        tracing::info!(request_id = request_id.as_str(), actor, %revision, "a backup is taken");
+        let detail = format!("revision {revision} from node {}", state.main().identity().node);
+        let event = ClusterEvent { action: ClusterAction::BackupDownload, key: None, detail };
+        state.main().record(event, actor, request_id).await;
+    }
     let name = format!("attachment; filename=\"confman-{}-{}.backup\"", revision.term, revision.index);
     let mut response = shape::empty(StatusCode::OK, Some(revision));
     if let Some(warning) = &backup.warning {

@@ -8,8 +8,8 @@ const PATH: &str = "/api/v1/backup";
 fn a_backup_is_bytes_of_one_revision() {
     let rest = Rest::node(2);
     rest.put("/api/v1/config/a/k", r#"{"value":"v"}"#);
-    let seen = rest.send(&format!("GET {PATH}"), &[ADMIN], "");
     let revision = rest.get("/api/v1/config/a/k").header("x-confman-version").expect("a version").to_owned();
+    let seen = rest.send(&format!("GET {PATH}"), &[ADMIN], "");
     assert_eq!(seen.header("x-confman-version"), Some(revision.as_str()));
     let name = format!("attachment; filename=\"confman-{}.backup\"", revision.replace(':', "-"));
     assert_eq!(seen.header("content-disposition"), Some(name.as_str()));

@@ -112,7 +112,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         507 Insufficient Storage
         content-type: application/problem+json
         {
-          "detail": "nothing was written: the leader's disk has 10 bytes free, less than the reserve. Free disk space there; writes then resume by themselves",
+          "detail": "nothing was written: only 10 bytes of disk are free, less than the reserve. `confman status` names the nodes: free space there, or keep less history; writes then resume by themselves",
           "freeBytes": 10,
           "instance": "/api/v1/config/a/k",
           "status": 507,

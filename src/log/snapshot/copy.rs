@@ -1,119 +1,121 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 
 use super::stream::SnapshotStream;
-use super::{LogError, is_full};
 use crate::base::limits::limits;
 use crate::host::{File, Host, TaskHandle};
 
 limits! {
     /// The maximum length of one read.
     PIECE_BYTES: usize = 1 << 20;
-    /// The free space of the disk is checked each time that this much was written.
-    CHECK_SPACE_EVERY_BYTES: u64 = 8 << 20;
 }
 
-/// A snapshot file that is read while it is written. The writer runs at the speed of the disk, so that it releases its
-/// view of the store early, however slow the reader is. The file has no name, and is deleted when this is dropped.
+/// A snapshot file for one reader.
+///
+/// While the disk has room, a task writes ahead into a file without a name. That releases the view of the store early,
+/// however slow the reader is. What does not fit is read from the view, at the speed of the reader.
 pub struct SnapshotCopy {
-    file: Arc<dyn File>,
-    at: u64,
-    progress: watch::Receiver<Progress>,
-    writer: Option<TaskHandle>,
+    host: Host,
+    spool: Option<Spool>,
+    /// What follows the spool.
+    rest: Rest,
 }
 
-#[derive(Clone, Debug)]
-enum Progress {
-    Written(u64),
-    Whole(u64),
-    Failed(String),
+/// `None` at the end of the snapshot.
+type Rest = Result<Option<SnapshotStream>, String>;
+
+/// The part that is written ahead.
+struct Spool {
+    file: Arc<dyn File>,
+    read_bytes: u64,
+    written_bytes: watch::Receiver<u64>,
+    rest: oneshot::Receiver<Rest>,
+    writer: TaskHandle,
 }
 
 impl SnapshotCopy {
-    pub(super) async fn start(
+    /// Writes ahead into `file`, while that leaves `spare_bytes` of the disk free.
+    pub(super) fn start(
         host: &Host,
-        path: &str,
         stream: SnapshotStream,
-        reserve_bytes: u64,
-    ) -> Result<SnapshotCopy, LogError> {
-        let file = host.files.create(path).await.map_err(LogError::io(path))?;
-        host.files.remove(path).await.map_err(LogError::io(path))?;
-        let (sender, progress) = watch::channel(Progress::Written(0));
-        let writer = Writer { host: host.clone(), file: file.clone(), reserve_bytes, progress: sender };
-        let writer = Some(host.spawn("snapshot-copy", writer.run(stream)));
-        Ok(SnapshotCopy { file, at: 0, progress, writer })
+        file: Option<Arc<dyn File>>,
+        spare_bytes: u64,
+    ) -> SnapshotCopy {
+        let Some(file) = file else { return SnapshotCopy { host: host.clone(), spool: None, rest: Ok(Some(stream)) } };
+        let (progress, written_bytes) = watch::channel(0);
+        let (ended, rest) = oneshot::channel();
+        let writer = Writer { host: host.clone(), file: file.clone(), spare_bytes, progress };
+        let writer = host.spawn("snapshot-copy", async move { drop(ended.send(writer.write(stream).await)) });
+        let spool = Spool { file, read_bytes: 0, written_bytes, rest, writer };
+        SnapshotCopy { host: host.clone(), spool: Some(spool), rest: Ok(None) }
     }
 
     /// The next bytes, or `None` at the end. After an error the file stays incomplete.
     pub async fn next(&mut self) -> Result<Option<Bytes>, String> {
-        loop {
-            let progress = self.progress.borrow_and_update().clone();
-            let upto = match progress {
-                Progress::Written(upto) | Progress::Whole(upto) => upto,
-                Progress::Failed(what) => return Err(what),
-            };
-            if self.at < upto {
-                let length = (upto - self.at).min(PIECE_BYTES.get() as u64) as usize;
-                let bytes = self.file.read_at(self.at, length).await.map_err(|error| error.to_string())?;
-                if bytes.is_empty() {
-                    return Err("cannot read the bytes that were written".to_owned());
-                }
-                self.at += bytes.len() as u64;
+        if let Some(spool) = &mut self.spool {
+            if let Some(bytes) = spool.next().await? {
                 return Ok(Some(bytes));
             }
-            if matches!(progress, Progress::Whole(_)) {
-                return Ok(None);
-            }
-            self.progress.changed().await.map_err(|_| "the node is stopping".to_owned())?;
+            self.rest = (&mut spool.rest).await.unwrap_or_else(|_| Err("the node is stopping".to_owned()));
+            self.spool = None;
         }
+        let Some(stream) = self.rest.as_mut().map_err(|what| what.clone())?.take() else { return Ok(None) };
+        self.rest = Err("an earlier read has not succeeded".to_owned());
+        let (next, stream) = stream.next_on(&self.host).await;
+        let next = next?;
+        self.rest = Ok(next.is_some().then_some(stream));
+        Ok(next)
     }
 }
 
 impl Drop for SnapshotCopy {
     fn drop(&mut self) {
-        if let Some(writer) = self.writer.take() {
-            writer.abort();
+        if let Some(spool) = self.spool.take() {
+            spool.writer.abort();
         }
+    }
+}
+
+impl Spool {
+    /// `None` when the writer has ended, and all its bytes were read.
+    async fn next(&mut self) -> Result<Option<Bytes>, String> {
+        let at = self.read_bytes;
+        let Ok(upto) = self.written_bytes.wait_for(|upto| *upto > at).await.map(|upto| *upto) else { return Ok(None) };
+        let length = (upto - at).min(PIECE_BYTES.get() as u64) as usize;
+        let bytes = self.file.read_at(at, length).await.map_err(|error| error.to_string())?;
+        if bytes.is_empty() {
+            return Err("cannot read the bytes that were written".to_owned());
+        }
+        self.read_bytes += bytes.len() as u64;
+        Ok(Some(bytes))
     }
 }
 
 struct Writer {
     host: Host,
     file: Arc<dyn File>,
-    reserve_bytes: u64,
-    progress: watch::Sender<Progress>,
+    spare_bytes: u64,
+    progress: watch::Sender<u64>,
 }
 
 impl Writer {
-    async fn run(self, stream: SnapshotStream) {
-        let end = match self.write(stream).await {
-            Ok(bytes) => Progress::Whole(bytes),
-            Err(what) => Progress::Failed(what),
-        };
-        self.progress.send_replace(end);
-    }
-
-    async fn write(&self, mut stream: SnapshotStream) -> Result<u64, String> {
-        let (mut at, mut checked_at) = (0, 0);
+    async fn write(self, mut stream: SnapshotStream) -> Rest {
+        let mut at = 0;
         loop {
             let (next, rest) = stream.next_on(&self.host).await;
             stream = rest;
-            let Some(bytes) = next? else { return Ok(at) };
+            let Some(bytes) = next? else { return Ok(None) };
             let len = bytes.len() as u64;
-            self.file.write_at(at, bytes).await.map_err(|error| {
-                if is_full(&error) { "the disk of this node is full".to_owned() } else { error.to_string() }
-            })?;
-            at += len;
-            if at - checked_at >= CHECK_SPACE_EVERY_BYTES.get() {
-                checked_at = at;
-                let free = self.host.files.free_bytes().await.map_err(|error| error.to_string())?;
-                if free < self.reserve_bytes {
-                    return Err("the disk of this node is nearly full".to_owned());
-                }
+            let has_room =
+                self.host.files.free_bytes().await.is_ok_and(|free| free.saturating_sub(len) >= self.spare_bytes);
+            if !has_room || self.file.write_at(at, bytes.clone()).await.is_err() {
+                stream.put_back(bytes);
+                return Ok(Some(stream));
             }
-            self.progress.send_replace(Progress::Written(at));
+            at += len;
+            self.progress.send_replace(at);
         }
     }
 }

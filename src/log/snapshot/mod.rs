@@ -31,7 +31,6 @@ pub use format::SnapshotRows;
 pub use stream::SnapshotStream;
 
 use super::LogError;
-use super::error::is_full;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId};
 use crate::host::{File, Files, Host, KeyRange, StoreView};
@@ -149,9 +148,8 @@ impl Snapshots {
         self.finish(meta, file, name, written).await
     }
 
-    /// Writes the rows of a view to a file for a single reader. The file does not become a snapshot of this node. If
-    /// the disk would be left with less than `reserve_bytes`, estimated by the size of the last snapshot, this fails as
-    /// on a full disk.
+    /// The rows of a view as a file for a single reader. It does not become a snapshot of this node. It uses the disk
+    /// only while twice `reserve_bytes` stay free, so that the node can accept writes in the meantime.
     pub async fn copy(
         &self,
         meta: &SnapshotMeta,
@@ -161,13 +159,16 @@ impl Snapshots {
     ) -> Result<SnapshotCopy, LogError> {
         let path = self.temporary_path(meta);
         let host = &self.inner.host;
-        let free = host.files.free_bytes().await.map_err(LogError::io(SNAPSHOT_DIR))?;
-        if free < reserve_bytes + self.current().map_or(0, |file| file.bytes()) {
-            return Err(LogError::io(SNAPSHOT_DIR)(io::ErrorKind::StorageFull.into()));
-        }
         let refused = |what: String| LogError::Refused { file: path.clone(), what };
         let stream = SnapshotStream::start(self.inner.group, meta, view, range).map_err(refused)?;
-        SnapshotCopy::start(host, &path, stream, reserve_bytes).await
+        let spare_bytes = reserve_bytes.saturating_mul(2);
+        let needed = spare_bytes.saturating_add(self.current().map_or(0, |file| file.bytes()));
+        let has_room = host.files.free_bytes().await.is_ok_and(|free| free >= needed);
+        let file = if has_room { host.files.create(&path).await.ok() } else { None };
+        if file.is_some() {
+            remove(host, &path).await?;
+        }
+        Ok(SnapshotCopy::start(host, stream, file, spare_bytes))
     }
 
     /// Makes a written file the current snapshot, if it was written without an error.

@@ -7,12 +7,12 @@ use super::SnapshotMeta;
 use super::format::Encoder;
 use crate::base::GroupId;
 use crate::base::limits::limits;
-use crate::host::{Direction, Host, KeyRange, Row, StoreView, Work};
+use crate::host::{Host, KeyRange, Row, StoreView, Work};
 
-/// The number of rows of one scan. It is chosen so that the scan returns about [`SCAN_BYTES`], according to the
-/// previous scan.
+/// The number of rows of one scan follows the previous scan, for the views that cannot count bytes.
 const SCAN_ROWS: std::ops::RangeInclusive<usize> = 8..=2048;
 limits! {
+    /// The size of one scan.
     SCAN_BYTES: usize = 1 << 20;
 }
 
@@ -48,6 +48,11 @@ impl SnapshotStream {
         (self.next(), self)
     }
 
+    /// Makes the last bytes the next ones again.
+    pub(super) fn put_back(&mut self, bytes: Bytes) {
+        self.ready.push_front(bytes);
+    }
+
     /// The next bytes, or `None` at the end. After an error the file stays incomplete.
     #[expect(clippy::should_implement_trait, reason = "an iterator could continue after an error")]
     pub fn next(&mut self) -> Result<Option<Bytes>, String> {
@@ -55,7 +60,7 @@ impl SnapshotStream {
             // After an error the encoder is gone, so no trailer is written.
             let Some(mut encoder) = self.encoder.take() else { return Ok(None) };
             let rows =
-                self.view.scan(&self.range, self.limit, Direction::Forward).map_err(|error| error.to_string())?;
+                self.view.scan_bytes(&self.range, self.limit, SCAN_BYTES.get()).map_err(|error| error.to_string())?;
             let Some((last, _)) = rows.last() else {
                 self.ready.push_back(encoder.end());
                 break;

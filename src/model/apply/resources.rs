@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::{ChangeDetails, Transition};
 use crate::model::latest::{Change, Denial, Hook, Outcome, Policy, View};
 use crate::model::resource::{Declared, declaration, require_all};
-use crate::model::{Action, Key, Namespace, Record, Resource, ResourceId, ResourceOp, Scope};
+use crate::model::{Action, ClusterEvent, Key, Namespace, Record, Resource, ResourceId, ResourceOp, Scope};
 
 /// The number of patterns in each list of an audit event.
 const PATTERNS_NAMED_MAX: usize = 100;
@@ -18,6 +18,11 @@ impl From<Denial> for Outcome {
 
 impl<V: View> Transition<'_, V> {
     pub(super) fn change_resource(&mut self, op: &ResourceOp) -> Result<Outcome, V::Error> {
+        if let Some(event) = ClusterEvent::of(&self.command.write.op) {
+            self.notes.detail = Some(event.detail);
+            self.record(ChangeDetails::bare(event.action.into(), None, event.key.as_ref()));
+            return Ok(Outcome::None);
+        }
         let Some(declared) = declaration(op.id.kind) else { return Ok(Outcome::Absent) };
         let (kind, before) = (declared.kind, self.view.resource(op.id.kind, &op.id.name)?);
         match before.as_ref().map(|before| require_all(&self.grants, kind.changed_by, &before.namespaces)) {

@@ -33,14 +33,13 @@ struct Head {
 }
 
 /// Sends what a replica has applied. That is committed, so it needs neither a leader nor a quorum.
-pub(super) fn sender(host: &Host, storage: &GroupStorage, reserve_bytes: u64) -> OpenState {
-    let (files, storage) = (host.files.clone(), storage.clone());
+pub(super) fn sender(storage: &GroupStorage, reserve_bytes: u64) -> OpenState {
+    let storage = storage.clone();
     Arc::new(move || {
-        let (files, GroupStorage { wal, apply, snapshots }) = (files.clone(), storage.clone());
+        let GroupStorage { wal, apply, snapshots } = storage.clone();
         Box::pin(async move {
             let bytes = snapshots.current().map_or(0, |file| file.bytes());
-            let (SnapshotMeta { last, membership }, snapshot) =
-                backup::open(files, apply, snapshots, reserve_bytes).await?;
+            let (SnapshotMeta { last, membership }, snapshot) = backup::open(apply, snapshots, reserve_bytes).await?;
             let head = Head { last, membership, vote: wal.vote().expect("a replica is created with a vote"), bytes };
             let head = postcard::to_stdvec(&head).expect("plain data into memory always encodes").into();
             Ok(SentState { head, snapshot })

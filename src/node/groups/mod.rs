@@ -55,8 +55,10 @@ pub(super) struct Context {
     pub main: ApplyHandle,
     pub peers: PeerHandle,
     pub replicas: Replicas,
+    pub journal: super::Journal,
     pub traces: Option<Arc<dyn Traces>>,
     pub served: Served,
+    pub reclaiming: super::reclaimer::Turns,
 }
 
 /// The running replicas of a node. Cheap to clone.

@@ -237,10 +237,7 @@ impl Keeper {
         let (Context { host, services, replicas, config, .. }, group) = (&*self.context, self.group);
         let replica = Arc::new(self.start::<R>(&opened).await?);
         replicas.lock().insert(group, replica.clone());
-        services.add_replica(
-            &replica.api,
-            fetch::sender(&opened.scope.host, &opened.storage, config.storage.reserve_bytes),
-        );
+        services.add_replica(&replica.api, fetch::sender(&opened.storage, config.storage.reserve_bytes));
         let Opened { scope, storage: GroupStorage { wal, apply, .. }, votes_from, is_newborn } = opened;
         if wal.synced() >= Some(votes_from) {
             services.transfers.set_readied(group, Readied::Made);
@@ -302,7 +299,7 @@ impl Keeper {
     async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
         let (context @ Context { config, peers, traces, .. }, host) = (&*self.context, &opened.scope.host);
         let joining = Some(Joining { context, votes_from: opened.votes_from, is_newborn: opened.is_newborn });
-        let surroundings = Surroundings { config, peers, traces: traces.clone(), joining };
+        let surroundings = Surroundings { config, peers, journal: &context.journal, traces: traces.clone(), joining };
         let replica = Replica::start::<R>(host, opened.storage.clone(), surroundings).await?;
         replica.raft.share_heartbeats().await;
         host.spawn("placement", placement::run(self.context.clone(), self.group, replica.raft.clone()));

@@ -9,9 +9,10 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use fjall::{AbstractTree, Database, Keyspace, PersistMode, Readable, Snapshot};
+use fjall::{AbstractTree, Database, Keyspace, Readable, Snapshot};
 
 use super::recent::{RecentRows, order};
+use super::tables::{Tables, UNUSED_KEY};
 use super::{Registry, failed, folder, into_bytes, lock};
 use crate::host::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView};
 use crate::real::data_dir::DataDir;
@@ -23,13 +24,11 @@ const KEY_BYTES_MAX: usize = u16::MAX as usize;
 /// table is complete. A larger size needs fewer merges of tables, but more memory, and more log entries are applied
 /// again after a crash.
 pub(super) const TABLE_BYTES: usize = if cfg!(test) { 64 << 10 } else { 8 << 20 };
-/// The number of tables that may wait to be merged. Each read searches all of them.
-const UNMERGED_TABLES_MAX: usize = 24;
+/// A commit that leaves this much in memory waits for its table, because the next batch may be as large.
+const HUGE_BYTES: usize = 64 << 20;
 /// How often [`Store::shred`] looks whether old views have ended, and the pause in between.
 const SHRED_TRIES: usize = 12;
 const SHRED_PAUSE: Duration = Duration::from_millis(250);
-/// Removing it makes a table, and changes nothing.
-const UNUSED_KEY: &[u8] = b"\xff\xff unused";
 
 pub(super) struct Engine {
     name: String,
@@ -37,7 +36,7 @@ pub(super) struct Engine {
     /// What new views see. Locked only for a moment.
     latest: Mutex<Option<Arc<Latest>>>,
     /// `drop` takes this and `latest`.
-    engine: Option<(Keyspace, Database)>,
+    files: Option<Tables>,
     /// Locked during a commit.
     progress: Mutex<Progress>,
     table_ended: Condvar,
@@ -92,7 +91,7 @@ impl Engine {
             name: name.to_owned(),
             folder,
             latest: Mutex::new(Some(Arc::new(latest))),
-            engine: Some((keyspace, database)),
+            files: Some(Tables::start(database, keyspace).map_err(|error| failed(name, error))?),
             progress: Mutex::new(progress),
             table_ended: Condvar::new(),
             is_removed: AtomicBool::new(false),
@@ -102,14 +101,17 @@ impl Engine {
         })
     }
 
-    fn keyspace(&self) -> &Keyspace {
-        &self.engine.as_ref().expect("only drop takes it").0
+    fn files(&self) -> &Tables {
+        self.files.as_ref().expect("only drop takes it")
     }
 
-    /// Waits until fjall has looked this many times for tables to merge. It does so after each new table.
+    fn keyspace(&self) -> &Keyspace {
+        self.files().keyspace()
+    }
+
     #[cfg(test)]
-    pub fn wait_for_merges(&self, count: usize) {
-        while self.engine.as_ref().is_some_and(|(_, database)| database.compactions_completed() < count) {
+    pub fn wait_for_merges(&self) {
+        while self.files().is_merging() {
             std::thread::sleep(Duration::from_millis(1));
         }
     }
@@ -142,7 +144,7 @@ impl Engine {
     }
 
     fn commit(self: &Arc<Engine>, batch: Batch) -> Result<(), StoreError> {
-        let changes = batch.sorted(|_| true);
+        let changes = &batch.puts_and_removals;
         if let Some((key, _)) = changes.iter().find(|(key, _)| key.is_empty() || key.len() > KEY_BYTES_MAX) {
             return Err(failed(&self.name, format!("a key has 1 to {KEY_BYTES_MAX} bytes, not {}", key.len())));
         }
@@ -164,12 +166,18 @@ impl Engine {
             return Ok(());
         }
         let mut next = self.draft();
-        next.recent.add(&changes);
+        next.recent.add_batch(batch);
+        let is_huge = next.recent.bytes() >= HUGE_BYTES;
         progress.commits += 1;
         let is_due = next.recent.bytes() >= TABLE_BYTES;
         self.publish(next);
         if is_due && progress.writing.is_none() {
             self.begin_table(&mut progress);
+        }
+        if is_huge {
+            drop(progress);
+            // The batch is committed. The next commit reports an error, as for any table.
+            let _ = self.persist();
         }
         Ok(())
     }
@@ -191,27 +199,48 @@ impl Engine {
 
     /// A merge keeps the old rows that a view may need, and the merged tables stay for the views from before it.
     fn shred(self: &Arc<Engine>) -> Result<bool, StoreError> {
-        let (keyspace, database) = self.engine.as_ref().expect("only drop takes it");
         self.persist()?;
-        if !self.outlast_views(database)? {
-            return Ok(false);
-        }
-        keyspace.major_compact().map_err(|error| failed(&self.name, error))?;
-        // Only old versions of Confman have written it. Each new table begins by moving its rows to another.
-        folder::empty_journals(&self.folder).map_err(|error| failed(&self.name, error))?;
-        let is_done = self.outlast_views(database)?;
-        remove_merged_tables(&self.name, keyspace, database);
-        Ok(is_done)
+        Ok(self.outlast_views()? && self.merge_all()?)
     }
 
-    /// Whether all current views end soon. Fjall looks for the oldest one only after a new table (fjall 3.1, `Ingestion`).
-    fn outlast_views(self: &Arc<Engine>, database: &Database) -> Result<bool, StoreError> {
-        let tracker = &database.supervisor.snapshot_tracker;
+    fn merge_all(self: &Arc<Engine>) -> Result<bool, StoreError> {
+        self.files().merge_all().map_err(|error| failed(&self.name, error))?;
+        // Only old versions of Confman have written it. Each new table begins by moving its rows to another.
+        folder::empty_journals(&self.folder).map_err(|error| failed(&self.name, error))?;
+        self.outlast_views()
+    }
+
+    fn reclaim(self: &Arc<Engine>, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
+        // A table that does not fit would fail the store.
+        if self.files().free_bytes() <= self.latest().recent.bytes() as u64 + spare_bytes / 4 {
+            return Ok(false);
+        }
+        self.persist()?;
+        if !self.outlast_views()? {
+            return Ok(false);
+        }
+        let merged_bytes = (state_bytes + state_bytes / 8).min(self.keyspace().tree.disk_space());
+        if merged_bytes + spare_bytes <= self.files().free_bytes() {
+            return self.merge_all();
+        }
+        self.shrink(spare_bytes).map(|()| false)
+    }
+
+    pub fn shrink(self: &Arc<Engine>, spare_bytes: u64) -> Result<(), StoreError> {
+        self.files().shrink(spare_bytes).map_err(|error| failed(&self.name, error))?;
+        self.outlast_views().map(drop)
+    }
+
+    /// Whether all current views end soon. Then it deletes the tables that only they have needed. Fjall looks for the
+    /// oldest view only after a new table (fjall 3.1, `Ingestion`).
+    fn outlast_views(self: &Arc<Engine>) -> Result<bool, StoreError> {
+        let tracker = &self.files().database().supervisor.snapshot_tracker;
         let now = tracker.get();
         for _ in 0..SHRED_TRIES {
             self.commit(Batch { puts_and_removals: vec![(Bytes::from_static(UNUSED_KEY), None)] })?;
             self.persist()?;
             if tracker.get_seqno_safe_to_gc() > now {
+                self.files().remove_replaced();
                 return Ok(true);
             }
             std::thread::sleep(SHRED_PAUSE);
@@ -230,9 +259,8 @@ impl Engine {
     }
 
     fn write_table(&self, rows: &RecentRows) {
-        let (keyspace, database) = self.engine.as_ref().expect("only drop takes it");
-        let written = write_table(keyspace, database, rows);
-        let tables = tables(database);
+        let written = self.files().write(rows);
+        let tables = tables(self.files().database());
         // If a commit has panicked, the node is stopping.
         let Ok(mut progress) = self.progress() else { return };
         let upto = progress.writing.take().expect("set until the table has ended");
@@ -247,37 +275,7 @@ impl Engine {
         }
         self.table_ended.notify_all();
         drop(progress);
-        remove_merged_tables(&self.name, keyspace, database);
-    }
-}
-
-/// Writes a table with these rows, and syncs it.
-fn write_table(keyspace: &Keyspace, database: &Database, rows: &RecentRows) -> fjall::Result<()> {
-    loop {
-        // Fails if the thread that merges tables has failed.
-        database.persist(PersistMode::Buffer)?;
-        // Only a new table starts a merge, so waiting is useless while none runs.
-        if keyspace.tree.l0_run_count() < UNMERGED_TABLES_MAX || database.active_compactions() == 0 {
-            break;
-        }
-        std::thread::sleep(Duration::from_millis(5));
-    }
-    let mut table = keyspace.start_ingestion()?;
-    for (key, value) in rows.all() {
-        match value {
-            Some(value) => table.write(key, value)?,
-            None => table.write_tombstone(key)?,
-        }
-    }
-    table.finish()
-}
-
-/// Deletes the tables that were merged and that no view needs. Fjall does this when its own rows in memory become a
-/// table, which never happens here, and otherwise only after the next merge (fjall 3.1, `inner_rotate_memtable`).
-fn remove_merged_tables(store: &str, keyspace: &Keyspace, database: &Database) {
-    let oldest_view = database.supervisor.snapshot_tracker.get_seqno_safe_to_gc();
-    if let Err(error) = keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), oldest_view) {
-        tracing::warn!(store, %error, "cannot delete old tables");
+        self.files().remove_replaced();
     }
 }
 
@@ -286,18 +284,16 @@ impl Drop for Engine {
         let latest =
             self.latest.get_mut().expect("no code that holds this lock can panic").take().map(Arc::unwrap_or_clone);
         let (name, folder) = (std::mem::take(&mut self.name), std::mem::take(&mut self.folder));
-        let (Some(Latest { recent, tables }), Some((keyspace, database))) = (latest, self.engine.take()) else {
+        let (Some(Latest { recent, tables }), Some(files)) = (latest, self.files.take()) else {
             return;
         };
         let (registry, dir) = (self.registry.clone(), self.dir.clone());
         let is_removed = self.is_removed.load(AtomicOrdering::SeqCst);
-        // Closing waits for the disk and for the threads of the engine. It runs on another thread, because this may be
+        // Closing waits for the disk and for the current merge. It runs on another thread, because this may be
         // an async task.
         self.jobs.submit(move || {
-            let written =
-                if is_removed || recent.is_empty() { Ok(()) } else { write_table(&keyspace, &database, &recent) };
-            // The keyspace must be dropped before the database.
-            drop((tables, keyspace, database));
+            let written = if is_removed || recent.is_empty() { Ok(()) } else { files.write(&recent) };
+            drop((tables, files));
             if is_removed && let Err(error) = folder::remove_folder(&folder) {
                 tracing::warn!(store = name, %error, "cannot delete a removed store until the next start");
             }
@@ -339,18 +335,16 @@ impl Store for FjallStore {
     fn shred(&self) -> Result<bool, StoreError> {
         self.0.shred()
     }
+
+    fn reclaim(&self, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
+        self.0.reclaim(state_bytes, spare_bytes)
+    }
 }
 
 struct FjallView {
     /// Dropped before the engine: it must not outlive the database.
     latest: Arc<Latest>,
     engine: Arc<Engine>,
-}
-
-impl FjallView {
-    fn failed(&self, error: fjall::Error) -> StoreError {
-        failed(&self.engine.name, error)
-    }
 }
 
 impl StoreView for FjallView {
@@ -364,6 +358,26 @@ impl StoreView for FjallView {
     }
 
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
+        self.read(range, limit, usize::MAX, direction)
+    }
+
+    fn scan_bytes(&self, range: &KeyRange, limit: usize, bytes_max: usize) -> Result<Vec<Row>, StoreError> {
+        self.read(range, limit, bytes_max, Direction::Forward)
+    }
+}
+
+impl FjallView {
+    fn failed(&self, error: fjall::Error) -> StoreError {
+        failed(&self.engine.name, error)
+    }
+
+    fn read(
+        &self,
+        range: &KeyRange,
+        limit: usize,
+        bytes_max: usize,
+        direction: Direction,
+    ) -> Result<Vec<Row>, StoreError> {
         if range.start >= range.end || limit == 0 {
             return Ok(Vec::new());
         }
@@ -378,8 +392,8 @@ impl StoreView for FjallView {
         };
         let mut changes = self.latest.recent.range(range, direction);
         let (mut row, mut change) = (next_row()?, changes.next());
-        let mut found = Vec::new();
-        while found.len() < limit {
+        let (mut found, mut bytes) = (Vec::new(), 0);
+        while found.len() < limit && bytes <= bytes_max {
             let first = match (&row, change) {
                 (None, None) => break,
                 (Some(_), None) => Ordering::Less,
@@ -387,6 +401,7 @@ impl StoreView for FjallView {
                 (Some((stored, _)), Some((changed, _))) => order(direction, stored, changed),
             };
             if first == Ordering::Less {
+                bytes += row.as_ref().map_or(0, |(_, value)| value.len());
                 found.extend(row.map(|(key, value)| (into_bytes(key), into_bytes(value))));
                 row = next_row()?;
                 continue;
@@ -396,6 +411,7 @@ impl StoreView for FjallView {
             }
             // A removed row is skipped.
             if let Some((key, Some(value))) = change {
+                bytes += value.len();
                 found.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
             }
             change = changes.next();

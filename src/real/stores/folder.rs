@@ -29,12 +29,13 @@ const CACHE_BYTES: u64 = 8 << 20;
 /// fewer merges write less. Each read searches all tables that are not merged yet.
 const MERGED_TABLES: u8 = 12;
 /// The size of the tables that a merge writes. The first level has [`MERGED_TABLES`] of them.
-const MERGED_TABLE_BYTES: u64 = 16 << 20;
-/// With several threads, the first one leaves compactions to the others: while those are busy, it puts each request
-/// back into the queue, and takes it out again, in a loop (fjall 3.1, `worker_pool.rs`).
-const ENGINE_THREADS: usize = 1;
+pub(super) const MERGED_TABLE_BYTES: u64 = 16 << 20;
 /// Maximum number of open files.
 const ENGINE_FILES_MAX: usize = 128;
+
+pub(super) fn merge_strategy() -> Arc<Leveled> {
+    Arc::new(Leveled::default().with_l0_threshold(MERGED_TABLES).with_table_target_size(MERGED_TABLE_BYTES))
+}
 
 /// Opens the database in `folder`. Creates a new one if there is no complete one.
 pub(super) fn open_engine(name: &str, folder: &Path) -> Result<(Database, Keyspace), StoreError> {
@@ -62,15 +63,14 @@ fn open_checked(name: &str, folder: &Path) -> Result<(Database, Keyspace), Store
     let database = Database::builder(folder.join(ENGINE_DIR))
         .cache_size(CACHE_BYTES)
         .max_cached_files(Some(ENGINE_FILES_MAX))
-        .worker_threads(ENGINE_THREADS)
+        // `tables.rs` merges.
+        .worker_threads_unchecked(0)
         .open()
         .map_err(engine_failed)?;
-    let merging =
-        || Arc::new(Leveled::default().with_l0_threshold(MERGED_TABLES).with_table_target_size(MERGED_TABLE_BYTES));
     // Fjall reads the index and the filter of a new table through the cache. In small parts, a miss costs little.
     let options = || {
         KeyspaceCreateOptions::default()
-            .compaction_strategy(merging())
+            .compaction_strategy(merge_strategy())
             .index_block_partitioning_policy(PartitioningPolicy::all(true))
             .filter_block_partitioning_policy(PartitioningPolicy::all(true))
     };

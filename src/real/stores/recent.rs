@@ -9,14 +9,14 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::base::{PackedRows, RowRef};
-use crate::host::{Direction, KeyRange};
+use crate::host::{Batch, Direction, KeyRange};
 
 /// The number of runs that are merged into one. With more, a row is copied less often, and a read searches more runs.
 const MERGED_RUNS: usize = 6;
 /// Runs of this size are not merged any more, because a commit would take too long.
 const RUN_BYTES: usize = 256 << 10;
 /// Larger commits become several runs.
-const RUN_BYTES_MAX: usize = 64 << 20;
+const RUN_BYTES_MAX: usize = 8 << 20;
 
 /// The changes of the last commits. A row without a value is a removal. A copy shares the rows, so that each commit can
 /// publish one.
@@ -37,7 +37,22 @@ struct Run {
 }
 
 impl RecentRows {
-    /// Adds the changes of a commit. Their keys are sorted and unique.
+    /// Adds a commit, and frees each part of it once that is copied. A transaction can move 512 MiB to the history.
+    pub fn add_batch(&mut self, mut batch: Batch) {
+        while !batch.puts_and_removals.is_empty() {
+            let mut bytes = 0;
+            let rows = batch.puts_and_removals.iter().take_while(|(key, value)| {
+                bytes += key.len() + value.as_ref().map_or(0, |value| value.len());
+                bytes <= RUN_BYTES_MAX
+            });
+            let count = rows.count().max(1);
+            let rest = batch.puts_and_removals.split_off(count);
+            self.add(&batch.sorted(|_| true));
+            batch.puts_and_removals = rest;
+        }
+    }
+
+    /// Adds changes. Their keys are sorted and unique.
     pub fn add(&mut self, changes: &[RowRef<'_>]) {
         self.runs.extend(PackedRows::split(changes, RUN_BYTES_MAX).map(|rows| Run::new(rows, 0)));
         while let Some(last) = self.runs[self.frozen..].last_chunk::<MERGED_RUNS>()
@@ -223,6 +238,15 @@ mod tests {
     }
 
     /// Random commits, of which some are moved to a table in the meantime.
+    #[test]
+    fn the_last_change_wins_across_the_parts_of_a_large_commit() {
+        let large = bytes::Bytes::from(vec![7; RUN_BYTES_MAX]);
+        let rows = [("b", Some("old".into())), ("a", Some(large)), ("b", Some("new".into())), ("a", None)];
+        let mut recent = RecentRows::default();
+        recent.add_batch(Batch { puts_and_removals: rows.map(|(key, value)| (key.into(), value)).to_vec() });
+        assert_eq!(Vec::from_iter(recent.all()), [(&b"a"[..], None), (&b"b"[..], Some(&b"new"[..]))]);
+    }
+
     #[test]
     fn all_reads_show_the_last_change_of_each_key() {
         let mut rng = Rng::seed_from_u64(1);

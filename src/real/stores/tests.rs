@@ -118,9 +118,53 @@ async fn persist_writes_the_rows_in_memory_and_merged_tables_are_deleted() {
         store.commit(put("k", "v")).unwrap();
         store.persist().unwrap();
         assert!(number > 10 || tables() == number);
-        engine.wait_for_merges(number);
+        engine.wait_for_merges();
     }
     assert!(tables() < 10, "{} tables", tables());
+}
+
+#[tokio::test]
+async fn a_table_shrinks_without_a_merge_and_all_rows_stay() {
+    let temp = tempfile::tempdir().unwrap();
+    let (stores, mut rng, mut rows) = (stores_in(temp.path()), Rng::seed_from_u64(1), Rows::new());
+    let store = stores.open("main").await.unwrap();
+    let engine = lock(&stores.registry).open["main"].upgrade().unwrap();
+    // The second table shrinks. It has a removal and a value that hide rows of the first, and rows that the third hides.
+    for changes in [
+        vec![(0, 9), (10, 9), (11, 9), (12, 9), (99, 9)],
+        vec![(10, 0), (11, 20), (13, 100_000), (14, 100_000)],
+        vec![(1, 9), (13, 0), (14, 30)],
+    ] {
+        let mut batch = Batch::default();
+        for (key, length) in changes {
+            let value = (length > 0).then(|| Bytes::from_iter((0..length).map(|_| rng.random::<u8>())));
+            let key = Bytes::from(vec![key]);
+            rows.remove(&key);
+            rows.extend(value.clone().map(|value| (key.clone(), value)));
+            batch.puts_and_removals.push((key, value));
+        }
+        store.commit(batch).unwrap();
+        store.persist().unwrap();
+    }
+    engine.shrink(0).unwrap();
+    let tables = fs::read_dir(temp.path().join("stores/main/engine/keyspaces/1/tables")).unwrap();
+    let bytes: u64 = tables.filter_map(|table| Some(table.ok()?.metadata().ok()?.len())).sum();
+    assert!(bytes < 50_000, "{bytes}");
+    assert_rows(&*store.view(), &rows);
+    drop((store, engine));
+    assert_rows(&*stores.open("main").await.unwrap().view(), &rows);
+}
+
+#[tokio::test]
+async fn a_scan_by_bytes_ends_after_the_row_that_exceeds_them() {
+    let temp = tempfile::tempdir().unwrap();
+    let store = stores_in(temp.path()).open("main").await.unwrap();
+    ["a", "b", "c"].into_iter().for_each(|key| store.commit(put(key, vec![1; 100])).unwrap());
+    let all = KeyRange { start: "a".into(), end: "z".into() };
+    for _ in 0..2 {
+        assert_eq!([0, 150, 999].map(|bytes| store.view().scan_bytes(&all, 9, bytes).unwrap().len()), [1, 2, 3]);
+        store.persist().unwrap();
+    }
 }
 
 /// Earlier versions write to the journal of fjall, also if they are installed again. Fjall reads it at each start.

@@ -133,6 +133,14 @@
 < 200 OK
 < content-type: application/json
 
+> leader admin HEAD /api/v1/backup
+< 200 OK
+< cache-control: no-store
+< (without content-length)
+< content-disposition: attachment; filename="confman-<r1>.backup"
+< content-type: application/octet-stream
+< x-confman-version: <r1>
+
 > leader admin GET /api/v1/backup
 < 200 OK
 < cache-control: no-store
@@ -142,14 +150,6 @@
 < x-confman-version: <r1>
 <
 < (bytes)
-
-> leader admin HEAD /api/v1/backup
-< 200 OK
-< cache-control: no-store
-< (without content-length)
-< content-disposition: attachment; filename="confman-<r1>.backup"
-< content-type: application/octet-stream
-< x-confman-version: <r1>
 
 > leader reader GET /api/v1/backup
 < 403 Forbidden
@@ -190,6 +190,20 @@
 <   "instance": "/api/v1/backup",
 <   "requestId": "<request id>",
 <   "unknownParameter": "at"
+< }
+
+Only an admin reads the report of a node.
+> leader reader GET /api/v1/debug
+< 403 Forbidden
+< content-type: application/problem+json
+<
+< {
+<   "type": "https://confman/errors/forbidden",
+<   "title": "Not permitted",
+<   "status": 403,
+<   "detail": "requires role admin: the API key 'reader' has the role reader",
+<   "instance": "/api/v1/debug",
+<   "requestId": "<request id>"
 < }
 
 The cluster is new, so there is no upgrade to finish.

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
 use confman::model::latest::{Command, Op, Step};
-use confman::model::{GroupOp, Key, Keyring, Namespace, Qualifier, Resource, RolloutStep};
+use confman::model::{ClusterEvent, GroupOp, Key, Keyring, Namespace, Qualifier, Requester, Resource, RolloutStep};
 use confman::wire;
 
 use super::log::Event;
+use super::reader::members;
 use crate::model::{Checked, Content, Does, Logged};
 use crate::runtime::elapsed;
 
@@ -24,7 +25,7 @@ pub struct Order {
 impl Order {
     pub fn observe(&mut self, event: &Event) {
         if let Event::Appended { id, before, logged, .. } = event {
-            self.has_raised_level |= logged.does == Does::RaiseLevel;
+            self.has_raised_level |= matches!(logged.does, Does::RaiseLevel(_));
             self.entries.entry(*id).or_insert_with(|| (*before, Logged::clone(logged)));
         }
     }
@@ -45,8 +46,10 @@ impl Order {
 
 /// Decodes the payload of an entry.
 pub fn logged(payload: &[u8]) -> Logged {
-    let [_version, COMMAND, command @ ..] = payload else { return Logged::default() };
-    let Ok(Command { stamp, request_id, mut write, .. }) = postcard::from_bytes(command) else {
+    let [_version, COMMAND, command @ ..] = payload else {
+        return Logged { does: members(payload).map_or(Does::Nothing, Does::Members), ..Logged::default() };
+    };
+    let Ok(Command { stamp, actor, request_id, mut write }) = postcard::from_bytes(command) else {
         return Logged::default();
     };
     let lacks_instances = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoInstances));
@@ -63,7 +66,13 @@ pub fn logged(payload: &[u8]) -> Logged {
         Box::new(Content { value: String::new(), value_type, labels, secret: it.is_sealed.then_some(true) })
     });
     let does = match write.op {
+        ref op if let Some(event) = ClusterEvent::of(op) => {
+            Does::Event { event, actor, request: request_id.to_string() }
+        }
         Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
+        Op::Resource(op) if op.id.kind == Requester::KIND.byte => {
+            Does::Requester { actor, request: request_id.to_string() }
+        }
         Op::Resource(op) if op.id.noun() == "ended hook" => Does::Nothing,
         Op::VoidApprovals { id, keys, .. } => {
             let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
@@ -74,7 +83,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         }
         Op::DeliveredMany(_) | Op::SealHook { .. } => Does::Nothing,
         Op::Trim { floor } => Does::Trim(floor.index.0),
-        Op::RaiseLevel { .. } => Does::RaiseLevel,
+        Op::RaiseLevel { level, .. } => Does::RaiseLevel(level),
         Op::Group(op) => match *op {
             GroupOp::Prepare(take) => Does::Prepare(take.prefixes.iter().map(ToString::to_string).collect()),
             GroupOp::Born { group } => Does::Born(group),

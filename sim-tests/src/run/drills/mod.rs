@@ -6,11 +6,13 @@
 mod budgets;
 mod erasure;
 mod judge;
+mod laggards;
 mod limits;
 mod meetings;
 mod members;
 mod repairs;
 mod settings;
+mod space;
 mod spread;
 
 use std::sync::Arc;
@@ -78,6 +80,8 @@ impl Course {
             Kind::Budgets => drills::COSTS,
             Kind::Erasure => drills::ERASURE,
             Kind::Spread => drills::SPREAD,
+            Kind::Space => drills::SPACE,
+            Kind::Laggards => drills::LAGGARDS,
         };
         self.laws.judge(
             elapsed(),
@@ -139,6 +143,8 @@ impl Drill {
             Kind::Budgets => Box::pin(budgets::check(self)).await,
             Kind::Erasure => Box::pin(erasure::check(self)).await,
             Kind::Spread => Box::pin(spread::check(self)).await,
+            Kind::Space => Box::pin(space::check(self)).await,
+            Kind::Laggards => Box::pin(laggards::check(self)).await,
         }
     }
 

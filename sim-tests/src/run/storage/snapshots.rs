@@ -175,13 +175,14 @@ async fn receive(machine: &mut Machine, snapshots: &Snapshots, snapshot: &Snapsh
     Ok(receiver.finish().await?)
 }
 
-/// Nothing changes. A copy leaves the reserve free, and expects to be as large as the current snapshot.
+/// Nothing changes. A copy has the same bytes, however little of it fits on the disk.
 async fn without_space(machine: &Machine, snapshots: &Snapshots, new: &Snapshot, is_newer: bool) -> Checked {
     let (disk, reserve_bytes) = (machine.disk(), 1 << 20);
-    let needed = reserve_bytes + snapshots.current().map_or(0, |file| file.bytes());
-    for free in [needed - 1, needed] {
-        disk.disturb(CAUSE, DiskFault::Scarce(free));
-        same("whether there is a copy", free == needed, new.copy(snapshots, reserve_bytes).await.is_ok())?;
+    let needed = 2 * reserve_bytes + snapshots.current().map_or(0, |file| file.bytes());
+    let whole = new.copy(snapshots, reserve_bytes).await?;
+    for fault in [DiskFault::Free(0), DiskFault::Scarce(needed), DiskFault::Scarce(needed + 200)] {
+        disk.disturb(CAUSE, fault);
+        require(new.copy(snapshots, reserve_bytes).await? == whole, "a copy on a full disk has other bytes")?;
         disk.mend(CAUSE);
     }
     disk.disturb(CAUSE, DiskFault::Free(0));

@@ -1,0 +1,52 @@
+//! A follower that lags or hangs keeps neither erased values nor old log entries on the other nodes.
+
+use confman::base::limits::APPEND_BYTES;
+
+use super::space::{keep_history, large_write};
+use super::{CAUSE, Drill, SECOND, lead, soon, with_low};
+use crate::clients::Plain;
+use crate::host::files::DiskFault;
+use crate::run::checks::{Checked, require, same};
+use crate::runtime::{elapsed, sleep};
+
+const VALUE: &str = "stored-by-mistake";
+const HEALTHY: [u64; 2] = [1, 2];
+const LAGGARD: u64 = 3;
+/// The entries that a log keeps, those of two snapshots and of a few seconds, and its segments. The drill writes 10 MB.
+const USED_BYTES_MAX: u64 = 7 << 20;
+
+pub(super) async fn check(d: &mut Drill) -> Checked {
+    keep_history(d, 86_400_000, 50_000).await;
+    soon(async || d.ok(1, lead(1)).await).await?;
+    let slow = DiskFault::SlowSyncs(3_000);
+    let fault = d.pick([slow, slow, DiskFault::SlowIo(3_000), DiskFault::Stall(elapsed() + SECOND * 70)]);
+    d.steps.push(format!("{fault:?} at node {LAGGARD}"));
+    let disk = |node| d.cluster.world().disk(node);
+    disk(LAGGARD).disturb(CAUSE, fault);
+    // The follower gets one entry with each sync.
+    let lag = with_low(&APPEND_BYTES, 4 << 10, async {
+        for value in [VALUE, "new"] {
+            d.ok(1, Plain::set("a/k", value)).await?;
+        }
+        d.clients(1, (1, 150), &|_| Plain::set("a/other", &"x".repeat(5_000))).await?;
+        require(!disk(1).paths_with(VALUE.as_bytes()).is_empty(), "the log must have the value before its erasure")?;
+        d.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await?;
+        sleep(SECOND * 30).await;
+        for node in HEALTHY {
+            let files = disk(node).paths_with(VALUE.as_bytes());
+            same(&format!("the files of node {node} with the value"), Vec::new(), files)?;
+        }
+        for n in 0..500 {
+            d.ok(1, large_write(n)).await?;
+            sleep(SECOND / 15).await;
+            let used = disk(1).used();
+            require(used <= USED_BYTES_MAX, &format!("the leader uses {used} bytes of its disk"))?;
+        }
+        Ok(())
+    });
+    lag.await?;
+    disk(LAGGARD).mend(CAUSE);
+    d.caught_up(LAGGARD).await?;
+    sleep(SECOND * 30).await;
+    same("the files of the follower with the value", Vec::new(), disk(LAGGARD).paths_with(VALUE.as_bytes()))
+}
