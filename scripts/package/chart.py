@@ -14,6 +14,7 @@ CHART = FOLDER / "chart"
 MANIFESTS = {
     "confman.yaml": "Three nodes. The Secret `confman` has node.toml, the secret, the master key and the certificates.",
     "backup.yaml": "Nightly backups. The Secret `confman-backup` has an API key and the certificate authority.",
+    "restore.yaml": "A pod to restore a backup in. Apply it only while no node runs.",
 }
 DIGEST = "# Digest: "
 
@@ -32,7 +33,8 @@ def stale() -> list[str]:
 
 def generate() -> None:
     for name, about in MANIFESTS.items():
-        options = ["--kube-version", "1.28.0", "--set", "backup.enabled=true", "--show-only", f"templates/{name}"]
+        values = "backup.enabled=true,restore.enabled=true"
+        options = ["--kube-version", "1.28.0", "--set", values, "--show-only", f"templates/{name}"]
         text = subprocess.check_output(["helm", "template", "confman", str(CHART), *options], text=True)
         text = re.sub(r"^(# Source: .*)?\n", "", text, flags=re.MULTILINE).removeprefix("---\n")
         head = f"# {about}\n# Generated from the Helm chart by scripts/package/chart.py.\n\n"

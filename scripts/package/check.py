@@ -5,7 +5,7 @@
 - The files for containers and Kubernetes only use settings that exist. hadolint and kubernetes-validate accept them.
 - Three nodes form a cluster with these settings. They run on this machine, with addresses instead of names.
 - The health checks of the containers notice whether a node runs.
-- The manifests are those of the Helm chart, and the job for backups works.
+- The manifests are those of the Helm chart, the job for backups works, and so do the steps to restore.
 """
 
 import concurrent.futures
@@ -61,7 +61,7 @@ def check_files(root, out, version):
     lint("hadolint", [f"{out}/container/Dockerfile"])
     lint("kubernetes-validate", ["--strict", "--quiet", *(f"{out}/kubernetes/{name}" for name in chart.MANIFESTS)])
     check_containers(out)
-    check_kubernetes(out)
+    check_kubernetes(root, out)
 
 
 def check_package(out):
@@ -139,7 +139,7 @@ def check_containers(out):
             cluster.wait_until_ready("http")
 
 
-def check_kubernetes(out):
+def check_kubernetes(root, out):
     folder = f"{out}/kubernetes"
     manifest = read(f"{folder}/confman.yaml")
     expect(not chart.stale(), f"{chart.stale()} differ from the chart: run scripts/package/chart.py")
@@ -149,6 +149,7 @@ def check_kubernetes(out):
     with Cluster(folder, settings, "confman-{}.confman-nodes") as cluster:
         cluster.wait_until_ready("https")
         check_backup_job(cluster)
+        check_restore(cluster, read(f"{root}/src/docs/packages.md"))
 
 
 def check_backup_job(cluster):
@@ -167,6 +168,40 @@ def check_backup_job(cluster):
     run(*command)
     [new] = os.listdir(backups)
     run(cluster.binary, "inspect", f"{backups}/{new}")
+
+
+def check_restore(cluster, page):
+    """Runs the commands of the page that are for the pod and for Confman. Processes stand in for the StatefulSet."""
+    folder, first = cluster.folder, cluster.addresses[0]
+    [backup] = os.listdir(f"{folder}/backups")
+    steps = page.partition("### Restore")[2].partition("###")[0]
+    for name, here in {
+        "/backups": f"{folder}/backups",
+        "FILE": backup,
+        "/var/lib/confman": f"{folder}/data-1",
+        "./confman": "confman",
+        "confman-$id.confman-nodes": first.removesuffix("1") + "$id",
+        "localhost": first,
+        "tls/": f"{folder}/",
+        "sleep 5": "sleep 0.2",
+    }.items():
+        steps = steps.replace(name, here)
+    environment = ["env", "-i", f"PATH={folder}/..:{os.defpath}", f"CONFMAN_KEY={cluster.key}"]
+    shell = [*environment, "timeout", str(DEADLINE_S), "sh", "-ec"]
+    cluster.kill()
+    os.mkdir(f"{folder}/data-1/lost+found")
+    for command in re.findall(r"kubectl exec confman-restore -- (.*)", steps):
+        run(*shell, command)
+    for id in "23":
+        shutil.rmtree(f"{folder}/data-{id}")
+    cluster.start("1")
+    get = f"confman get demo password --address https://{first}:7400 --ca {folder}/authority.pem"
+    secret = run(*shell, f"until {get}; do sleep 0.2; done")
+    expect(read(f"{folder}/secret") in secret, f"the restored node returns {secret!r}")
+    for id in "23":
+        cluster.start(id)
+    run(*shell, re.search(r"for id in .*?\n  done", steps, re.S)[0])
+    cluster.wait_until_ready("https")
 
 
 class Cluster:
@@ -193,6 +228,9 @@ class Cluster:
         return self
 
     def __exit__(self, *_):
+        self.kill()
+
+    def kill(self):
         for node in self.nodes.values():
             node.kill()
             node.wait()

@@ -72,4 +72,4 @@ spec:
               persistentVolumeClaim: {claimName: confman-backup}
             - name: access
               secret: {secretName: confman-backup, defaultMode: 0440}
-# Digest: f0dabb23e92a8e45
+# Digest: e5db7dba93cbc6b9

@@ -127,4 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
-# Digest: 3b9ff5e440be7848
+# Digest: 7208ce794853cc83

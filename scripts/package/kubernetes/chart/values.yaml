@@ -39,3 +39,7 @@ backup:
   storage:
     size: 20Gi
     className: ""
+
+# A pod with the volumes of the first node and of the backups. Set it only for `helm template`, while no node runs.
+restore:
+  enabled: false
