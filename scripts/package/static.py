@@ -30,8 +30,8 @@ peer = "{HOST}:7500"
 url = "http://{HOST}:7400"
 
 """
-# A static program cannot load this service. It finds the name only if it ignores this line: see static.c.
-SERVICES = "hosts: myhostname\n"
+# A static program cannot load these services. It finds the names only if it ignores these lines: see static.c.
+SERVICES = "hosts: myhostname\npasswd: systemd\ngroup: systemd\n"
 
 DEVICES = ["random", "urandom"]
 # Runs `/confman` with the other arguments in the folder that is the first one. The mounts end with the process.
@@ -62,6 +62,8 @@ def main(program):
             check.write(f"{root}/dev/{device}", "")
         check.write(f"{root}/etc/resolv.conf", "nameserver 127.0.0.1\n")
         check.write(f"{root}/etc/nsswitch.conf", SERVICES)
+        check.write(f"{root}/etc/passwd", "app:x:0:0::/:/confman\n")
+        check.write(f"{root}/etc/group", "apps:x:0:\n")
         shutil.copy(program, f"{root}/confman")
         confman = ["unshare", "--mount", "sh", "-c", IN_FOLDER, root]
         created = check.run(*confman, "key", "new", "--name", "test", "--role", "admin")
@@ -72,6 +74,8 @@ def main(program):
             options = ["--address", f"http://{HOST}:7400", "--key", key, "--timeout", f"{check.DEADLINE_S}s"]
             check.run(*confman, "set", "demo", "greeting", "hello", *options)
             check.run(*confman, "status", *options)
+            file = ["--namespace", "demo", "--format", "env", "--out", "/demo.env"]
+            check.run(*confman, "render", *file, "--owner", "app:apps", *options)
         finally:
             node.kill()
             node.wait()

@@ -4,6 +4,7 @@ use std::ffi::CString;
 use std::fs::{File, Metadata, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+use std::process::Command;
 
 use crate::real::Readers;
 
@@ -93,17 +94,25 @@ fn parse_owner(text: &str) -> Result<Owner, String> {
         return Err("expected USER, USER:GROUP or :GROUP".to_owned());
     }
     // SAFETY: the result is null or valid until the next call. The command line is parsed before any thread starts.
-    let user = id("user", user, |name| unsafe { libc::getpwnam(name.as_ptr()).as_ref().map(|it| it.pw_uid) })?;
+    let user =
+        id("user", "passwd", user, |name| unsafe { libc::getpwnam(name.as_ptr()).as_ref().map(|it| it.pw_uid) })?;
     // SAFETY: as above.
-    let group = id("group", group, |name| unsafe { libc::getgrnam(name.as_ptr()).as_ref().map(|it| it.gr_gid) })?;
+    let group =
+        id("group", "group", group, |name| unsafe { libc::getgrnam(name.as_ptr()).as_ref().map(|it| it.gr_gid) })?;
     Ok(Owner { user, group })
 }
 
-fn id(kind: &str, name: &str, look_up: fn(CString) -> Option<u32>) -> Result<Option<u32>, String> {
+fn id(kind: &str, database: &str, name: &str, look_up: fn(CString) -> Option<u32>) -> Result<Option<u32>, String> {
     if name.is_empty() {
         return Ok(None);
     }
     // For chown(2), the largest number means "unchanged".
     let id = name.parse().ok().filter(|id| *id != u32::MAX).or_else(|| look_up(CString::new(name).ok()?));
-    id.map(Some).ok_or_else(|| format!("unknown {kind}"))
+    id.or_else(|| ask_getent(database, name)).map(Some).ok_or_else(|| format!("unknown {kind}"))
+}
+
+/// The static program reads only the files in `/etc`. `getent` also knows the other services, like systemd and LDAP.
+fn ask_getent(database: &str, name: &str) -> Option<u32> {
+    let output = Command::new("getent").args(["--", database, name]).output().ok()?;
+    String::from_utf8_lossy(&output.stdout).split(':').nth(2)?.parse().ok()
 }
