@@ -7,7 +7,6 @@ use serde_json::{Map, Value};
 
 use super::TokenError;
 use crate::base::WallTime;
-use crate::base::limits::OWNER_BYTES_MAX;
 use crate::config::{ClaimGrant, GrantTemplate};
 use crate::model::{Grant, Grants};
 
@@ -15,6 +14,22 @@ pub(super) type Claims = Map<String, Value>;
 
 /// Claims whose text is a list of words (RFC 8693, section 4.2). In another claim, a user may have written the text.
 const CLAIMS_OF_WORDS: &[&str] = &["scope", "scp"];
+
+/// The longest `sub` (OpenID Connect Core 1.0, section 2).
+const NAME_CHARS_MAX: usize = 255;
+
+/// Fails unless a claim is this text, or a list of texts that has it. An error calls the claim `noun`.
+pub(super) fn require(claims: &Claims, name: &str, noun: &str, wanted: &str) -> Result<(), TokenError> {
+    let texts = match claims.get(name) {
+        Some(text @ Value::String(_)) => std::slice::from_ref(text),
+        Some(Value::Array(texts)) if texts.iter().all(Value::is_string) => texts,
+        _ => return Err(TokenError::Invalid(format!("it has no valid claim {name}"))),
+    };
+    if texts.iter().all(|text| text != wanted) {
+        return Err(TokenError::Invalid(format!("its {noun} is not {wanted}")));
+    }
+    Ok(())
+}
 
 /// When the token expires. Fails if that is over, or if it is not valid yet.
 pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result<WallTime, TokenError> {
@@ -24,7 +39,8 @@ pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result
         let seconds = seconds.ok_or_else(|| TokenError::Invalid(format!("its claim {name} is not a time")))?;
         Ok(Some(WallTime((seconds * 1000.0) as u64)))
     };
-    let expires_at = time("exp")?.ok_or_else(|| TokenError::Invalid("it has no valid claim exp".to_owned()))?;
+    let expires_at =
+        time("exp").ok().flatten().ok_or_else(|| TokenError::Invalid("it has no valid claim exp".to_owned()))?;
     let expires_at = expires_at.after(leeway);
     if expires_at <= now {
         return Err(TokenError::Invalid("it has expired".to_owned()));
@@ -38,17 +54,15 @@ pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result
 /// The author of what the client changes. It begins with the name of the issuer, so a client that can choose its own
 /// name cannot pretend to be the principal of an API key or of another issuer.
 pub(super) fn principal(claims: &Claims, claim: &str, issuer: &str) -> Result<String, TokenError> {
-    // A principal owns the namespaces that it creates.
-    let bytes_max = OWNER_BYTES_MAX - issuer.len() - 1;
     let found = find(claims, claim).ok_or_else(|| {
         let of_email = if claim == "email" { " that the provider has verified" } else { "" };
         TokenError::Invalid(format!("it has no claim {claim}{of_email}"))
     })?;
-    let is_name = |name: &&str| (1..=bytes_max).contains(&name.len()) && !name.contains(char::is_control);
-    let name = found
-        .as_str()
-        .filter(is_name)
-        .ok_or_else(|| TokenError::Invalid(format!("its claim {claim} is not a text of 1 to {bytes_max} bytes")))?;
+    let is_name =
+        |name: &&str| (1..=NAME_CHARS_MAX).contains(&name.chars().count()) && !name.contains(char::is_control);
+    let name = found.as_str().filter(is_name).ok_or_else(|| {
+        TokenError::Invalid(format!("its claim {claim} is not a text of 1 to {NAME_CHARS_MAX} characters"))
+    })?;
     Ok(format!("{issuer}:{name}"))
 }
 
@@ -143,7 +157,7 @@ mod tests {
         let of = |value: Value| principal(&claims(json!({"sub": value})), "sub", "oidc").ok();
         assert_eq!(of(json!("ann")).as_deref(), Some("oidc:ann"));
         assert_eq!(of(json!("repo:a/b:ref:My branch")).as_deref(), Some("oidc:repo:a/b:ref:My branch"));
-        for bad in [json!(""), json!("a\nb"), json!(7), json!(null), json!("x".repeat(OWNER_BYTES_MAX - 4))] {
+        for bad in [json!(""), json!("a\nb"), json!(7), json!(null), json!("x".repeat(256))] {
             assert_eq!(of(bad.clone()), None, "{bad}");
         }
         let email =

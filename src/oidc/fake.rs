@@ -66,7 +66,12 @@ impl FakeProvider {
 
     /// A token with this header, signed with the present key.
     pub fn signed(&self, header: &Value, claims: &Value) -> String {
-        let encode = |part: &Value| URL_SAFE_NO_PAD.encode(part.to_string());
+        self.signed_texts(&header.to_string(), &claims.to_string())
+    }
+
+    /// Like [`FakeProvider::signed`], with JSON as it is written.
+    pub fn signed_texts(&self, header: &str, claims: &str) -> String {
+        let encode = |part: &str| URL_SAFE_NO_PAD.encode(part);
         let message = format!("{}.{}", encode(header), encode(claims));
         let signature = key(self.0.key.load(Ordering::Relaxed)).sign(message.as_bytes());
         format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature))
@@ -87,6 +92,11 @@ impl FakeProvider {
 
     pub fn publish(&self, keys: Value) {
         *self.0.keys.lock().expect("no panic under this lock") = Some(keys);
+    }
+
+    /// Its first key, with only the required members.
+    pub fn bare_key() -> Value {
+        json!({"kty": "OKP", "crv": "Ed25519", "x": URL_SAFE_NO_PAD.encode(key(0).public_key())})
     }
 
     /// How many requests it got.

@@ -174,6 +174,48 @@ async fn signatures_of_other_programs_are_verified() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn headers_and_claims_are_read_as_their_standards_allow() {
+    let (_fake, provider, node) = start();
+    let name = "s".repeat(255);
+    let good = with(claims(&name, &["ops"], 0), "exp", json!(NOW as f64 + 600.5));
+    let good = format!(" {:#}\n", with(good, "aud", json!(["other", "confman"])));
+    for (header, is_accepted) in [
+        (r#"{ "alg": "EdDSA" }"#, true),
+        ("\r\n\t{\n\"alg\":\"EdDSA\"}\n", true),
+        (r#"{"\u0061lg":"Ed25519","kid":"key-0"}"#, true),
+        (r#"{"1":[],"alg":"EdDSA","nonce":7,"jwk":{}}"#, true),
+        (r#"{"alg":"EdDSA","b64":true,"crit":["b64"]}"#, true),
+        (r#"{"alg":"EdDSA","b64":false,"crit":["b64"]}"#, false),
+        (r#"{"alg":"EdDSA","crit":[]}"#, false),
+        (r#"{"alg":"none","alg":"EdDSA"}"#, false),
+        (r#"{"alg":"Ed448"}"#, false),
+    ] {
+        let token = provider.signed_texts(header, &good);
+        assert!(is_token(token.as_bytes()), "{header}");
+        let principal = verify(&node, &token).await.ok().map(|session| session.principal);
+        assert_eq!(principal, is_accepted.then(|| format!("oidc:{name}")), "{header}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_is_used_only_for_what_it_allows() {
+    for (member, value, is_used) in [
+        ("key_ops", json!(["verify", "other"]), true),
+        ("key_ops", json!(["encrypt"]), false),
+        ("key_ops", json!([]), false),
+        ("alg", json!("Ed25519"), true),
+        ("alg", json!("ECDH-ES"), false),
+        ("crv", json!("X25519"), false),
+        ("kid", json!("other"), false),
+    ] {
+        let (_fake, provider, node) = start();
+        provider.publish(json!([with(FakeProvider::bare_key(), member, value.clone())]));
+        let token = provider.token(&claims("a", &["ops"], NOW + 600));
+        assert_eq!(verify(&node, &token).await.is_ok(), is_used, "{member}: {value}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_tokens_for_access_are_accepted() {
     let (_fake, provider, node) = start();
     let good = claims("a", &["ops"], NOW + 600);

@@ -4,7 +4,7 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 
 use super::resources;
-use crate::api::{Caller, Reader};
+use crate::api::{Caller, PageRequest, Reader};
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
@@ -114,7 +114,7 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
     let NamespaceSettings { description, owner, parents } =
         body::json(state.host(), &call.headers, body, example).await?;
     must_fit("a description", description.as_deref().unwrap_or_default(), DESCRIPTION_BYTES_MAX)?;
-    must_fit("an owner", owner.as_deref().unwrap_or_default(), OWNER_BYTES_MAX)?;
+    check_owner(&call.reader(&state), call.caller(), &namespace, owner.as_deref().unwrap_or_default()).await?;
     if owner.as_ref().is_some_and(String::is_empty) {
         return Err(Problem::invalid("a namespace requires an owner"));
     }
@@ -197,6 +197,24 @@ pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Pro
         }
         _ => Err(Problem::internal("the delete of a namespace had an outcome of another operation")),
     }
+}
+
+/// The principal of a token owns the namespaces that it creates, and can exceed the limit. Such an owner may stay.
+async fn check_owner(
+    reader: &Reader<'_>,
+    caller: &Caller,
+    namespace: &model::Namespace,
+    owner: &str,
+) -> Result<(), Problem> {
+    if owner.len() <= OWNER_BYTES_MAX || owner == caller.principal {
+        return Ok(());
+    }
+    let page = PageRequest { limit: 1, cursor: None };
+    let (_, found, _) = reader.linearizable().await?.namespaces(namespace.as_str(), page).await?;
+    if found.iter().any(|it| it.path == namespace.as_str() && it.owner == owner) {
+        return Ok(());
+    }
+    must_fit("an owner", owner, OWNER_BYTES_MAX)
 }
 
 fn must_fit(what: &str, text: &str, bytes_max: usize) -> Result<(), Problem> {

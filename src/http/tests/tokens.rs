@@ -22,6 +22,18 @@ fn start() -> (Rest, FakeProvider) {
 }
 
 #[test]
+fn the_longest_subject_owns_a_namespace_that_others_can_change() {
+    let (rest, provider) = start();
+    let bearer = |name: &str| format!("Authorization: Bearer  {}", provider.token(&claims(name, &["ops"], NOW + 600)));
+    let (name, other) = ("s".repeat(255), bearer("ann"));
+    assert_eq!(rest.send("PUT /api/v1/config/app/k", &[&bearer(&name), JSON], r#"{"value":"1"}"#).status, 201);
+    for (owner, status) in [(format!("oidc:{name}"), 200), (format!("else:{name}"), 413)] {
+        let body = format!(r#"{{"description":"new","owner":"{owner}"}}"#);
+        assert_eq!(rest.send("PUT /api/v1/namespaces/app", &[&other, JSON], body).status, status);
+    }
+}
+
+#[test]
 fn a_token_has_the_grants_of_its_claims() {
     let (rest, provider) = start();
     let bearer = |name: &str, groups: &[&str]| {
