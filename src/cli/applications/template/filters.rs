@@ -1,6 +1,8 @@
 //! The filters and tests of templates. Most are those of MiniJinja, with converted arguments.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Debug;
+use std::io::Write;
 use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -8,20 +10,20 @@ use minijinja::value::{Kwargs, Rest, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
 use super::values::{defined, json, map_scalars, native, nearest, text};
+use super::{growth, meter};
 
 pub(super) static BUILT_IN: LazyLock<Environment<'static>> = LazyLock::new(super::environment);
 
 type Convert = fn(&Value) -> Result<Value, Error>;
 
 /// The names of filters, the conversion of their input, and that of their other arguments.
-const FILTERS: [(&str, Convert, Convert); 7] = [
+const FILTERS: [(&str, Convert, Convert); 6] = [
     ("capitalize e escape indent lower safe string title trim upper", text, native),
     ("replace", text, text),
-    ("join", |list| defined(list)?.try_iter()?.map(|item| text(&item)).collect(), defined),
+    ("join", |list| defined(list)?.try_iter()?.map(|item| meter::made(text(&item)?)).collect(), defined),
     ("urlencode", |value| map_scalars(value, &mut spelled), defined),
     ("abs float groupby int round sum", native, native),
     ("batch count first items last length lines list reverse slice split", defined, defined),
-    ("pprint", native, defined),
 ];
 const SORTING_FILTERS: &str = "dictsort max min sort unique";
 const COMPARING_TESTS: &str =
@@ -30,25 +32,61 @@ const COMPARING_TESTS: &str =
 pub(super) fn add(environment: &mut Environment<'_>) {
     for (names, input, others) in FILTERS {
         for name in names.split(' ') {
-            environment.add_filter(name, move |value: &Value, rest: Rest<Value>| {
-                built_in(name, input(value)?, rest.iter().map(others))
-            });
+            let filter = move |value: &Value, rest: Rest<Value>| built_in(name, input(value)?, rest.iter().map(others));
+            add_metered(environment, name, Value::from_function(filter));
         }
     }
     for name in SORTING_FILTERS.split(' ') {
-        environment.add_filter(name, move |value: &Value, rest: Rest<Value>| sorted(name, value, &rest));
+        let filter = move |value: &Value, rest: Rest<Value>| sorted(name, value, &rest);
+        add_metered(environment, name, Value::from_function(filter));
     }
     for name in COMPARING_TESTS.split(' ') {
         // `selectattr` also tests items that lack the attribute.
         environment.add_test(name, move |arguments: Rest<Value>| {
+            if arguments.len() > 2 {
+                return Err(ErrorKind::TooManyArguments.into());
+            }
             let arguments = Vec::from_iter(arguments.iter().map(|it| native(it).unwrap_or_else(|_| it.clone())));
             BUILT_IN.empty_state().perform_test(name, &arguments)
         });
     }
-    environment.add_filter("format", format);
-    environment.add_filter("tojson", tojson);
-    environment.add_filter("b64encode", |value: &Value| text(value).map(|it| BASE64_STANDARD.encode(it.to_string())));
-    environment.add_filter("b64decode", b64decode);
+    for (name, filter) in [
+        ("b64decode", Value::from_function(b64decode)),
+        (
+            "b64encode",
+            Value::from_function(|value: &Value| text(value).map(|it| BASE64_STANDARD.encode(it.to_string()))),
+        ),
+        ("chain", Value::from_function(filters::chain)),
+        ("format", Value::from_function(format)),
+        ("pprint", Value::from_function(|value: &Value| pretty(&native(value)?))),
+        ("reject", Value::from_function(filters::reject)),
+        ("rejectattr", Value::from_function(filters::rejectattr)),
+        ("select", Value::from_function(filters::select)),
+        ("selectattr", Value::from_function(filters::selectattr)),
+        ("tojson", Value::from_function(tojson)),
+        ("zip", Value::from_function(filters::zip)),
+    ] {
+        add_metered(environment, name, filter);
+    }
+    environment.add_function("debug", |state: &State<'_, '_>, arguments: Rest<Value>| match &arguments[..] {
+        [] => pretty(state),
+        [one] => pretty(one),
+        all => pretty(&all),
+    });
+}
+
+/// Adds a function as a filter whose result counts against the limits.
+pub(super) fn add_metered(environment: &mut Environment<'_>, name: &'static str, filter: Value) {
+    environment.add_filter(name, move |state: &State<'_, '_>, arguments: Rest<Value>| {
+        growth::filter(name, &arguments, || filter.call(state, &arguments))
+    });
+}
+
+fn pretty(value: &dyn Debug) -> Result<String, Error> {
+    let mut text = meter::Text::default();
+    // The text reports its error.
+    let _ = write!(text, "{value:#?}");
+    text.finish()
 }
 
 fn built_in(name: &str, input: Value, rest: impl Iterator<Item = Result<Value, Error>>) -> Result<Value, Error> {

@@ -7,9 +7,14 @@
 //! | `values.rs` | stored values in a template, and their text |
 //! | `filters.rs` | filters and tests that handle these values |
 //! | `program.rs` | the same for operators; the names that were not found |
+//!
+//! It does not limit memory either. `meter.rs` counts it, `growth.rs` predicts it, and `source.rs` bounds the compiler.
 
 mod filters;
+mod growth;
+mod meter;
 mod program;
+mod source;
 #[cfg(test)]
 mod tests;
 mod values;
@@ -17,15 +22,20 @@ mod values;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use minijinja::{AutoEscape, Environment, ErrorKind, UndefinedBehavior, Value, context, escape_formatter};
+use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, Value, context, escape_formatter};
 
 use self::program::Missing;
 use crate::cli::{Failure, input};
 use crate::wire::{Entry, ValueType};
 
 /// The instructions that one rendering may execute: enough for a loop over 100,000 entries.
-const FUEL: u64 = if cfg!(test) { 10_000 } else { 50_000_000 };
+const FUEL: u64 = if cfg!(test) { 20_000 } else { 100_000_000 };
+/// The longest escape of one byte in HTML or JSON.
+const ESCAPE_BYTES_MAX: usize = 6;
 const NAME: &str = "template";
+
+/// The key, the type and the value of an entry.
+type Stored<'a> = (&'a str, ValueType, &'a str);
 
 /// The text of a template with valid syntax.
 pub(super) struct Template(String);
@@ -36,22 +46,39 @@ impl Template {
         let invalid = |why: String| Failure::invalid(format!("cannot use the template {}: {why}", path.display()));
         let text = if path == Path::new("-") { input::stdin() } else { input::file(path) };
         let text = text.map_err(|error| invalid(error.to_string()))?;
-        environment().template_from_named_str(NAME, &text).map_err(|error| invalid(error.to_string()))?;
+        Template::new(&text).map_err(invalid)
+    }
+
+    fn new(text: &str) -> Result<Template, String> {
+        let text = source::prepare(text)?;
+        environment().template_from_named_str(NAME, &text).map_err(|error| error.to_string())?;
         Ok(Template(text))
     }
 
     pub fn render(&self, namespace: &str, entries: &[Entry]) -> Result<String, String> {
         let stored = Vec::from_iter(entries.iter().map(|it| (it.key.as_str(), it.value_type, it.value.as_str())));
-        self.fill(names(namespace, &stored), entries.iter().any(|entry| entry.secret))
+        self.fill(namespace, &stored, entries.iter().any(|entry| entry.secret))
     }
 
-    fn fill(&self, names: Value, has_secrets: bool) -> Result<String, String> {
+    fn fill(&self, namespace: &str, entries: &[Stored<'_>], has_secrets: bool) -> Result<String, String> {
+        let start_meter = || meter::start(entries.iter().map(|(key, _, value)| key.len() + value.len()));
+        start_meter();
+        let names = self.names(namespace, entries).map_err(|error| error.detail().unwrap_or_default().to_owned())?;
+        // The stored values and those of the template have a limit each.
+        start_meter();
         let (mut environment, missing) = (environment(), Missing::default());
         environment.set_formatter(|out, state, value| {
             let shown = if state.auto_escape() == AutoEscape::Json { values::native } else { values::text };
-            escape_formatter(out, state, &shown(value)?)
+            let shown = shown(value)?;
+            let bytes = shown
+                .as_str()
+                .map_or_else(|| meter::Size::of(&shown).map(meter::Size::total), |text| Ok(text.len()))?;
+            let is_escaped = state.auto_escape() != AutoEscape::None && !shown.is_safe();
+            meter::write(if is_escaped { bytes * ESCAPE_BYTES_MAX } else { bytes })?;
+            escape_formatter(out, state, &shown)
         });
         filters::add(&mut environment);
+        program::add_meter(&mut environment);
         missing.record(&mut environment);
         program::run(&environment, &self.0, names).map_err(|error| {
             let (kind, line) = (error.kind(), error.line().unwrap_or_default());
@@ -61,6 +88,8 @@ impl Template {
             if kind == ErrorKind::UndefinedError && !names.is_empty() {
                 let names = Vec::from_iter(names.iter().map(|name| format!("{name:?}")));
                 format!("{kind}: {} (in {NAME}:{line})", names.join(", "))
+            } else if kind == meter::EXCEEDED {
+                format!("{} (in {NAME}:{line})", error.detail().unwrap_or_default())
             } else if has_secrets {
                 format!("{kind} (in {NAME}:{line})")
             } else {
@@ -68,13 +97,16 @@ impl Template {
             }
         })
     }
-}
 
-/// What a template can use. An entry is its key, its type and its value.
-fn names(namespace: &str, entries: &[(&str, ValueType, &str)]) -> Value {
-    let texts = BTreeMap::from_iter(entries.iter().map(|(key, kind, value)| (*key, kind.as_text(value))));
-    let values = Value::from_iter(entries.iter().map(|(key, kind, value)| (*key, values::parse(*kind, value))));
-    context! { namespace => namespace, entries => texts, values => values }
+    /// What the template can use.
+    fn names(&self, namespace: &str, entries: &[Stored<'_>]) -> Result<Value, Error> {
+        let texts = BTreeMap::from_iter(entries.iter().map(|(key, kind, value)| (*key, kind.as_text(value))));
+        // Parsed JSON can need a hundred times its size, so a template that cannot name it does not get it.
+        let parsed = if self.0.contains("values") || self.0.contains("debug") { entries } else { &[] };
+        let values = parsed.iter().map(|(key, kind, value)| Ok((*key, meter::made(values::parse(*kind, value))?)));
+        let values = values.collect::<Result<Value, Error>>()?;
+        Ok(context! { namespace => namespace, entries => texts, values => values })
+    }
 }
 
 /// An environment with MiniJinja's own filters.

@@ -4,7 +4,7 @@ use super::*;
 
 fn fill(template: &str, json: &str, has_secrets: bool) -> Result<String, String> {
     let entries = [("v", ValueType::Json, json), ("text", ValueType::String, "a@b#\u{e4}")];
-    Template(template.to_owned()).fill(names("app", &entries), has_secrets)
+    Template::new(template)?.fill("app", &entries, has_secrets)
 }
 
 #[test]
@@ -61,7 +61,62 @@ fn an_error_does_not_quote_a_secret() {
 }
 
 #[test]
+fn what_would_grow_beyond_the_limits_is_refused() {
+    let expressions = [
+        "'x' * 99999999",
+        "[1] * 10 ** 12 ~ ''",
+        "10 ** 18 * []",
+        "[s] * 999",
+        "'a'|indent(10 ** 12)",
+        "'a'|indent(width=10 ** 12)",
+        "['a']|map('indent', 10 ** 12)",
+        "[1]|tojson(10 ** 12)",
+        "range(999)|tojson(999)",
+        "'%-999999999999s'|format(1)",
+        "('%(a)s' * 99)|format({'a': s})",
+        "s|replace('', s)",
+        "s|join(s)",
+        "(s * 50)|list|length",
+        "(s * 50)|split('x')|length",
+        "[1]|batch(10 ** 12, 0)",
+        "[1]|slice(10 ** 12)",
+        "s|map(attribute='a', default=s)|length",
+        "dict(*(s * 50))",
+    ];
+    let doublings =
+        ["s ~ s", "s + s", "[s, s]", "{1: s, 2: s}", "dict(a=s, b=s)", "s|chain(s)", "s|tojson", "debug(s, s)"];
+    let blocks = [
+        format!("{{% for a in s %}}{}{{% endfor %}}", "x".repeat(999)),
+        "{% for a in s %}{{ s }}{% endfor %}".to_owned(),
+        "{% set s %}{{ s }}{{ s }}{% endset %}".repeat(40),
+        "{% for a in [s] recursive %}{{ loop([a ~ a]) }}{% endfor %}".to_owned(),
+        (0..20).map(|n| format!("{{% set a{n} = s * 50 %}} ")).collect(),
+    ];
+    let expressions = expressions.map(|it| format!("{{{{ {it} }}}}"));
+    let doublings = doublings.map(|it| format!("{{% set s = {it} %}}").repeat(40));
+    for template in expressions.iter().chain(&doublings).chain(&blocks) {
+        let refusal = fill(&format!("{{% set s = 'x' * 999 %}}{template}"), "1", true).map(|text| text.len());
+        assert!(refusal.as_ref().is_err_and(|it| it.contains("would have more")), "{template:.60}: {refusal:?}");
+    }
+}
+
+#[test]
+fn counting_changes_no_result() {
+    for (template, expected) in [
+        ("{% for a in range(99) %}{% set b = 'x' * 50000 %}{% endfor %}done", "done"),
+        ("{{ 2 ** 3 * -2 * (1 + 1) }} {{ '\u{e4}*' * 2 }} {{ 2 * [1] }}", "-32 \u{e4}*\u{e4}* [1, 1]"),
+        ("{{ range(1, *[6, 2]) }} {{ '%%9999999 %3d'|format(1) }}", "[1, 3, 5] %9999999   1"),
+        ("{% for a, b in [[1, 2]] if a > b %}{% else %}none{% endfor %}", "none"),
+        ("{% for a in [[[]], []] recursive %}({{ loop(a)|trim }}){% endfor %}", "(())()"),
+        ("{% autoescape true %}<{{ '<' }}{% endautoescape %}", "<&lt;"),
+        ("{% autoescape 'json' %}a: {{ 'b' }}{% endautoescape %}", "a: \"b\""),
+    ] {
+        assert_eq!(fill(template, "1", false).as_deref(), Ok(expected), "{template}");
+    }
+}
+
+#[test]
 fn a_long_loop_is_stopped() {
-    let template = "{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}";
+    let template = "{% for a in range(999) %}{% for b in range(999) %}{% endfor %}{% endfor %}";
     assert!(fill(template, "1", false).unwrap_err().contains("fuel"));
 }

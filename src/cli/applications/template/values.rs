@@ -10,6 +10,7 @@ use serde::ser::{Error as _, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::filters::BUILT_IN;
+use super::meter::{Size, Text};
 use crate::wire::ValueType;
 
 /// The limit of `serde_json`.
@@ -104,7 +105,8 @@ pub(super) fn text(value: &Value) -> Result<Value, Error> {
 }
 
 pub(super) fn json(value: &Value, indent: Option<usize>) -> Result<String, Error> {
-    let (value, mut bytes) = (Json(map_scalars(value, &mut Value::clone)?), Vec::new());
+    let (value, mut bytes) = (Json(map_scalars(value, &mut Value::clone)?), Text::default());
+    Size::of_text(indent.unwrap_or(0)).check()?;
     let written = match indent.map(|width| " ".repeat(width)) {
         Some(indent) => {
             let formatter = serde_json::ser::PrettyFormatter::with_indent(indent.as_bytes());
@@ -112,8 +114,9 @@ pub(super) fn json(value: &Value, indent: Option<usize>) -> Result<String, Error
         }
         None => serde_json::to_writer(&mut bytes, &value),
     };
+    let text = bytes.finish()?;
     written.map_err(|error| Error::new(ErrorKind::InvalidOperation, format!("cannot write JSON: {error}")))?;
-    Ok(String::from_utf8(bytes).expect("JSON is UTF-8"))
+    Ok(text)
 }
 
 /// Serializes numbers with their stored digits.
