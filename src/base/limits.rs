@@ -10,6 +10,9 @@ use std::time::Duration;
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
 /// The maximum length of a request body: the longest value with every character escaped.
 pub const BODY_BYTES_MAX: usize = 8 << 20;
+/// The maximum number of names and values in the JSON of a request. The schemas of a policy have the most.
+#[cfg(feature = "node")]
+pub(crate) const JSON_NODES_MAX: usize = 600_000;
 /// The maximum length of a page of a list, as JSON. A page ends early to stay below it. It is longer only if a single
 /// item is.
 pub const PAGE_BYTES_MAX: usize = 4 << 20;

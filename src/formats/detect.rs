@@ -25,13 +25,14 @@ pub(super) fn by_name(name: Option<&Path>) -> Option<Source> {
     })
 }
 
-pub(crate) fn detect(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
+/// It may read the file, with this limit on its items.
+pub(crate) fn detect(name: Option<&Path>, text: &str, items_max: usize) -> Result<Source, Unreadable> {
     match by_name(name) {
         Some(Source::Yaml) => of_yaml(text),
         Some(Source::Json) => of_json(text).unwrap_or(Ok(Source::Json)),
         Some(source) => Ok(source),
         None if text.trim().is_empty() => Ok(Source::Entries),
-        None => of_json(text).unwrap_or_else(|| of_other(name, text)),
+        None => of_json(text).unwrap_or_else(|| of_other(name, text, items_max)),
     }
 }
 
@@ -131,7 +132,7 @@ fn of_object(object: &Members<'_>) -> Result<Source, Unreadable> {
 }
 
 /// Tries each format of text. Formats that give the same entries count as one.
-fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
+fn of_other(name: Option<&Path>, text: &str, items_max: usize) -> Result<Source, Unreadable> {
     if text.contains("apiVersion") && of_yaml(text).is_ok_and(|source| source == Source::Kubernetes) {
         return Ok(Source::Kubernetes);
     }
@@ -158,8 +159,15 @@ fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
         (Source::Toml, true),
     ];
     let mut fitting = Vec::new();
+    let mut refusal = Unreadable::new("cannot detect the format of the file").remedy(Remedy::Format);
     for (source, _) in candidates.into_iter().filter(|(_, has_shape)| *has_shape) {
-        let parsed = read_as(source, None, text, &Destination::namespace("n")).ok();
+        let parsed = match read_as(source, None, text, &Destination { items_max, ..Destination::namespace("n") }) {
+            Err(unreadable) if unreadable.is_too_large && !refusal.is_too_large => {
+                refusal = unreadable;
+                None
+            }
+            read => read.ok(),
+        };
         if parsed.as_ref().is_some_and(|it| it.settings.is_some()) {
             return Ok(source);
         }
@@ -168,7 +176,7 @@ fn of_other(name: Option<&Path>, text: &str) -> Result<Source, Unreadable> {
         fitting.extend(parsed.filter(|it| is_strict || it.problems.is_empty()).map(|it| (source, it.lines)));
     }
     match &fitting[..] {
-        [] => Err(Unreadable::new("cannot detect the format of the file").remedy(Remedy::Format)),
+        [] => Err(refusal),
         [(source, lines), others @ ..] if others.iter().all(|(_, other)| other == lines) => Ok(*source),
         _ => Err(ambiguous(&fitting.iter().map(|(source, _)| *source).collect::<Vec<_>>())),
     }

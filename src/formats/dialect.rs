@@ -7,7 +7,7 @@ use regex::Regex;
 
 use super::Unreadable;
 use crate::syntax::json::quoted;
-use crate::syntax::tree::{Builder, Kind, Node, Rules};
+use crate::syntax::tree::{Builder, Error, Kind, Node, Rules};
 use crate::syntax::yaml::keyword;
 use crate::wire::ValueType;
 
@@ -125,7 +125,10 @@ impl Dialect {
 
 /// The documents of a YAML text in the plain dialect, without those that have only comments.
 pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Unreadable> {
-    let mut roots = Dialect::Plain.yaml().documents(text).map_err(|error| Unreadable::new(error.to_string()))?;
+    let mut roots = Dialect::Plain.yaml().documents(text).map_err(|error| match error {
+        Error::TooDense(what) => Unreadable::too_large(what),
+        error => Unreadable::new(error.to_string()),
+    })?;
     roots.retain(|root| !matches!(&root.kind, Kind::Scalar { text, .. } if text.is_empty()));
     Ok(roots)
 }

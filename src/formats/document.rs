@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
 use super::problems::refuse;
-use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, toml};
+use super::{Budget, Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, toml};
 use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
@@ -108,12 +108,12 @@ impl<'a> Walk<'a> {
         if unknown_tag(root).is_some() {
             return Err(refuse(root.line, super::dialect::UNSUPPORTED_TAG));
         }
-        self.members(members, false)?;
+        self.members(members, false, &mut parsed.budget)?;
         parsed.is_nested |= self.is_nested;
         Ok(std::mem::take(&mut self.leaves))
     }
 
-    fn members(&mut self, members: &[Member], is_repeated: bool) -> Result<(), Unreadable> {
+    fn members(&mut self, members: &[Member], is_repeated: bool, budget: &mut Budget) -> Result<(), Unreadable> {
         // A mapping that has the name of another member is refused: programs take the last one, or merge them.
         let mut by_name = BTreeMap::<&str, Vec<&Member>>::new();
         members.iter().for_each(|member| by_name.entry(&member.name).or_default().push(member));
@@ -128,13 +128,13 @@ impl<'a> Walk<'a> {
                 (_, Some(all)) if std::ptr::eq(all[0], member) => {}
                 (_, Some(all)) => {
                     let why = format!("duplicate key: first set on line {}", all[0].line);
-                    self.add(*line, Err(why), Vec::new(), is_repeated)?;
+                    self.add(*line, Err(why), Vec::new(), is_repeated, budget)?;
                 }
                 (Kind::Map(inner), None) if !inner.is_empty() && !self.is_one_entry(node) => {
                     self.is_nested = true;
                     self.ends.push(self.key.len());
                     self.key.push_str(self.to.separator);
-                    self.members(inner, is_repeated)?;
+                    self.members(inner, is_repeated, budget)?;
                     self.ends.pop();
                 }
                 _ => {
@@ -143,7 +143,7 @@ impl<'a> Walk<'a> {
                     if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
                         self.doubts(node, &mut doubts);
                     }
-                    self.add(*line, (self.value)(&self.key, node), doubts, is_repeated)?;
+                    self.add(*line, (self.value)(&self.key, node), doubts, is_repeated, budget)?;
                 }
             }
         }
@@ -176,6 +176,7 @@ impl<'a> Walk<'a> {
         value: Result<(ValueType, String), String>,
         mut doubts: Vec<(usize, &'static str)>,
         is_repeated: bool,
+        budget: &mut Budget,
     ) -> Result<(), Unreadable> {
         if is_repeated {
             self.repeated_entries += 1;
@@ -192,11 +193,11 @@ impl<'a> Walk<'a> {
             false => nesting::label(&self.key, self.to.separator, self.to.prefix.len(), &self.ends),
         };
         doubts.extend(labels.as_ref().err().filter(|_| self.is_nested).map(|why| (line, *why)));
-        self.leaves.push(Leaf {
+        self.leaves.push(budget.admit(Leaf {
             doubts,
             labels: labels.unwrap_or_default(),
             ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value)
-        });
+        })?);
         Ok(())
     }
 }

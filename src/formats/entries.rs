@@ -65,6 +65,7 @@ pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parse
             if let Some(unknown) = members.keys().find(|name| !known.clone().any(|it| it == name)) {
                 return Err(refuse(format!("unknown field {unknown:?}")));
             }
+            parsed.budget.spend(line.key.len(), line.labels.is_some())?;
             let namespace = destination.namespace.map_or(line.namespace, str::to_owned);
             let key = format!("{}{}", destination.prefix, line.key);
             let is_masked = members.get("masked").is_some_and(|masked| masked.get() == "true");

@@ -3,7 +3,7 @@
 
 use std::str::Chars;
 
-use super::{Leaf, Problems};
+use super::{Leaf, Parsed, Unreadable};
 
 const HASH: &str = "Node and python-dotenv read this # differently: put the value in quotes";
 const BACKTICKS: &str = "the backticks are imported, but Node reads them as quotes: use other quotes";
@@ -13,7 +13,7 @@ const TAB: &str = "the tab around the value is not imported, but some versions o
 const VARIABLE: &str = "${...} is imported as text, but some programs replace it";
 const CARRIAGE_RETURN: &str = "the carriage return is imported, but Node and python-dotenv read a line break";
 
-pub(super) fn leaves(from: &str, problems: &mut Problems) -> Vec<Leaf> {
+pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     // Windows editors end every line with CRLF. In other files, a CRLF in quotes is part of the value.
     let is_from_windows = from.matches('\n').count() == from.matches("\r\n").count();
     let from = if is_from_windows { from.replace("\r\n", "\n") } else { from.to_owned() };
@@ -22,7 +22,7 @@ pub(super) fn leaves(from: &str, problems: &mut Problems) -> Vec<Leaf> {
         let (line, mut after) = rest.split_once('\n').unwrap_or((rest, ""));
         match line.split_once('=') {
             _ if line.trim().is_empty() || line.trim_start().starts_with('#') => {}
-            None => problems.add(number, "missing ="),
+            None => parsed.problems.add(number, "missing ="),
             Some((before, on_line)) => {
                 let name = before.trim();
                 let exported = name.strip_prefix("export").filter(|name| name.starts_with([' ', '\t']));
@@ -43,13 +43,13 @@ pub(super) fn leaves(from: &str, problems: &mut Problems) -> Vec<Leaf> {
                     Ok(unquoted(on_line, &mut doubt))
                 };
                 let doubt = doubt.or_else(|| value.as_deref().ok().and_then(doubt_of_value));
-                leaves.push(Leaf::text(number, name.to_owned(), value).doubted(doubt));
+                leaves.push(parsed.budget.admit(Leaf::text(number, name.to_owned(), value).doubted(doubt))?);
             }
         }
         number += rest[..rest.len() - after.len()].matches('\n').count();
         rest = after;
     }
-    leaves
+    Ok(leaves)
 }
 
 fn doubt_of_value(value: &str) -> Option<&'static str> {

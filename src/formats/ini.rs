@@ -1,11 +1,11 @@
 //! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`.
 
-use super::{Leaf, Parsed, clipped};
+use super::{KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped};
 
 const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
 const COMMENT: &str = "some programs read a comment here, others do not: remove it, or put the value in quotes";
 
-pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Vec<Leaf> {
+pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     // The start of the keys. `None` in an invalid section.
     let (mut section, mut leaves) = (Some(String::new()), Vec::<Leaf>::new());
     let mut indent_of_name: Option<usize> = None;
@@ -33,9 +33,9 @@ pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Vec<Le
             None => (Err("its section is invalid".to_owned()), None),
         };
         let key = format!("{}{}", section.as_deref().unwrap_or("["), name.trim());
-        leaves.push(Leaf::text(number, key, value).doubted(doubt));
+        leaves.push(parsed.budget.admit(Leaf::text(number, key, value).doubted(doubt))?);
     }
-    leaves
+    Ok(leaves)
 }
 
 fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Parsed) -> Option<String> {
@@ -49,7 +49,8 @@ fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Pars
         parsed.warnings.add(number, "[DEFAULT] is imported as a section, but Python adds its values to all sections");
     }
     let names = name.split('"').map(str::trim).filter(|part| !part.is_empty());
-    Some(clipped(&names.flat_map(|name| [name, separator]).collect::<String>()).to_owned())
+    let start = names.flat_map(|name| [name, separator]).flat_map(str::chars).take(KEY_BYTES_MAX + 1);
+    Some(clipped(&String::from_iter(start)).to_owned())
 }
 
 /// The value, and how other programs read it.

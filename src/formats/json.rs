@@ -10,7 +10,9 @@ use serde_json::value::RawValue;
 use super::dialect::DEPTH_MAX;
 use super::problems::refuse;
 use super::{Lines, Unreadable};
+pub(crate) use crate::syntax::json::count_nodes;
 use crate::syntax::json::{Scanner, end_of_string};
+use crate::syntax::size::check_nodes;
 use crate::syntax::tree::{Kind, Member, Node};
 
 /// The members of an object, in order, with their original text.
@@ -31,6 +33,8 @@ impl<'de: 'a, 'a> Deserialize<'de> for Members<'a> {
                 while let Some(member) = map.next_entry()? {
                     members.push(member);
                 }
+                // A file can have a million small objects.
+                members.shrink_to_fit();
                 Ok(members)
             }
         }
@@ -74,6 +78,7 @@ pub(crate) struct Tree<'a> {
 /// Parses strict JSON.
 pub(crate) fn tree(text: &str) -> Result<Tree<'_>, Unreadable> {
     let whole: &RawValue = document(text)?;
+    check_nodes(text, count_nodes(text.as_bytes())).map_err(Unreadable::too_large)?;
     let mut builder = Builder { json: Scanner(whole.get()), lines: Lines::of(text), texts: BTreeMap::new() };
     Ok(Tree { root: builder.node(0)?, texts: builder.texts })
 }
@@ -92,7 +97,7 @@ impl Builder<'_> {
             return Err(refuse(line, format!("more than {DEPTH_MAX} levels deep")));
         }
         let kind = if self.json.take('{') {
-            let mut members = Vec::new();
+            let mut members = Vec::with_capacity(1);
             while !self.json.take('}') {
                 let line = self.lines.number(self.json.0);
                 members.push(Member { name: self.scalar(line)?.0, line, value: self.node(depth + 1)? });

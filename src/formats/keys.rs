@@ -17,19 +17,38 @@ pub(crate) fn flatten<E>(
     depth: usize,
     visit: &mut impl FnMut(&str, usize, Option<(ValueType, String)>) -> Result<(), E>,
 ) -> Result<(), E> {
-    let below =
-        |name: &str| if key.is_empty() || name.starts_with('[') { [key, name].concat() } else { [key, name].join(".") };
+    flatten_at(&mut key.to_owned(), node, depth, visit)
+}
+
+/// All levels share one key, because a name can have a megabyte.
+fn flatten_at<E>(
+    key: &mut String,
+    node: &Node,
+    depth: usize,
+    visit: &mut impl FnMut(&str, usize, Option<(ValueType, String)>) -> Result<(), E>,
+) -> Result<(), E> {
+    let length = key.len();
     match &node.kind {
-        Kind::Scalar { .. } => visit(key, depth, Dialect::Spring.value(node).ok()),
+        Kind::Scalar { .. } => visit(key, depth, Dialect::Spring.value(node).ok())?,
         Kind::List(items) => {
             visit(key, depth, items.is_empty().then(Default::default))?;
-            (0..).zip(items).try_for_each(|(n, item)| flatten(&format!("{key}[{n}]"), item, depth + 1, visit))
+            for (n, item) in items.iter().enumerate() {
+                key.extend(["[", &n.to_string(), "]"]);
+                flatten_at(key, item, depth + 1, visit)?;
+                key.truncate(length);
+            }
         }
         Kind::Map(members) => {
             visit(key, depth, None)?;
-            members.iter().try_for_each(|member| flatten(&below(&member.name), &member.value, depth + 1, visit))
+            for member in members {
+                let separator = if length == 0 || member.name.starts_with('[') { "" } else { "." };
+                key.extend([separator, &member.name]);
+                flatten_at(key, &member.value, depth + 1, visit)?;
+                key.truncate(length);
+            }
         }
     }
+    Ok(())
 }
 
 /// A part of a key.

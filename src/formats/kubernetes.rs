@@ -37,14 +37,14 @@ struct Objects<'a> {
 impl Objects<'_> {
     /// The API server leaves out the kind in the items of a `ConfigMapList`: it is then `implied`.
     fn add(&mut self, object: &Node, implied: Option<&str>) -> Result<(), Unreadable> {
-        if self.leaves.len() + self.parsed.problems.iter().len() > self.leaves_max {
+        if self.leaves.len() + self.parsed.problems.count() > self.leaves_max {
             return Err(refuse(object.line, format!("aliases add more than {ALIAS_ENTRIES_MAX} entries")));
         }
         let metadata = get(object, "metadata");
         match text(object, "kind").or(implied) {
             Some(kind @ ("ConfigMap" | "Secret")) => {
                 let name = metadata.and_then(|metadata| text(metadata, "name"));
-                self.add_data(object, kind == "Secret", name.map(|name| format!("{kind} {:?}", clipped(name))));
+                self.add_data(object, kind == "Secret", name.map(|name| format!("{kind} {:?}", clipped(name))))?;
             }
             Some(kind @ ("List" | "ConfigMapList" | "SecretList")) => {
                 self.parsed.is_partial |= metadata.and_then(|it| text(it, "continue")).is_some_and(|it| !it.is_empty());
@@ -68,7 +68,7 @@ impl Objects<'_> {
         Ok(())
     }
 
-    fn add_data(&mut self, object: &Node, is_secret: bool, origin: Option<String>) {
+    fn add_data(&mut self, object: &Node, is_secret: bool, origin: Option<String>) -> Result<(), Unreadable> {
         self.parsed.has_secrets |= is_secret;
         // In a Secret, `stringData` overrides `data`.
         let overriding = get(object, "stringData").filter(|_| is_secret).map_or(&[][..], members);
@@ -86,9 +86,11 @@ impl Objects<'_> {
             let items = members(data).iter().filter(|it| field != "data" || !overriding.contains(it.name.as_str()));
             for Member { name, line, value } in items {
                 let value = string(value).and_then(|text| if is_encoded { decoded(&text) } else { Ok(text) });
-                self.leaves.push(Leaf { origin: origin.clone(), ..Leaf::text(*line, name.clone(), value) });
+                let leaf = Leaf { origin: origin.clone(), ..Leaf::text(*line, name.clone(), value) };
+                self.leaves.push(self.parsed.budget.admit(leaf)?);
             }
         }
+        Ok(())
     }
 }
 

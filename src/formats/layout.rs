@@ -51,12 +51,34 @@ impl Layout {
         }
     }
 
+    /// Writes the whole file. Fails if indentation, indexes or aliases make it far longer than the entries.
+    #[cfg(feature = "program")]
+    pub fn write_whole(&self, entries: &[Entry]) -> Result<String, String> {
+        /// What any file may have.
+        const BYTES: usize = 32 << 20;
+        /// What it may have for each byte of the entries. No escape is longer.
+        const GROWTH_MAX: usize = 8;
+
+        let bytes: usize = entries.iter().map(|entry| entry.key.len() + entry.value.len()).sum();
+        let max = BYTES.max(GROWTH_MAX * bytes);
+        let text = self.write(entries, max).map_err(|unsayable| unsayable.why)?;
+        if text.len() > max {
+            return Err(format!("the file would have more than {} MiB with nested or indexed keys", max >> 20));
+        }
+        Ok(text)
+    }
+
     /// Writes entries that are sorted by key. A text of more than `bytes_max` may be incomplete.
     pub fn write(&self, entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
         let separator = match self {
             Layout::Flat(format) => {
                 let mut file = FileWriter::new(*format);
-                entries.iter().try_for_each(|entry| file.add(&entry.key, entry.value_type, &entry.value))?;
+                for entry in entries {
+                    if file.bytes() > bytes_max {
+                        break;
+                    }
+                    file.add(&entry.key, entry.value_type, &entry.value)?;
+                }
                 return Ok(file.finish());
             }
             Layout::Indexed => return indexed(entries, bytes_max),

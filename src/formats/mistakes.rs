@@ -52,7 +52,7 @@ fn a_format_is_detected_by_all_of_its_shape() {
         ("-", r#"{"items":[{"key":"a","label":"b"}]}"#, Some(Source::Json)),
         ("-", r#"{"items":[{"namespace":"n","key":"a","value":"b"}],"pagination":{}}"#, None),
     ] {
-        match detect(Some(Path::new(name)), text) {
+        match detect(Some(Path::new(name)), text, super::ITEMS_MAX) {
             Ok(source) => assert_eq!(Some(source), expected, "{text}"),
             Err(failure) => {
                 assert!(expected.is_none() && failure.option == Some(Remedy::Format), "{text}: {failure:?}")

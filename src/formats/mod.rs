@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `source.rs`, `detect.rs`, `encoding.rs` | the formats; the format of a file, from its name and its shape; its text |
 //! | `problems.rs` | what is wrong with a file or with its items |
+//! | `budget.rs`, `toml_size.rs` | refuse a file that would need too much memory for its length |
 //! | `entries.rs` | the output of `confman export` and `confman list -o json` |
 //! | `dialect.rs`, `json.rs`, `toml.rs` | YAML, JSON and TOML as trees of `syntax`, and what their scalars mean |
 //! | `document.rs` | the entries of a tree: a key is the path of names to a value; a list is one value |
@@ -20,6 +21,7 @@
 //! | `export.rs` | writes the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
 
+mod budget;
 pub(crate) mod consul_names;
 mod detect;
 mod dialect;
@@ -44,11 +46,15 @@ mod source;
 mod spring;
 mod stores;
 mod toml;
+mod toml_size;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use self::budget::Budget;
+pub(crate) use self::budget::ITEMS_MAX;
+#[cfg(feature = "program")]
 pub(crate) use self::detect::detect;
 pub(crate) use self::dialect::Dialect;
 use self::document::Notation;
@@ -75,12 +81,21 @@ pub(crate) struct Destination<'a> {
     pub profiles: &'a [String],
     /// The sorted keys at which a mapping is one entry: see [`existing::objects`].
     pub objects: &'a [String],
+    /// The number of items that a file of any length may have.
+    pub items_max: usize,
 }
 
 impl<'a> Destination<'a> {
     /// A namespace, with the defaults of `confman import`.
     pub const fn namespace(namespace: &'a str) -> Destination<'a> {
-        Destination { namespace: Some(namespace), prefix: "", separator: ".", profiles: &[], objects: &[] }
+        Destination {
+            namespace: Some(namespace),
+            prefix: "",
+            separator: ".",
+            profiles: &[],
+            objects: &[],
+            items_max: ITEMS_MAX,
+        }
     }
 }
 
@@ -106,6 +121,7 @@ pub(crate) struct Parsed {
     pub is_nested: bool,
     /// The format that it was read in.
     pub source: Option<Source>,
+    budget: Budget,
 }
 
 /// An item of a file.
@@ -166,7 +182,7 @@ pub(crate) fn read(
     if let Some(source) = source.filter(|source| *source != Source::Pulled) {
         return read_as(source, name, text, destination);
     }
-    let source = detect(name, text)?;
+    let source = detect::detect(name, text, destination.items_max)?;
     let is_guessed = detect::by_name(name).is_none() && matches!(source, Source::Yaml | Source::Properties);
     // The error message of a program, like `Error from server: no`, is valid in these formats.
     let unless_prose = |parsed: Parsed| match parsed.lines.iter().position(|line| line.key.contains(' ')) {
@@ -188,19 +204,19 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     if !to.profiles.is_empty() && !matches!(source, Source::Yaml | Source::Properties) {
         return Err(Unreadable::new("Spring profiles require a YAML or properties file").remedy(Remedy::NoProfile));
     }
-    let mut parsed = Parsed { source: Some(source), ..Parsed::default() };
+    let mut parsed = Parsed { source: Some(source), budget: Budget::new(text, to), ..Parsed::default() };
     let leaves = match source {
         Source::Entries => {
             entries::read(text, to, &mut parsed)?;
             return Ok(parsed);
         }
-        Source::Env => last_of_each(env::leaves(text, &mut parsed.problems), &mut parsed.warnings),
+        Source::Env => last_of_each(env::leaves(text, &mut parsed)?, &mut parsed.warnings),
         Source::Properties => {
-            let documents = properties::documents(text).into_iter();
+            let documents = properties::documents(text, &mut parsed.budget)?.into_iter();
             let documents = documents.map(|leaves| last_of_each(leaves, &mut parsed.warnings)).collect();
             last_of_each(spring::select(documents, name, to, &mut parsed)?, &mut parsed.warnings)
         }
-        Source::Ini => ini::leaves(text, to.separator, &mut parsed),
+        Source::Ini => ini::leaves(text, to.separator, &mut parsed)?,
         Source::Yaml | Source::Pulled => {
             let roots = dialect::documents(text)?;
             match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
@@ -230,7 +246,7 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     }
     // A flat file says nothing about the nesting of its keys.
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
-    let mut items = Vec::new();
+    let mut items = Vec::with_capacity(leaves.len());
     for Leaf { line: number, key, value, labels, doubts, origin } in
         leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))
     {
@@ -379,5 +395,7 @@ impl<'a> Lines<'a> {
 mod mistakes;
 #[cfg(test)]
 mod round_trips;
+#[cfg(test)]
+mod sizes;
 #[cfg(test)]
 mod tests;

@@ -1,9 +1,9 @@
 //! The format of `java.util.Properties`, as documented for its method `load`.
 
-use super::Leaf;
+use super::{Budget, Leaf, Unreadable};
 
 /// The items of each document. Spring separates documents with `#---`, which is a comment for Java.
-pub(super) fn documents(from: &str) -> Vec<Vec<Leaf>> {
+pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>>, Unreadable> {
     let skipped = [' ', '\t', '\x0c'];
     let from = from.replace("\r\n", "\n");
     let (mut lines, mut documents, mut leaves) = ((1..).zip(from.split(['\n', '\r'])), Vec::new(), Vec::new());
@@ -35,16 +35,17 @@ pub(super) fn documents(from: &str) -> Vec<Vec<Leaf>> {
         let rest = rest.trim_start_matches(skipped);
         let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(skipped);
         let invalid = || r"invalid \u escape: expected four hexadecimal digits of a character".to_owned();
-        leaves.push(match unescaped(key) {
+        let leaf = match unescaped(key) {
             Some(key) if super::is_unusual(&key) && !rest.starts_with(['=', ':']) => {
                 Leaf::text(number, key, Err("a name with such characters requires = after it".to_owned()))
             }
             Some(key) => Leaf::text(number, key, unescaped(value).ok_or_else(invalid)),
             None => Leaf::text(number, key.to_owned(), Err(invalid())),
-        });
+        };
+        leaves.push(budget.admit(leaf)?);
     }
     documents.push(leaves);
-    documents
+    Ok(documents)
 }
 
 /// Resolves the escapes of Java properties.

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::problems::refuse;
 use super::{Destination, Leaf, Parsed, Remedy, Source, Unreadable};
+use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::ValueType;
 
 /// Maximum depth of parentheses and negations in a profile expression.
@@ -109,7 +110,7 @@ fn group(leaf: &Leaf, to: &Destination<'_>) -> Option<String> {
 /// The items of a list, or of a text with commas.
 fn list(leaf: &Leaf) -> Option<Vec<String>> {
     let text = |value: serde_json::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let items: Vec<String> = match leaf.value.as_ref().ok()? {
+    let items: Vec<String> = match leaf.value.as_ref().ok().filter(|(_, value)| value.len() <= VALUE_BYTES_MAX)? {
         (ValueType::Json, json) => {
             serde_json::from_str::<Option<Vec<_>>>(json).ok()?.into_iter().flatten().map(text).collect()
         }

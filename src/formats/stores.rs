@@ -45,17 +45,20 @@ impl Pair<'_> {
     }
 }
 
-fn pairs<'a>(from: &str, items: Vec<&'a RawValue>, parsed: &mut Parsed) -> Vec<Pair<'a>> {
+fn pairs<'a>(from: &str, items: Vec<&'a RawValue>, parsed: &mut Parsed) -> Result<Vec<Pair<'a>>, Unreadable> {
     let (lines, mut pairs) = (Lines::of(from), Vec::new());
     for item in items {
         let line = lines.number(item.get());
         let members: Option<Members<'_>> = serde_json::from_str(item.get()).ok();
         match members.and_then(|members| Some((members.text("key")?, members))) {
-            Some((key, members)) => pairs.push(Pair { line, key, members }),
+            Some((key, members)) => {
+                parsed.budget.spend(key.len(), members.has(&["label"]) || members.has(&["tags"]))?;
+                pairs.push(Pair { line, key, members });
+            }
             None => parsed.problems.add(line, "missing key"),
         }
     }
-    pairs
+    Ok(pairs)
 }
 
 /// A member that is a number. The HTTP gateway of etcd writes numbers as strings.
@@ -74,7 +77,7 @@ pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
         let doubt = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
         Leaf::text(pair.line, pair.key, value).doubted(doubt)
     };
-    Ok(pairs(from, json::document(from)?, parsed).into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
+    Ok(pairs(from, json::document(from)?, parsed)?.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
 
 pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
@@ -86,7 +89,7 @@ pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreada
     let items: Vec<&RawValue> = document.get("kvs").map_or(Ok(Vec::new()), |items| json::document(items.get()))?;
     parsed.is_partial = document.get("more").is_some_and(|more| more.get() == "true")
         || number(&document, "count") > items.len() as i128;
-    let pairs = pairs(from, items, parsed);
+    let pairs = pairs(from, items, parsed)?;
     let has_values = pairs.iter().any(|pair| pair.members.has(&["value"]));
     let is_keys_only = !has_values && pairs.len() > 1;
     let leaf = |pair: Pair<'_>| {
@@ -116,7 +119,7 @@ pub(super) fn azure(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unread
         json::document(document.get("items").ok_or_else(missing)?.get())?
     };
     let (mut leaves, mut known) = (Vec::new(), BTreeSet::new());
-    for pair in pairs(from, items, parsed) {
+    for pair in pairs(from, items, parsed)? {
         let label = pair.members.text("label").filter(|label| !label.is_empty());
         if known.insert(label.clone()) && known.len() == 2 {
             parsed.warnings.add(pair.line, "items with different labels are merged: export one label at a time");

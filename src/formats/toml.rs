@@ -9,11 +9,12 @@ use toml::de::{DeTable, DeValue};
 use super::dialect::DEPTH_MAX;
 use super::keys::Value;
 use super::problems::refuse;
-use super::{Lines, Unreadable, json};
+use super::{Lines, Unreadable, json, toml_size};
 use crate::syntax::json::quoted;
 use crate::syntax::tree::{Kind, Member, Node};
 
 pub(super) fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
+    toml_size::check(text)?;
     let lines = Lines::of(text);
     let table = DeTable::parse(text).map_err(|error| {
         let why = error.message().replace(char::is_control, " ");
@@ -25,7 +26,7 @@ pub(super) fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
 fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind, Unreadable> {
     let mut pairs: Vec<_> = table.iter().collect();
     pairs.sort_by_key(|(name, _)| name.span().start);
-    let mut members = Vec::new();
+    let mut members = Vec::with_capacity(pairs.len());
     for (name, value) in pairs {
         let (line, value) = (lines.at(name.span().start), node(value, lines, depth + 1)?);
         members.push(Member { name: name.get_ref().to_string(), line, value });

@@ -146,7 +146,7 @@ impl StateView {
                 if detail == Detail::Names {
                     entry.content.value = String::new();
                 }
-                branch.bytes += size_of::<Entry>() + entry.key.as_str().len() + entry.content.value.len();
+                branch.bytes += size_of::<Entry>() + entry.key.as_str().len() + entry.content.text_bytes();
                 branch.entries.push((heir.clone(), entry));
             }
             let Some(next) = page.next else { break };

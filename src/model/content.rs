@@ -27,6 +27,13 @@ impl Content {
         Content { value: value.into(), value_type, labels: None, is_sealed: false }
     }
 
+    /// The size of the value and of the labels.
+    #[cfg(feature = "node")]
+    pub(crate) fn text_bytes(&self) -> usize {
+        let labels = self.labels.iter().flat_map(Labels::iter);
+        self.value.len() + labels.map(|(name, value)| name.len() + value.len()).sum::<usize>()
+    }
+
     /// The content that is stored if the entry had these labels before.
     pub fn stored(&self, labels_before: Option<&Labels>) -> Content {
         let labels = self.labels.as_ref().or(labels_before).filter(|labels| !labels.is_empty()).cloned();

@@ -184,22 +184,35 @@ impl Plan {
             || effect.before.iter().chain(&effect.after).any(is_suspect)
     }
 
+    fn shown(&self, step: &Step) -> PlanStep {
+        let effect = self.effect(step);
+        PlanStep {
+            namespace: step.namespace.clone(),
+            key: step.key.clone(),
+            change: effect.change(),
+            deletes: effect.deletes(),
+            before: effect.before.map(|seen| effect.entry(seen)),
+            after: effect.after.map(|seen| effect.value(seen)),
+            reaches: self.reaches(&effect).into_iter().map(str::to_owned).collect(),
+            line: step.line,
+        }
+    }
+
+    /// About the size of [`Plan::into_wire`] as JSON. `None` if that exceeds `max`: steps repeat inherited values and the
+    /// names of heirs, so it can be far larger than all that the plan has read.
+    #[cfg(feature = "node")]
+    pub(crate) fn json_bytes(&self, max: usize) -> Option<usize> {
+        fn bytes(part: &impl serde::Serialize) -> usize {
+            serde_json::to_vec(part).expect("plain data with string keys").len() + ",".len()
+        }
+        let notes = self.notes.warnings.iter().chain(&self.notes.problems).chain(&self.notes.skipped);
+        let steps = self.steps.iter().map(|step| bytes(&self.shown(step)) + super::route::size(step));
+        notes.map(bytes).chain(steps).try_fold(0, |sum, more| Some(sum + more).filter(|sum| *sum <= max))
+    }
+
     /// The plan as `POST /api/v1/plans` returns it.
     pub fn into_wire(self) -> wire::Plan {
-        let show = |step| {
-            let effect = self.effect(step);
-            PlanStep {
-                namespace: step.namespace.clone(),
-                key: step.key.clone(),
-                change: effect.change(),
-                deletes: effect.deletes(),
-                before: effect.before.map(|seen| effect.entry(seen)),
-                after: effect.after.map(|seen| effect.value(seen)),
-                reaches: self.reaches(&effect).into_iter().map(str::to_owned).collect(),
-                line: step.line,
-            }
-        };
-        let steps = self.steps.iter().map(show).collect();
+        let steps = self.steps.iter().map(|step| self.shown(step)).collect();
         let transactions = self.direct(false).batches().map(|batch| self.transaction(batch)).collect();
         let super::Notes { warnings, problems, skipped, unchanged, format, .. } = self.notes;
         wire::Plan { steps, warnings, problems, skipped, unchanged, format: format.map(str::to_owned), transactions }

@@ -32,6 +32,8 @@ pub struct FileOptions {
     pub is_tracked: bool,
     /// Leave the entries alone.
     pub settings_only: bool,
+    /// The number of items that a file of any length may have. `None` is the limit of the commands.
+    pub(crate) items_max: Option<usize>,
 }
 
 /// A file that could be parsed.
@@ -48,7 +50,8 @@ impl FileOptions {
     fn parse(&self, text: &str, format: Option<Source>, objects: &[String]) -> Result<Parsed, Unreadable> {
         let (namespace, prefix, profiles) = (self.namespace.as_deref(), &self.prefix, &self.profiles);
         let separator = self.separator.as_deref().unwrap_or(".");
-        let destination = Destination { namespace, prefix, separator, profiles, objects };
+        let items_max = self.items_max.unwrap_or(formats::ITEMS_MAX);
+        let destination = Destination { namespace, prefix, separator, profiles, objects, items_max };
         formats::read(self.name.as_deref(), text, format, &destination)
     }
 
@@ -81,7 +84,7 @@ impl File {
 
     /// The items that cannot be entries.
     pub fn problems(&self) -> Vec<PlanNote> {
-        let mut all = self.notes(&self.parsed.problems);
+        let mut all = self.notes(&self.parsed.problems, "problems");
         all.extend((self.parsed.is_partial && self.options.prune).then(|| self.partial()));
         let is_empty = all.is_empty() && self.parsed.lines.is_empty() && self.parsed.settings.is_none();
         if is_empty && self.options.prune && !self.options.allow_empty {
@@ -91,7 +94,7 @@ impl File {
     }
 
     pub fn warnings(&self) -> Vec<PlanNote> {
-        let mut all = [self.notes(&self.encoding), self.notes(&self.parsed.warnings)].concat();
+        let mut all = [self.notes(&self.encoding, "warnings"), self.notes(&self.parsed.warnings, "warnings")].concat();
         all.sort_by_key(|note| note.line);
         all.extend(self.parsed.is_partial.then(|| self.partial()));
         let is_unused = |pattern: &&String| !self.parsed.lines.iter().any(|line| key_matches(pattern, &line.key));
@@ -104,8 +107,11 @@ impl File {
         self.note(None, "the file is only a part of a longer list")
     }
 
-    fn notes(&self, problems: &Problems) -> Vec<PlanNote> {
-        problems.iter().map(|(line, why)| self.note(Some(line), why)).collect()
+    fn notes(&self, problems: &Problems, noun: &str) -> Vec<PlanNote> {
+        let (count, listed) = (problems.count(), problems.iter().len());
+        let total = (count > listed)
+            .then(|| self.note(None, &format!("the file has {count} {noun}, of which {listed} follow")));
+        total.into_iter().chain(problems.iter().map(|(line, why)| self.note(Some(line), why))).collect()
     }
 
     fn note(&self, line: Option<usize>, message: &str) -> PlanNote {
@@ -172,6 +178,7 @@ impl File {
     fn want_entries(&mut self, state: &State, wanted: &mut Wanted) {
         let source = self.parsed.source.unwrap_or(Source::Entries);
         let (lines, numbers) = (std::mem::take(&mut self.parsed.lines), std::mem::take(&mut self.parsed.numbers));
+        wanted.steps.reserve(lines.len());
         for (mut line, number) in lines.into_iter().zip(numbers) {
             let old = state.own(&line.namespace, &line.key);
             match (old, state.effective(&line.namespace, &line.key)) {

@@ -47,6 +47,9 @@ impl Plan {
     pub fn violations(&self, policies: &[crate::wire::latest::Policy]) -> Vec<crate::wire::PlanNote> {
         use crate::schema::{Budget, Schemas};
 
+        /// Each value can have a hundred, so the search ends after this many.
+        const VIOLATIONS_MAX: usize = 10_000;
+
         let mut problems = Vec::new();
         for policy in policies.iter().filter(|it| !it.schemas.is_empty()) {
             let texts = policy.schemas.iter().map(|(pattern, schema)| (pattern.clone(), schema.to_string())).collect();
@@ -69,6 +72,9 @@ impl Plan {
                         let at = if pointer.is_empty() { pointer } else { format!("at {pointer}: ") };
                         let why = format!("{at}{message} (schema of the policy {})", policy.prefix);
                         problems.push(step.note(super::kind::INVALID, why));
+                    }
+                    if problems.len() >= VIOLATIONS_MAX {
+                        return problems;
                     }
                 }
             }

@@ -48,7 +48,7 @@ impl Route {
 }
 
 /// At least its size in JSON.
-fn size(step: &Step) -> usize {
+pub(super) fn size(step: &Step) -> usize {
     let escaped = |text: &str| -> usize {
         let more = |byte: u8| match byte {
             b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,

@@ -37,6 +37,31 @@ impl<'a> Scanner<'a> {
     }
 }
 
+/// The number of names, scalars, lists and objects in a text, which need not be valid.
+#[cfg(feature = "node")]
+pub fn count_nodes(text: &[u8]) -> usize {
+    let (mut nodes, mut is_in_word) = (0, false);
+    let mut bytes = text.iter();
+    while let Some(byte) = bytes.next() {
+        let was_in_word = std::mem::take(&mut is_in_word);
+        match byte {
+            b'"' => {
+                nodes += 1;
+                while bytes.find(|byte| matches!(byte, b'"' | b'\\')) == Some(&b'\\') {
+                    bytes.next();
+                }
+            }
+            b'[' | b'{' => nodes += 1,
+            b']' | b'}' | b',' | b':' | ..=b' ' => {}
+            _ => {
+                nodes += usize::from(!was_in_word);
+                is_in_word = true;
+            }
+        }
+    }
+    nodes
+}
+
 /// The length of the string literal at the start of the text.
 pub fn end_of_string(text: &str) -> usize {
     let mut is_escaped = false;

@@ -6,10 +6,12 @@
 //! | `yaml.rs`, `brackets.rs` | whether a text is YAML, as widely used parsers read it |
 //! | `tree.rs` | the tree of a document, and its builder for YAML |
 //! | `json.rs` | reads JSON without changing its numbers or the order of its members |
+//! | `size.rs` | refuses a document before its tree takes too much memory |
 //! | `write.rs` | writes names and values of YAML |
 
 mod brackets;
 pub mod json;
+pub mod size;
 pub mod tree;
 pub mod write;
 pub mod yaml;

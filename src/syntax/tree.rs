@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, Tag};
 
-use super::yaml::parseable_yaml;
+use super::yaml::{Refusal, parseable};
 
 /// Maximum number of nodes that aliases add.
 const ADDED_NODES_MAX: usize = 1_000_000;
@@ -21,6 +21,9 @@ pub enum Error {
     /// Aliases or merge keys add too much.
     #[error("line {0}: {1}")]
     TooLarge(usize, String),
+    /// The text itself has too many nodes.
+    #[error("{0}")]
+    TooDense(String),
 }
 
 /// A value in a document.
@@ -93,7 +96,10 @@ impl Builder {
     /// The root of each document. A document that has only comments is an empty plain scalar.
     pub fn documents(&mut self, text: &str) -> Result<Vec<Rc<Node>>, Error> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let text = parseable_yaml(text).map_err(|error| Error::Invalid(error.line, error.what))?;
+        let text = parseable(text).map_err(|refusal| match refusal {
+            Refusal::Invalid(error) => Error::Invalid(error.line, error.what),
+            Refusal::TooDense(what) => Error::TooDense(what),
+        })?;
         let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
         let mut anchors = BTreeMap::<usize, (Rc<Node>, Size)>::new();
         for (event, span) in Parser::new_from_str(&text).map_while(Result::ok) {
@@ -157,7 +163,7 @@ impl Builder {
 
     /// Pairs keys and values. A merged member (`<<`) replaces neither an own member nor one that was merged before.
     fn mapping(&mut self, children: &[Rc<Node>]) -> Result<Kind, Error> {
-        let (mut members, mut merges) = (Vec::new(), Vec::new());
+        let (mut members, mut merges) = (Vec::with_capacity(children.len() / 2), Vec::new());
         for [key, value] in children.as_chunks().0 {
             let Kind::Scalar { text, is_plain } = &key.kind else {
                 return Err(Error::Invalid(key.line, "a key must be a string".to_owned()));

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use saphyr_parser::{Event, Marker, Parser, ScalarStyle};
+use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError};
 
-use super::{InvalidValue, brackets};
+use super::{InvalidValue, brackets, size};
 
 /// The parser copies the prefix of a `%TAG` directive for each use.
 const TAG_DIRECTIVE_BYTES_MAX: usize = 256;
@@ -16,23 +16,54 @@ const TAG_DIRECTIVE_BYTES_MAX: usize = 256;
 /// not, and many files have it at the key's column. Within brackets indentation means nothing, so it can be added
 /// there.
 pub fn parseable_yaml(text: &str) -> Result<Cow<'_, str>, InvalidValue> {
+    parseable(text).map_err(|refusal| match refusal {
+        Refusal::Invalid(invalid) => invalid,
+        Refusal::TooDense(what) => InvalidValue { line: 1, column: 1, what },
+    })
+}
+
+/// Why a text is not parsed.
+pub(super) enum Refusal {
+    Invalid(InvalidValue),
+    TooDense(String),
+}
+
+/// Like [`parseable_yaml`], and tells the causes apart.
+pub(super) fn parseable(text: &str) -> Result<Cow<'_, str>, Refusal> {
     let is_long_directive =
         |line: &str| line.len() > TAG_DIRECTIVE_BYTES_MAX && line.trim_start_matches('\u{feff}').starts_with("%TAG");
     if let Some(index) = text.split('\n').position(|line| line.split('\r').any(is_long_directive)) {
         let what = format!("a %TAG directive has more than {TAG_DIRECTIVE_BYTES_MAX} bytes");
-        return Err(InvalidValue { line: index + 1, column: 1, what });
+        return Err(Refusal::Invalid(InvalidValue { line: index + 1, column: 1, what }));
     }
-    let first_error = |text: &str| Parser::new_from_str(text).find_map(Result::err);
-    let Some(error) = first_error(text) else { return Ok(Cow::Borrowed(text)) };
+    let first_error = |parsed: &str| first_error(text, parsed).map_err(Refusal::TooDense);
+    let Some(error) = first_error(text)? else { return Ok(Cow::Borrowed(text)) };
     // It says the first only within brackets: elsewhere less indentation ends what was before.
     let is_indentation = matches!(error.info(), "invalid indentation" | "invalid indentation in flow construct");
     let Some(indented) = is_indentation.then(|| brackets::indent(text)).flatten() else {
-        return Err(invalid(text, text, *error.marker(), error.info().to_owned()));
+        return Err(Refusal::Invalid(invalid(text, text, *error.marker(), error.info().to_owned())));
     };
-    match first_error(&indented) {
-        Some(error) => Err(invalid(text, &indented, *error.marker(), error.info().to_owned())),
+    match first_error(&indented)? {
+        Some(error) => Err(Refusal::Invalid(invalid(text, &indented, *error.marker(), error.info().to_owned()))),
         None => Ok(Cow::Owned(indented)),
     }
+}
+
+/// Parses a text without keeping anything. Fails if it has too much for the length of the text that was given.
+fn first_error(given: &str, parsed: &str) -> Result<Option<ScanError>, String> {
+    size::check_lookahead(parsed)?;
+    let mut nodes = 0;
+    for event in Parser::new_from_str(parsed) {
+        match event {
+            Ok((Event::Scalar(..) | Event::Alias(_) | Event::SequenceStart(..) | Event::MappingStart(..), _)) => {
+                nodes += 1;
+                size::check_nodes(given, nodes)?;
+            }
+            Ok(_) => {}
+            Err(error) => return Ok(Some(error)),
+        }
+    }
+    Ok(None)
 }
 
 /// What is wrong at a place of the text that was parsed, by the line and column of the text that was given.

@@ -22,7 +22,7 @@ use crate::base::WallTime;
 use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
 use crate::cli::signals::{self, Signals};
-use crate::cli::{Failure, output};
+use crate::cli::{Failure, detached, output};
 use crate::client::{Feed, Mark, Reporter, Start, Update};
 use crate::formats::layout::Layout;
 use crate::real::Readers;
@@ -86,6 +86,9 @@ Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the wri
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { source, template, out, watch, options, .. } = arguments;
+    if *watch {
+        detached::start_stderr(detached::note_dropped)?;
+    }
     if arguments.layout != LayoutOptions::default() {
         arguments.layout.of(arguments.format.as_deref().unwrap_or_default())?;
     }
@@ -258,7 +261,7 @@ impl Renderer<'_> {
             Some(template) => template.render(namespace, entries),
             None => {
                 let format = self.arguments.format.as_deref().expect("the command line has a format or a template");
-                self.arguments.layout.of(format)?.write(entries, usize::MAX).map_err(|unsayable| unsayable.why)
+                self.arguments.layout.of(format)?.write_whole(entries)
             }
         };
         let refused = |why: &str| Failure::refused(format!("cannot render {namespace}: {why}"));

@@ -87,7 +87,7 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
     let text = arguments.connection.run(async |client| {
         let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
         let text = match &layout {
-            Ok(layout) => layout.write(&entries, usize::MAX).map_err(|unsayable| unsayable.why),
+            Ok(layout) => layout.write_whole(&entries),
             Err(store) => store.write(namespace, &entries),
         };
         let text = text.map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;

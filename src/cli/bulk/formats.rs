@@ -70,7 +70,7 @@ impl Remedy {
 
 /// With the options of `confman import`.
 impl From<Unreadable> for Failure {
-    fn from(Unreadable { what, advice, option }: Unreadable) -> Failure {
+    fn from(Unreadable { what, advice, option, .. }: Unreadable) -> Failure {
         let advice = Vec::from_iter(advice.as_deref().into_iter().chain(option.map(Remedy::advice)));
         if advice.is_empty() { Failure::invalid(what) } else { Failure::invalid(what).advise(advice.join(". ")) }
     }

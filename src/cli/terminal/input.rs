@@ -7,12 +7,24 @@ use crate::base::limits::BODY_BYTES_MAX;
 use crate::cli::Failure;
 use crate::formats::unicode;
 
+/// The maximum size of a value, a transaction, a schema, a template or a file of settings: a request in UTF-16, with
+/// as much white space.
+const TEXT_BYTES_MAX: usize = 4 * BODY_BYTES_MAX;
+
 pub(in crate::cli) fn file(path: &Path) -> io::Result<String> {
-    unicode(&std::fs::read(path)?)
+    text(std::fs::File::open(path)?)
 }
 
 pub(in crate::cli) fn stdin() -> io::Result<String> {
-    unicode(&stdin_bytes()?)
+    text(io::stdin().lock())
+}
+
+fn text(from: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    if from.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)? > TEXT_BYTES_MAX {
+        return Err(io::Error::other(format!("it has more than {} MiB", TEXT_BYTES_MAX >> 20)));
+    }
+    unicode(&bytes)
 }
 
 pub(in crate::cli) fn stdin_bytes() -> io::Result<Vec<u8>> {

@@ -10,7 +10,7 @@ use std::rc::Rc;
 #[cfg(feature = "program")]
 pub(crate) use self::write::{line, value, write};
 use super::document::{Notation, Walk};
-use super::{Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
+use super::{Budget, Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
 use crate::base::limits::DESCRIPTION_BYTES_MAX;
 use crate::model;
 use crate::syntax::tree::{Kind, Member, Node};
@@ -63,10 +63,17 @@ fn sections(root: &Node, notation: Notation, parsed: &mut Parsed) -> Result<Vec<
         let why = format!("unknown section {:?}: expected {}", unknown.name, SECTIONS.join(", "));
         reader.problems.add(unknown.line, why);
     }
+    for list in ["secrets", "parents"].into_iter().filter_map(section) {
+        if let Kind::List(names) = &list.kind {
+            names.iter().try_for_each(|_| parsed.budget.spend(0, false))?;
+        }
+    }
     let types = section("types").map(|node| reader.types(node)).unwrap_or_default();
     let labels = section("labels").map(|node| reader.labels(node)).unwrap_or_default();
     let mut leaves = match section("entries") {
-        Some(node @ Node { kind: Kind::Map(_), .. }) => entries(node, notation, &types)?,
+        Some(node @ Node { kind: Kind::Map(_), .. }) => {
+            entries(node, notation, &types, std::mem::take(&mut parsed.budget))?
+        }
         Some(node) => {
             reader.members(node);
             Vec::new()
@@ -98,7 +105,12 @@ fn sections(root: &Node, notation: Notation, parsed: &mut Parsed) -> Result<Vec<
 type Declared<'a, T> = BTreeMap<&'a str, (usize, Result<T, String>)>;
 
 /// The value of an entry with a declared type is its text, or a list or mapping as JSON.
-fn entries(node: &Node, notation: Notation, types: &Declared<'_, ValueType>) -> Result<Vec<Leaf>, Unreadable> {
+fn entries(
+    node: &Node,
+    notation: Notation,
+    types: &Declared<'_, ValueType>,
+    budget: Budget,
+) -> Result<Vec<Leaf>, Unreadable> {
     let declared = |key: &str| types.get(key).and_then(|(_, value_type)| value_type.clone().ok());
     let value = |key: &str, node: &Node| match (&node.kind, declared(key)) {
         (Kind::Scalar { text, .. }, Some(declared)) if node.tag.is_none() => Ok((declared, text.clone())),
@@ -107,7 +119,7 @@ fn entries(node: &Node, notation: Notation, types: &Declared<'_, ValueType>) -> 
     };
     let objects = &Vec::from_iter(types.keys().map(|key| (*key).to_owned()));
     let to = Destination { objects, ..Destination::namespace("") };
-    Walk::new(&to, &value, notation).with_declared_types().document(node, &mut Parsed::default())
+    Walk::new(&to, &value, notation).with_declared_types().document(node, &mut Parsed { budget, ..Parsed::default() })
 }
 
 struct Reader<'a> {

@@ -6,24 +6,36 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
 
-use crate::base::limits::BODY_BYTES_MAX;
+use crate::base::limits::{BODY_BYTES_MAX, JSON_NODES_MAX};
 use crate::base::text;
 use crate::host::Host;
 use crate::http::response::problem::Problem;
+use crate::syntax::json::count_nodes;
 use crate::wire::{self, Slug};
 
 /// Reads a JSON object. If it is invalid, the error shows `example`.
-pub(crate) async fn json<T: DeserializeOwned + Send + 'static>(
+pub(crate) fn json<T: DeserializeOwned + Send + 'static>(
     host: &Host,
     headers: &HeaderMap,
     body: Body,
     example: &'static str,
+) -> impl Future<Output = Result<T, Problem>> {
+    json_within(host, headers, body, example, JSON_NODES_MAX)
+}
+
+/// Like [`json`], with another limit on the number of names and values.
+pub(crate) async fn json_within<T: DeserializeOwned + Send + 'static>(
+    host: &Host,
+    headers: &HeaderMap,
+    body: Body,
+    example: &'static str,
+    nodes_max: usize,
 ) -> Result<T, Problem> {
     if !is(headers, "application/json")? {
         return Err(of_other_type(headers));
     }
     let bytes = read(headers, body).await?;
-    let parsed = host.compute(bytes.len(), move || parse(&bytes)).await;
+    let parsed = host.compute(bytes.len(), move || parse(&bytes, nodes_max)).await;
     parsed.map_err(|error| Problem::invalid(format!("invalid body: {error}. Send one like {example}")))
 }
 
@@ -49,7 +61,10 @@ pub(crate) async fn none(body: Body, instead: &str) -> Result<(), Problem> {
     if says_nothing { Ok(()) } else { Err(Problem::invalid(format!("this request takes no body: {instead}"))) }
 }
 
-fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+fn parse<T: DeserializeOwned>(bytes: &[u8], nodes_max: usize) -> Result<T, String> {
+    if bytes.len() > nodes_max && count_nodes(bytes) > nodes_max {
+        return Err(format!("it has more than {nodes_max} names and values"));
+    }
     let text = text(bytes).map_err(|error| error.to_string())?;
     match text.trim_ascii_start().chars().next() {
         Some('{') => wire::from_json(text).map_err(|error| {

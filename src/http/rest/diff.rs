@@ -2,6 +2,8 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 
 use super::config::EFFECTIVE;
 use super::past::moment;
@@ -19,7 +21,7 @@ use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Namespace, Role};
-use crate::wire::{DiffChange, DiffItem, DiffList, Slug};
+use crate::wire::{DiffChange, DiffItem, DiffList, Pagination, Slug};
 
 /// With it, a request may concern two groups.
 pub(crate) const AGAINST: &str = "against";
@@ -100,6 +102,17 @@ async fn diff(state: HttpState, call: Call) -> Result<Response, Problem> {
     }
 }
 
+/// A [`DiffList`] with encoded items. As a tree, a patch can need a hundred times its size.
+#[derive(Serialize)]
+struct EncodedList {
+    items: Vec<Box<RawValue>>,
+    from: String,
+    to: String,
+    pagination: Pagination,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    withheld: Vec<String>,
+}
+
 fn list(
     answer: DiffAnswer,
     names: (&Namespace, &Namespace),
@@ -120,11 +133,12 @@ fn list(
                 };
                 let patch =
                     before.as_ref().zip(after.as_ref()).and_then(|(before, after)| patch::between(before, after));
-                items.push(DiffItem { key, change, before, after, patch });
+                let item = DiffItem { key, change, before, after, patch };
+                items.push(to_raw_value(&item).expect("plain data with string keys"));
             }
         }
     }
     let (from, to, pagination) =
         (answer.from.to_string(), answer.to.to_string(), shape::pagination(limit, answer.next_cursor));
-    Ok(shape::to_json(&DiffList { items, from, to, pagination, withheld }))
+    Ok(shape::to_json(&EncodedList { items, from, to, pagination, withheld }))
 }

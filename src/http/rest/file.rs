@@ -8,7 +8,7 @@ use super::current::Asked;
 use super::{references, secrets};
 use crate::api::latest::{Disclosure, ListAnswer, ReadError};
 use crate::api::{Moment, ReadAnswer, Reader, Selection};
-use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES};
+use crate::base::limits::{FILE_BYTES_MAX, RESPONSE_PART_BYTES, limits};
 use crate::formats::layout::Layout;
 use crate::host::Work;
 use crate::http::HttpState;
@@ -21,6 +21,13 @@ use crate::http::response::shape;
 use crate::model::latest::{Content, Entry};
 use crate::wire::latest::EntryView;
 use crate::wire::{self, EntryList, FileFormat, FileWriter, Slug, Unsayable};
+
+limits! {
+    /// The memory for the entries of a file that is not written entry by entry.
+    HELD_BYTES_MAX: usize = 256 << 20;
+    /// What an entry counts besides its texts, and so do its labels.
+    HELD_ENTRY_BYTES: usize = 512;
+}
 
 /// The JSON response of a list: a page, or a file if the request has `format=json`.
 pub(super) const LIST_OR_FILE: Media = Media {
@@ -61,7 +68,13 @@ pub(crate) async fn in_memory(
     (layout, resolves): (Layout, bool),
     (reader, disclosure): (&Reader<'_>, Disclosure),
 ) -> Result<Response, Problem> {
-    let collect = |(all, bytes): &mut (Vec<Entry>, usize), part: &ListAnswer| {
+    let collect = |(all, bytes, held): &mut (Vec<Entry>, usize, usize), part: &ListAnswer| {
+        *held += part.entries.iter().map(held_bytes).sum::<usize>();
+        if *held > HELD_BYTES_MAX.get() {
+            let detail =
+                "the file has too many entries or labels: select fewer keys with prefix, or use the paged list";
+            return Err(Problem::new(Slug::PayloadTooLarge, detail));
+        }
         *bytes += part.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum::<usize>();
         all.extend_from_slice(&part.entries);
         // Encryption makes values longer, and nesting makes keys shorter.
@@ -89,6 +102,11 @@ pub(crate) async fn in_memory(
         response.headers_mut().insert(header::CONTENT_TYPE, media_type);
         response
     })
+}
+
+fn held_bytes(Entry { namespace, key, content, updated_by, .. }: &Entry) -> usize {
+    let texts = namespace.as_str().len() + key.as_str().len() + updated_by.len() + content.text_bytes();
+    texts + HELD_ENTRY_BYTES.get() * (1 + usize::from(content.labels.is_some()))
 }
 
 /// Responds with a file of all entries at one revision.

@@ -20,7 +20,12 @@ pub(crate) fn between(before: &Entry, after: &Entry) -> Option<Value> {
     let mut patch = Patch { operations: Vec::new(), path: String::new(), bytes_left };
     Some(match patch.compare(&old, &new) {
         Some(()) => patch.operations.into(),
-        None => json!([{ "op": "replace", "path": "", "value": new }]),
+        None => {
+            // The macro would copy the value.
+            let mut whole = json!([{ "op": "replace", "path": "" }]);
+            whole[0]["value"] = new;
+            whole
+        }
     })
 }
 

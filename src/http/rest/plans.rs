@@ -31,6 +31,12 @@ limits! {
     ENTRIES_MAX: usize = 100_000;
     BYTES_MAX: usize = 64 << 20;
     READS_MAX: usize = 1000;
+    /// The items of a file, with those that are invalid, replaced, or of other Spring profiles.
+    ITEMS_MAX: usize = 1 << 18;
+    /// The names and values in the JSON of a request.
+    BODY_NODES_MAX: usize = 2_000_000;
+    /// The size of a response. It has each new value twice.
+    RESPONSE_BYTES_MAX: usize = 160 << 20;
     /// The number of patterns of secrets, and of Spring profiles.
     OPTIONS_MAX: usize = 1000;
 }
@@ -60,7 +66,8 @@ const EXAMPLE: &str = r#"{"namespace":"a","edits":[{"key":"k","set":{"value":"..
 
 async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let host = state.host();
-    let request: PlanRequest = body::json(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
+    let request: PlanRequest =
+        body::json_within(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE, BODY_NODES_MAX.get()).await?;
     let reader = call.reader(&state).linearizable().await?;
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
@@ -77,8 +84,21 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         Unplanned::Unread(problem) => problem,
         Unplanned::NoNamespace(path) => Problem::new(Slug::NotFound, format!("the namespace {path} does not exist")),
     })?;
-    let json = host.offload(Work::Compute, move || shape::to_json(&plan.into_wire())).await;
+    let json = host.offload(Work::Compute, move || encode(plan)).await?;
     Ok(shape::json_bytes(StatusCode::OK, None, json))
+}
+
+fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
+    let max = RESPONSE_BYTES_MAX.get();
+    let bytes = plan.json_bytes(max).ok_or_else(|| {
+        Problem::new(
+            Slug::PayloadTooLarge,
+            format!("the plan has more than {} MiB of JSON: use the command line", max >> 20),
+        )
+    })?;
+    let mut json = Vec::with_capacity(bytes);
+    serde_json::to_writer(&mut json, &plan.into_wire()).expect("plain data with string keys");
+    Ok(json)
 }
 
 fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
@@ -96,6 +116,7 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
         (None, None, Some(promotion), None) if Some(&promotion.from) == namespace.as_ref() => {
             return Err(Problem::invalid("a promotion copies from one namespace to another"));
         }
+        (None, None, Some(promotion), None) if promotion.keys.len() > ENTRIES_MAX.get() => return Err(too_large()),
         (None, None, Some(promotion), None) => Wish::Promotion(target()?, promotion),
         (None, None, None, Some(rollback)) if rollback.to.is_empty() => return Err(Problem::invalid("`to` is empty")),
         (None, None, None, Some(rollback)) => Wish::Rollback(target()?, rollback),
@@ -136,10 +157,18 @@ fn read(file: PlanFile, namespace: Option<String>) -> Result<Result<File, Unread
         prune,
         allow_empty,
         secret_keys,
+        items_max: Some(ITEMS_MAX.get()),
         ..Default::default()
     };
     match File::read(&bytes, options) {
-        Ok(file) if file.parsed.lines.len() + file.parsed.problems.iter().len() > ENTRIES_MAX.get() => Err(too_large()),
+        Ok(File { parsed, .. })
+            if parsed.lines.len() + parsed.problems.count() + parsed.secrets.len() > ENTRIES_MAX.get() =>
+        {
+            Err(too_large())
+        }
+        Err(Unreadable { what, is_too_large: true, .. }) => {
+            Err(Problem::new(Slug::PayloadTooLarge, format!("{what}: divide it into several files")))
+        }
         read => Ok(read),
     }
 }
@@ -220,7 +249,7 @@ impl Source for Node<'_> {
             let page = self.reader.entries(&query).await?;
             self.spend(
                 page.entries.len(),
-                page.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum(),
+                page.entries.iter().map(|it| it.key.as_str().len() + it.content.text_bytes()).sum(),
             )?;
             listed.entries.extend(page.entries.into_iter().map(|entry| Reader::masked(entry, &namespace)));
             (query.at, query.after) = (Some(Moment::Revision(page.revision)), page.next);

@@ -3,6 +3,7 @@
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 use serde::Serialize;
+use serde_json::value::to_raw_value;
 
 use crate::api::latest::{Found, WriteError};
 use crate::api::{Keys, ResourceFilter};
@@ -77,16 +78,17 @@ pub(crate) async fn page<R: Served>(state: HttpState, call: Call, only: Resource
     let after = asked.cursor.map(|cursor| name(cursor).ok_or_else(invalid)).transpose()?;
     let (versions, page) = call.reader(&state).resources::<R>(only, after, asked.limit).await?;
     let keys = state.main().vault().current_keys().await?;
-    let list = ResourceList {
-        items: page
-            .found
-            .into_iter()
-            .filter_map(|found| R::show(&state, &keys, &call.caller().grants, found))
-            .collect(),
-        revision: (!versions.is_empty()).then(|| versions.to_string()),
-        pagination: shape::pagination(asked.limit, page.next.map(hex::encode)),
+    let revision = (!versions.is_empty()).then(|| versions.to_string());
+    let pagination = shape::pagination(asked.limit, page.next.map(hex::encode));
+    let (node, grants) = (state.clone(), call.caller().grants.clone());
+    let encode = move || {
+        // One at a time: as a tree, a schema can need a hundred times its size.
+        let shown = page.found.into_iter().filter_map(|found| R::show(&node, &keys, &grants, found));
+        let items = shown.map(|item| to_raw_value(&item).expect("plain data with string keys")).collect();
+        shape::to_json(&ResourceList { items, revision, pagination })
     };
-    Ok(session::showing(respond(&state, StatusCode::OK, versions.get(GroupId::MAIN), list).await, versions))
+    let json = state.host().compute(VALUE_BYTES_MAX, encode).await;
+    Ok(session::showing(shape::json_bytes(StatusCode::OK, versions.get(GroupId::MAIN), json), versions))
 }
 
 /// A resource can have megabytes, so another thread writes the JSON.

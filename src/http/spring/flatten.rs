@@ -54,7 +54,9 @@ impl Flattener {
             ValueType::Json => vec![json::tree(value).map_err(|_| unfit("invalid JSON"))?.root],
             ValueType::Yaml => self.yaml.documents(value).map_err(|error| match error {
                 tree::Error::Invalid(..) => unfit(&error.to_string()),
-                tree::Error::TooLarge(..) => Problem::new(Slug::PayloadTooLarge, error.to_string()),
+                tree::Error::TooLarge(..) | tree::Error::TooDense(_) => {
+                    Problem::new(Slug::PayloadTooLarge, error.to_string())
+                }
             })?,
             value_type => return self.visit(key, 0, Some((value_type, value.to_owned()))),
         };

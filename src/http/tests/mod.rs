@@ -18,6 +18,7 @@ mod past;
 mod quotas;
 mod reader;
 mod roles;
+mod sizes;
 mod tokens;
 mod txn;
 mod watch;

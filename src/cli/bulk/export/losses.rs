@@ -86,7 +86,7 @@ pub(super) fn notes((format, separator): (&str, &str), namespace: &str, text: &s
         notes.push("some values are in quotes, which PHP requires and Python's configparser keeps".to_owned());
     }
     let name = format!("export.{format}");
-    if splits_objects && formats::detect(Some(Path::new(&name)), text).ok() != Some(source) {
+    if splits_objects && formats::detect(Some(Path::new(&name)), text, formats::ITEMS_MAX).ok() != Some(source) {
         notes.push(format!("the keys make the file look like another format: import it with --format {format}"));
     }
     notes

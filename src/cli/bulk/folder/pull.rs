@@ -12,7 +12,7 @@ use crate::cli::bulk::plan::notes::refuse_any;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::progress::Progress;
-use crate::cli::{Failure, input, namespaces};
+use crate::cli::{Failure, namespaces};
 use crate::client::Client;
 use crate::formats::{self, Destination, Parsed, Source, pulled};
 use crate::plan::is_within;
@@ -161,7 +161,7 @@ fn needs_writing(old: &Found, text: &str, force: bool) -> bool {
 
 /// The content of a file, with its entries in order. `None` if it has errors.
 fn read(old: &Found) -> Option<Parsed> {
-    parse(&input::file(&old.path).ok()?, old.source, &old.namespace)
+    parse(&formats::unicode(&fs::read(&old.path).ok()?).ok()?, old.source, &old.namespace)
 }
 
 fn parse(text: &str, source: Source, namespace: &str) -> Option<Parsed> {

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::{HEADING, not_found, row, warn};
+use crate::base::limits::JSON_NODES_MAX;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::if_supported;
 use crate::cli::review::stages::RolloutOptions;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Screen};
+use crate::formats::json::count_nodes;
 use crate::wire::Rollout;
 use crate::wire::latest::{Policy, SetPolicyRequest};
 
@@ -206,12 +208,17 @@ fn write(
 
 fn read_schemas(options: &[String]) -> Result<BTreeMap<String, Value>, Failure> {
     let mut schemas = BTreeMap::new();
+    let mut nodes = 0;
     for option in options {
         let (pattern, file) = option.split_once('=').ok_or_else(|| {
             Failure::invalid(format!("invalid --schema {option:?}: use PATTERN=FILE, like limits=limits.json"))
         })?;
         let text = if file == "-" { input::stdin() } else { input::file(file.as_ref()) };
         let text = text.map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?;
+        nodes += count_nodes(text.as_bytes());
+        if nodes > JSON_NODES_MAX {
+            return Err(Failure::refused(format!("the schemas have more than {JSON_NODES_MAX} names and values")));
+        }
         let schema: Value = serde_json::from_str(&text)
             .map_err(|error| Failure::invalid(format!("invalid JSON in {file}: {error}")))?;
         if schemas.insert(pattern.to_owned(), schema).is_some() {
