@@ -27,6 +27,7 @@ pub use replica::actor::Identity;
 pub use replica::backend::{OpenedBackup, Peers, State};
 pub use replica::backup::Backup;
 pub use replica::cluster::group_view::GroupView;
+pub(crate) use replica::cluster::handover::hand_over_if_handicapped;
 pub(crate) use replica::cluster::health::TimerTrouble;
 pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
 pub use replica::cluster::{
@@ -47,6 +48,8 @@ pub(crate) use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::feed::Message;
 pub(crate) use service::hook_credentials::OpenHook;
 pub(crate) use service::hooks::Hooks;
+#[doc(hidden)]
+pub use service::journal::Journal;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::secrets::KeyStatus;
 pub(crate) use service::services::Services;

@@ -24,6 +24,9 @@ use crate::model::{
 limits! {
     /// The number of rows that are read at a time while a usage is counted, or resources are listed.
     pub(super) ROWS_COUNTED_AT_ONCE: usize = 64;
+    /// A batch of more rows does not keep larger ones that it only reads. A transaction can compare 512 MiB.
+    SMALL_BATCH_ROWS: usize = 64;
+    KEPT_ROW_BYTES_MAX: usize = 64 << 10;
 }
 
 /// The state during a batch: the store, overlaid with the rows that the batch has changed so far. Each entry sees the
@@ -32,8 +35,8 @@ pub(super) struct Overlay<'a> {
     pub(super) group: GroupId,
     pub(super) store_name: &'a str,
     pub(super) store: &'a dyn StoreView,
-    /// All rows that this batch has read or written. The model reads through `&self`, so this needs interior
-    /// mutability.
+    /// The rows that this batch has written, and most that it has read. The model reads through `&self`, so this needs
+    /// interior mutability.
     pub(super) rows: RefCell<BTreeMap<Bytes, OverlayRow>>,
     pub(super) summary: Summary,
     membership: Option<(LogId, Bytes)>,
@@ -104,7 +107,8 @@ impl<'a> Overlay<'a> {
         assert!(at.index == expected, "apply expected index {expected}, but got {at}");
         let effects = match &entry.payload {
             ApplyPayload::Command(command) => model::latest::apply(self, at, command)?,
-            ApplyPayload::Blank | ApplyPayload::Membership(_) => model::latest::apply_unchanged(self, at),
+            ApplyPayload::Membership(membership) => model::latest::apply_membership(self, at, membership)?,
+            ApplyPayload::Blank => model::latest::apply_unchanged(self, at),
         };
         let preparing = self.summary.registry.split.as_ref().filter(|split| split.phase == Phase::Preparing);
         if let (Some(inherited), Some(split)) = (&mut self.inherited, preparing) {
@@ -271,11 +275,16 @@ impl<'a> Overlay<'a> {
     }
 
     fn read(&self, key: Bytes) -> Result<Option<Bytes>, StoreError> {
-        match self.rows.borrow_mut().entry(key) {
+        let mut rows = self.rows.borrow_mut();
+        let is_small = rows.len() < SMALL_BATCH_ROWS.get();
+        match rows.entry(key) {
             Entry::Occupied(row) => Ok(row.get().now().clone()),
             Entry::Vacant(place) => {
                 let stored = self.store.get(place.key())?;
-                Ok(place.insert(OverlayRow::Read(stored)).now().clone())
+                if is_small || stored.as_ref().is_none_or(|row| row.len() <= KEPT_ROW_BYTES_MAX.get()) {
+                    place.insert(OverlayRow::Read(stored.clone()));
+                }
+                Ok(stored)
             }
         }
     }

@@ -33,13 +33,13 @@ use self::access::{key, keyring, profile, tls};
 use self::applications::{instances, render, run, watch};
 use self::backups::{backup, inspect, restore};
 use self::bulk::{export, folder, import, promote};
-use self::cluster::{bench, group, members, status};
+use self::cluster::{bench, debug, group, members, status};
 use self::entries::{history, search, txn};
 use self::help::completions;
 use self::namespaces::quota;
 use self::nodes::{configuration, dev, serve};
 use self::review::{audit, change, hook, policy};
-use self::terminal::{input, order, output, progress, signals};
+use self::terminal::{detached, input, order, output, progress, signals};
 use crate::base::{Level, with_short_quotes};
 
 /// A distributed configuration service.
@@ -129,6 +129,8 @@ enum Command {
     Hook(hook::Arguments),
     /// Show the nodes of the cluster and their state.
     Status(status::Arguments),
+    /// Write an archive for a bug report, without values or credentials.
+    Debug(debug::Arguments),
     /// Add, promote, remove and replace nodes; transfer the leadership.
     Cluster(members::Arguments),
     /// Split namespaces into Raft groups, and move those between nodes.
@@ -180,6 +182,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
             .exit()
     });
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
+    let _flush = detached::FlushAtEnd;
     let outcome = match arguments.command {
         Command::Get(arguments) => entries::get(&arguments),
         Command::Set(arguments) => entries::set(&arguments),
@@ -209,6 +212,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Hook(arguments) => hook::run(&arguments),
         Command::Group(arguments) => group::run(&arguments),
         Command::Status(arguments) => status::run(&arguments),
+        Command::Debug(arguments) => debug::run(&arguments),
         Command::Cluster(arguments) => members::run(arguments),
         Command::Login(arguments) => profile::login(&arguments),
         Command::Logout(arguments) => profile::logout(&arguments),
@@ -244,7 +248,7 @@ fn version(commit: Option<&str>) -> clap::builder::Str {
 }
 
 /// Why a command failed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Failure {
     /// What happened, one line for each error.
     what: String,

@@ -46,7 +46,7 @@ use self::response::answer;
 use self::response::cache::Cache;
 use self::rest::metrics;
 use crate::api::latest::ApiHandle;
-use crate::api::{Caller, Client, Locator, Reader, Services};
+use crate::api::{Caller, Client, Journal, Locator, Reader, Services};
 use crate::base::RequestId;
 use crate::config::{ApiKey, FollowerWrites, Interfaces, IssuerConfig, MonitoringConfig, OidcConfig};
 use crate::host::{BoxFuture, Host, Rng};
@@ -91,6 +91,7 @@ struct Inner {
     keys: KeyRing,
     options: Options,
     interfaces: OnceLock<Interfaces>,
+    journal: OnceLock<Journal>,
     /// The identity providers besides that of `options`.
     issuers: OnceLock<Vec<IdentityProvider>>,
     rates: Rates,
@@ -127,6 +128,7 @@ impl HttpState {
                 cache: Cache::new(host),
                 options,
                 interfaces: OnceLock::new(),
+                journal: OnceLock::new(),
                 issuers: OnceLock::new(),
                 metrics,
                 requests,
@@ -148,6 +150,15 @@ impl HttpState {
 
     fn interfaces(&self) -> &Interfaces {
         self.0.interfaces.get_or_init(Interfaces::default)
+    }
+
+    /// Has an effect only before the first request.
+    pub(crate) fn set_journal(&self, journal: Journal) {
+        self.0.journal.get_or_init(|| journal);
+    }
+
+    fn journal(&self) -> &Journal {
+        self.0.journal.get_or_init(Journal::default)
     }
 
     /// Replaces the API keys of the configuration file.

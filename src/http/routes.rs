@@ -19,8 +19,8 @@ use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
 use super::rest::config::ENTRY;
 use super::rest::{
-    api_keys, audit, backup, changes, cluster, config, diff, groups, health, hooks, identity, instances, list, members,
-    metrics, namespaces, past, plans, policies, quotas, rollouts, search, secrets, tickets, txn, watch,
+    api_keys, audit, backup, changes, cluster, config, debug, diff, groups, health, hooks, identity, instances, list,
+    members, metrics, namespaces, past, plans, policies, quotas, rollouts, search, secrets, tickets, txn, watch,
 };
 use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
@@ -67,7 +67,11 @@ pub(super) static GROUPS: &[Group] = &[
     ),
     group("Secrets", "The keys that encrypt secrets.", &[secrets::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),
-    group("Cluster", "The nodes and their state.", &[backup::ENDPOINTS, cluster::ENDPOINTS, members::ENDPOINTS]),
+    group(
+        "Cluster",
+        "The nodes and their state.",
+        &[backup::ENDPOINTS, cluster::ENDPOINTS, members::ENDPOINTS, debug::ENDPOINTS],
+    ),
     group("Groups", "Raft groups: namespaces with a log and a leader of their own.", &[groups::ENDPOINTS]),
     group("Metrics", "For monitoring systems.", &[metrics::ENDPOINTS]),
     group("Health", "For load balancers and supervisors. No key is needed.", &[health::ENDPOINTS]),

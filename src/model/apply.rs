@@ -4,6 +4,7 @@ mod groups;
 mod heirs;
 mod hooks;
 mod inheritance;
+mod membership;
 mod namespaces;
 mod policies;
 mod quotas;
@@ -16,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
+pub use self::membership::apply_membership;
 use self::quotas::Quotas;
 use super::latest::{Change, Command, Content, Effects, Entry, KeyState, Op, Outcome, Receipt, Txn, TxnOp};
 use super::once::{self, StoredOutcome};
@@ -113,20 +115,7 @@ pub trait View {
 
 /// Returns the effects of the command at log id `at`.
 pub fn apply<V: View>(view: &V, at: LogId, command: &Command) -> Result<Effects, V::Error> {
-    let log_time = command.stamp.max(view.log_time());
-    let mut step = Transition {
-        view,
-        at,
-        command,
-        grants: Grants::everywhere(Role::Admin),
-        effects: start_entry(view, at, log_time),
-        audit_head: view.audit_head(),
-        namespaces: BTreeMap::new(),
-        keys: Vec::new(),
-        growth: BTreeMap::new(),
-        notes: Notes::default(),
-        author: None,
-    };
+    let mut step = Transition::begin(view, at, command);
     if !view.registry().is_copying() && !matches!(command.write.op, Op::Inherit { .. }) {
         step.expire()?;
     }
@@ -135,7 +124,7 @@ pub fn apply<V: View>(view: &V, at: LogId, command: &Command) -> Result<Effects,
     Ok(step.finish(revision, outcome))
 }
 
-/// Returns the effects of a log entry without a command: a leader's blank entry or a membership.
+/// Returns the effects of a log entry that changes nothing, like the blank entry of a leader.
 pub fn apply_unchanged<V: View>(view: &V, at: LogId) -> Effects {
     start_entry(view, at, view.log_time())
 }
@@ -184,7 +173,24 @@ struct NamespaceChange {
     replaces: Option<LogId>,
 }
 
-impl<V: View> Transition<'_, V> {
+impl<'a, V: View> Transition<'a, V> {
+    fn begin(view: &'a V, at: LogId, command: &'a Command) -> Self {
+        let log_time = command.stamp.max(view.log_time());
+        Transition {
+            view,
+            at,
+            command,
+            grants: Grants::everywhere(Role::Admin),
+            effects: start_entry(view, at, log_time),
+            audit_head: view.audit_head(),
+            namespaces: BTreeMap::new(),
+            keys: Vec::new(),
+            growth: BTreeMap::new(),
+            notes: Notes::default(),
+            author: None,
+        }
+    }
+
     /// Removes the oldest receipts if they have expired.
     fn expire(&mut self) -> Result<(), V::Error> {
         let now = self.effects.steady_time;

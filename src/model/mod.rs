@@ -11,6 +11,7 @@ mod canary;
 mod change_edits;
 mod change_request;
 mod change_view;
+mod cluster_event;
 mod codec;
 mod command;
 mod condition;
@@ -23,6 +24,7 @@ mod grants;
 mod hook;
 mod inheritance;
 mod keyring;
+mod membership;
 mod name;
 mod namespace;
 mod new_checks;
@@ -60,6 +62,8 @@ pub(crate) use change_request::FailedChange;
 pub use change_request::Qualifier;
 pub use change_request::{CHANGE_BYTES_MAX, ChangeState, Comment, Timer};
 pub(crate) use change_view::MissingApprovals;
+#[doc(hidden)]
+pub use cluster_event::{ClusterAction, ClusterEvent};
 pub use condition::{Condition, Revisions};
 #[cfg(feature = "node")]
 pub(crate) use content::LABEL_VALUE_CHARS_MAX;
@@ -78,6 +82,8 @@ pub use hook::{Attempt, EventFilter, HookFormat, HookProgress, HookSecret, HookU
 pub(crate) use inheritance::depth_first;
 pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, lineage};
 pub use keyring::Keyring;
+#[doc(hidden)]
+pub use membership::Requester;
 #[cfg(feature = "node")]
 pub(crate) use name::UNPRINTABLE;
 pub use name::{InvalidName, Key, Namespace};
@@ -116,7 +122,7 @@ pub use crate::released::model::{
 /// The current twins of the released items. They may change in any version.
 #[doc(hidden)]
 pub mod latest {
-    pub use super::apply::{View, apply, apply_unchanged};
+    pub use super::apply::{View, apply, apply_membership, apply_unchanged};
     pub use super::change_request::{ChangeRequest, ClosedChange, Draft, OpenChange, Review, Step};
     pub use super::change_view::{ChangeView, Moved};
     pub use super::command::{Command, Write};

@@ -16,6 +16,7 @@
 //! | `service` | passes requests of other nodes to the right actor |
 //! | `backup` | creates backups for the API actor |
 //! | `bootstrap` | forms new clusters |
+//! | `checks` | reports slow disks and stores, and bad links |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
 //! | `duties` | starts what the leader of any group does by itself: the next five |
 //! | `timers` | publishes and reverts change requests at their times |
@@ -27,12 +28,14 @@
 mod addresses;
 mod backup;
 mod bootstrap;
+mod checks;
 mod deliveries;
 mod duties;
 mod groups;
 mod guard;
 #[doc(hidden)]
 pub mod identity;
+mod reclaimer;
 mod replica;
 #[doc(hidden)]
 pub mod restore;
@@ -80,6 +83,10 @@ use crate::raft::{Member, RaftHandle};
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
 pub(crate) use served::Served;
+
+#[doc(hidden)]
+pub use crate::api::Journal;
+pub(crate) use crate::metrics::Trouble;
 pub use startup::Startup;
 
 /// The type of the released field [`Node::api`]. The node itself does not read that field.
@@ -194,14 +201,19 @@ impl Node {
         let guard = Arc::new(guard::Guard::new(&host, config.node, wal, configured, address_book.clone(), versions));
         let identity = peer::Identity { cluster: config.cluster.clone(), node: config.node, storage };
         let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), guard.clone(), service.clone());
+        // From here on, no part of the node goes by the wall clock of this machine alone.
+        let host = Host { clock: peers.clock().clone(), ..host };
+        let plain = Host { clock: peers.clock().clone(), ..plain };
 
         stores.wal.register(metrics);
         peers.register(metrics);
 
         let upto = stores.wal.committed().map(|committed| committed.index);
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
-        let surroundings = Surroundings { config: &config, peers: &peers, traces: startup.traces(), joining: None };
-        let Replica { api, services, raft, server, audit, .. } =
+        let journal = &startup.journal;
+        let surroundings =
+            Surroundings { config: &config, peers: &peers, journal, traces: startup.traces(), joining: None };
+        let Replica { api, services, raft, server, audit, reclaiming, .. } =
             Replica::start::<R>(&host, stores.clone(), surroundings).await?;
         served.resume(&host, &raft, &stores.apply);
         if let Some(receivers) = &startup.receivers {
@@ -213,6 +225,7 @@ impl Node {
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
         services.register(metrics);
+        checks::Checks::new(&host, &peers, &raft, &service.replicas).start(metrics);
         service.bind_api(services.clone());
         host.spawn("state-comparison", api.clone().watch_states());
         host.spawn("health", services.clone().watch_health());
@@ -225,7 +238,9 @@ impl Node {
             peers: peers.clone(),
             replicas: replicas.clone(),
             traces: startup.traces(),
+            journal: journal.clone(),
             served,
+            reclaiming,
         };
         // They share a task: a cluster of one group runs nothing for the others.
         host.spawn(
@@ -269,10 +284,12 @@ impl Node {
                 .map(|(to, config)| IdentityProvider::new(&host, to, config)),
         };
         let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
+        http.set_journal(journal.clone());
         http.set_interfaces(startup.interfaces.clone());
         if !startup.issuers.is_empty() {
             let issuers = startup.issuers.iter().cloned();
-            http.set_issuers(issuers.map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer)).collect());
+            let providers = issuers.map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer));
+            http.set_issuers(providers.map(|provider| provider.reporting_to(metrics)).collect());
         }
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());

@@ -2,6 +2,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use crate::api::Journal;
 use crate::apply::ApplyHandle;
 use crate::base::LogIndex;
 use crate::config::Interfaces;
@@ -27,6 +28,7 @@ pub struct Startup {
     pub(super) receivers: Option<Arc<dyn Receivers>>,
     pub(super) master_keys: MasterKeys,
     pub(super) interfaces: Interfaces,
+    pub(super) journal: Journal,
 }
 
 /// The stages of a start.
@@ -85,6 +87,7 @@ impl Startup {
             receivers: None,
             master_keys: MasterKeys::default(),
             interfaces: Interfaces::default(),
+            journal: Journal::default(),
         }
     }
 
@@ -129,6 +132,12 @@ impl Startup {
     /// Without them, the node can neither read nor write secrets.
     pub fn with_master_keys(self, master_keys: MasterKeys) -> Startup {
         Startup { master_keys, ..self }
+    }
+
+    /// Without this call, a bug report has no settings, no warnings, and only the events since the start.
+    #[doc(hidden)]
+    pub fn with_journal(self, journal: Journal) -> Startup {
+        Startup { journal, ..self }
     }
 
     /// The metrics of the node. They can be read as soon as it begins to start.

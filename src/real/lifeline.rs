@@ -24,8 +24,8 @@ impl ProcessLifeline {
     /// Logs the reason, and exits with [`FATAL_EXIT_CODE`]. There is no clean-up, which could do harm.
     pub fn exiting() -> ProcessLifeline {
         let exiting = ProcessLifeline::with_hook(|_| {
-            // Flushes stdout, because its buffer would be lost; stderr has no buffer. Nothing else may delay the exit:
-            // until then, other tasks could respond from an invalid state.
+            // Only the last lines may delay the exit: until then, other tasks could respond from an invalid state.
+            super::output::flush_all(LOG_TIMEOUT);
             let _ = std::io::stdout().flush();
             std::process::exit(FATAL_EXIT_CODE);
         });

@@ -325,8 +325,8 @@ fn a_node_with_few_files_keeps_those_that_it_needs() {
     command.args(["-c", &serve, "sh"]).arg(&cluster.nodes[0].config);
     cluster.node(1).run_command(command);
     let neighbour = Neighbour::of(&cluster);
-    let log = cluster.nodes[0].log_text();
-    assert!(log.contains("limit of open files is too low") && log.contains("LimitNOFILE"), "{log}");
+    let log = cluster.nodes[0].wait_log("limit of open files is too low");
+    assert!(log.contains("LimitNOFILE"), "{log}");
     let idle: Vec<Raw> = (0..1000).map(|_| Raw::connect(cluster.url(1))).collect();
     for number in 0..20 {
         cluster.set("app", &format!("key-{number}"), "v");

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::http::Answer;
 use crate::support::{ADMIN, Cluster, READER, SuchThat, wait_for};
+use crate::user::text;
 
 /// Sends a request to one node, which forwards it to the leader.
 pub fn ask(cluster: &Cluster, by: u64, method: &str, path: &str, body: Option<&Value>) -> Answer {
@@ -32,6 +33,13 @@ pub fn wait_voters(cluster: &Cluster, by: u64, expected: &[u64]) {
     wait_for("the membership to be as it was asked for", || {
         voters(cluster, by)?.such_that(|found| found.keys().eq(expected) && found.values().all(|votes| *votes))
     });
+}
+
+/// The audit events of members, oldest first: the actor, the action and the node of each.
+pub fn audited(cluster: &Cluster) -> Vec<String> {
+    let events = cluster.pages(cluster.wait_ready(), "/audit");
+    let of_members = events.iter().rev().filter(|event| text(&event["action"]).starts_with("member."));
+    of_members.map(|event| ["actor", "action", "key"].map(|member| text(&event[member])).join(" ")).collect()
 }
 
 /// Waits until a node reports at `/health/ready` that it is not a member.
@@ -75,6 +83,8 @@ fn a_node_is_added_catches_up_and_votes() {
     cluster.wait_ready();
     cluster.set("app", "after", "2");
     cluster.converge();
+    let removal = format!("admin@test member.remove {leader}");
+    assert_eq!(audited(&cluster), ["admin@test member.add 4", "admin@test member.promote 4", &removal]);
 }
 
 #[test]
@@ -106,6 +116,7 @@ fn a_node_that_is_lost_is_replaced_and_says_so_when_it_comes_back() {
     cluster.node(lost).kill();
     cluster.set("app", "a", "2");
     cluster.converge();
+    assert_eq!(audited(&cluster), ["admin@test member.add 4", &format!("admin@test member.replace {lost}")]);
 }
 
 #[test]
@@ -169,4 +180,5 @@ fn what_loses_the_quorum_is_refused_unless_it_is_forced() {
     cluster.node(alive).kill();
     cluster.wait_ready();
     cluster.set("app", "a", "3");
+    assert_eq!(audited(&cluster), [format!("admin@test member.remove {alive}")]);
 }

@@ -33,6 +33,8 @@ fn a_member_is_found_where_it_comes_back() {
     cluster.node(leader).run();
     cluster.wait_ready();
     cluster.converge();
+    let events = crate::members::audited(&cluster);
+    assert!(!events.is_empty() && events.iter().all(|event| event.starts_with("confman member.move")), "{events:?}");
 }
 
 #[test]

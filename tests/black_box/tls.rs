@@ -219,7 +219,7 @@ fn a_node_that_others_reach_without_tls_says_so() {
     let cluster = cluster.run_all();
     let said = printed(&confman(&["status", "--address", cluster.url(1), "--key", ADMIN]), 0);
     assert!(said.contains("without TLS: node 1 (http)"), "{said}");
-    let log = cluster.nodes[0].log_text();
+    let log = cluster.nodes[0].wait_log("serving");
     assert_eq!(log.matches("accepting connections from other machines without TLS").count(), 1, "{log}");
 }
 

@@ -15,11 +15,12 @@ const SNAPSHOTS_MAX: usize = 3;
 /// Of each name. A node has some for each connection, and for each group.
 const TASKS_PER_NODE_MAX: usize = 8;
 /// The tasks that a replica starts once.
-const TASKS_OF_A_REPLICA: [&str; 12] = [
+const TASKS_OF_A_REPLICA: [&str; 13] = [
     "api",
     "apply",
     "audit",
     "hooks",
+    "journal",
     "log-flusher",
     "log-time",
     "placement",

@@ -13,6 +13,7 @@
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs` | parents and secrets |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
@@ -29,6 +30,7 @@ mod diffs;
 mod environments;
 mod files;
 mod logs;
+mod members;
 mod needs;
 mod pages;
 mod parse;
@@ -57,6 +59,7 @@ use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 pub use logs::{Checked, Does, Logged, Logs};
+pub use members::Members;
 pub use needs::Needs;
 pub use pages::pages_may_end_early;
 use pages::{Copies, Cursors};
@@ -247,13 +250,15 @@ impl Model {
 
     /// Checks that a restored cluster has a state of this one.
     pub fn judge_restored(&mut self, restored: &Restored) -> Result<(), String> {
-        // It completes a split that was in progress. That event may have the same time as older ones of other groups.
+        // It completes a split, and gets members. These events may have the same time as older ones of other groups.
         let time = |event: &Value| event["timestamp"].as_str().and_then(WallTime::parse);
         if let Some(pair) = restored.events.windows(2).find(|pair| time(&pair[0]) < time(&pair[1])) {
             return Err(format!("its audit log has {} after {}, which is later", pair[0]["id"], pair[1]["id"]));
         }
         let is_new = |event: &&Value| {
-            event["action"] == "group.split" && !state::revision(event).is_some_and(|it| self.logs.has(it))
+            let action = state::text(&event["action"]);
+            (action == "group.split" || action.starts_with("member."))
+                && !state::revision(event).is_some_and(|it| self.logs.has(it))
         };
         let shown = Vec::from_iter(restored.events.iter().filter(|event| !is_new(event)).cloned());
         let revisions = shown.iter().filter_map(state::revision);

@@ -73,6 +73,20 @@ async fn compare(cluster: &Cluster, node: u64) -> Result<(), String> {
         }
         reports::check_has(&truth[path], &told.body).map_err(|what| format!("{path} at node {node}: {what}"))?;
     }
+    compare_journal(cluster, node).await
+}
+
+/// The last election and the last members that a node remembers are the current ones.
+async fn compare_journal(cluster: &Cluster, node: u64) -> Result<(), String> {
+    let told = Plain::get("/api/v1/debug").send(cluster, PLACE, node, ADMIN_KEY).await.ok_or("no response")?;
+    let (_, leader) = who_leads(cluster).ok_or("there is no leader")?;
+    let members = cluster.node(leader).ok_or("the leader does not run")?.1.observe().membership;
+    let members = json!({ "voters": members.voters, "learners": members.learners });
+    for (kind, truth) in [("election", json!({ "leader": leader })), ("members", members)] {
+        let mut events = told.body["events"].as_array().into_iter().flatten().filter(|event| event["kind"] == kind);
+        let last = events.rfind(|event| event["fields"]["group"] == 0).unwrap_or(&Value::Null);
+        reports::check_has(&truth, &last["fields"]).map_err(|what| format!("the {kind} at node {node}: {what}"))?;
+    }
     Ok(())
 }
 

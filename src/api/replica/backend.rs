@@ -16,6 +16,7 @@ use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTi
 use crate::config::RaftConfig;
 use crate::host::BoxFuture;
 use crate::keys::StateView;
+use crate::model::Requester;
 use crate::model::latest::{Applied, Command};
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 use crate::raft::latest::ChangeError;
@@ -54,6 +55,14 @@ pub trait Consensus: Send + Sync {
         request: ChangeRequest,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>>;
+    fn change_members_for(
+        &self,
+        _requester: Requester,
+        request: ChangeRequest,
+        deadline: Monotonic,
+    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
+        self.change_members(request, deadline)
+    }
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
     fn committed(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
     fn steps(&self, _index: LogIndex) -> Option<Steps> {
@@ -86,8 +95,17 @@ impl Consensus for RaftHandle {
         request: ChangeRequest,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
+        self.change_members_for(Requester::cluster(), request, deadline)
+    }
+
+    fn change_members_for(
+        &self,
+        requester: Requester,
+        request: ChangeRequest,
+        deadline: Monotonic,
+    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         let raft = self.clone();
-        Box::pin(async move { raft.change_membership(request, deadline).await })
+        Box::pin(async move { raft.change_membership_for(requester, request, deadline).await })
     }
 
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>> {

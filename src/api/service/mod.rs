@@ -7,6 +7,7 @@ pub(super) mod feed;
 pub(super) mod health;
 pub(super) mod hook_credentials;
 pub(super) mod hooks;
+pub(super) mod journal;
 pub(super) mod reader;
 pub(super) mod requests;
 pub(super) mod search;

@@ -11,7 +11,7 @@ use super::feed::{self, FeedOptions, keep};
 use super::health::{self, HealthOptions};
 use super::names::Names;
 use super::restart;
-use crate::cli::Failure;
+use crate::cli::{Failure, detached};
 use crate::cli::connection::ReadOptions;
 use crate::client::{Feed, Mark, Reporter, Start, Update};
 use crate::wire::Entry;
@@ -70,12 +70,15 @@ pub(super) struct Configuration {
 }
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    detached::start_stderr(detached::note_dropped)?;
     if arguments.watch {
         let code = arguments.options.run_indefinitely(async |client| restart::run(&client, arguments).await)?;
+        detached::flush();
         std::process::exit(code);
     }
     arguments.options.run(async |client| {
         let Configuration { variables, .. } = arguments.start(&mut arguments.source.feed(&client, false)?).await?;
+        detached::flush();
         // Inside the runtime, whose end would wait for a name lookup that hangs. exec returns only if it fails.
         Err(arguments.not_started(&arguments.command(&variables).exec()))
     })

@@ -15,7 +15,7 @@ const HEADINGS: &[(&str, &str, &[&str])] = &[
     ("Namespaces", "namespaces", &["namespaces", "quota"]),
     ("Review and audit", "review", &["change", "policy", "audit", "hook"]),
     ("Access and encryption", "access", &["login", "logout", "key", "secrets", "tls"]),
-    ("Cluster", "cluster", &["status", "cluster", "group", "bench"]),
+    ("Cluster", "cluster", &["status", "debug", "cluster", "group", "bench"]),
     ("Nodes", "nodes", &["dev", "serve", "config"]),
     ("Backups", "backups", &["backup", "restore", "inspect"]),
     ("Help", "help", &["completions", "help"]),

@@ -1,41 +1,94 @@
-//! The log on stderr: text on a terminal, otherwise JSON.
+//! The log on stderr: text on a terminal, otherwise JSON. No task waits for it.
 
-use std::io::IsTerminal;
+use std::io::{self, IsTerminal};
+use std::time::Duration;
 
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
-use crate::cli::Failure;
+use super::journal::WarningLayer;
+use crate::cli::{Failure, detached};
 use crate::config::LOG_DEFAULT;
+use crate::node::{Journal, Metrics, Trouble};
+use crate::real::output::{OutputHealth, STDERR};
+
+/// How long a node has a warning after it has dropped a line.
+const WARN_AFTER_DROP: Duration = Duration::from_secs(60);
+/// A write that takes this long is a warning too, before any line is dropped.
+const BLOCKED_MAX: Duration = Duration::from_secs(5);
 
 /// The running log. Its level can be changed.
-pub(super) struct Logging(Box<dyn Fn(EnvFilter) -> Result<(), String> + Send>);
+pub(super) struct Logging {
+    filter: reload::Handle<EnvFilter, Registry>,
+    /// Gets a copy of each warning.
+    pub journal: Journal,
+}
+
+/// Passes each line to the thread that writes it.
+struct Queue;
+
+impl io::Write for Queue {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        STDERR.push(line.to_vec());
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// From now on, nothing waits for stderr. Call it before anything can fail.
+pub(super) fn detach() -> Result<(), Failure> {
+    detached::start_stderr(|lines| tracing::warn!(lines, "dropped log lines that could not be written"))
+}
 
 /// Starts logging. Must be called only once.
-pub(super) fn start(log: &str) -> Result<Logging, Failure> {
-    let filter = filter(log)?;
-    // Lines that cannot be written (full disk, closed pipe) are dropped. The default, which reports the error on the
-    // same stderr, would panic in the task that logs.
-    let builder =
-        tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).log_internal_errors(false);
-    if std::io::stderr().is_terminal() {
-        let builder = builder.compact().with_filter_reloading();
-        let handle = builder.reload_handle();
-        builder.init();
-        Ok(Logging(Box::new(move |filter| handle.reload(filter).map_err(|error| error.to_string()))))
+pub(super) fn start(log: &str, journal: Journal) -> Result<Logging, Failure> {
+    let (layer, filter) = reload::Layer::new(filter(log)?);
+    let subscriber = tracing_subscriber::registry().with(layer).with(WarningLayer(journal.clone()));
+    // Internal errors would be printed directly.
+    let lines = fmt::layer().with_writer(|| Queue).log_internal_errors(false);
+    if io::stderr().is_terminal() {
+        subscriber.with(lines.compact()).init();
     } else {
         // Message and fields at the top level of each JSON object, as log collectors expect.
-        let builder = builder.json().flatten_event(true).with_span_list(false).with_filter_reloading();
-        let handle = builder.reload_handle();
-        builder.init();
-        Ok(Logging(Box::new(move |filter| handle.reload(filter).map_err(|error| error.to_string()))))
+        subscriber.with(lines.json().flatten_event(true).with_span_list(false)).init();
     }
+    Ok(Logging { filter, journal })
 }
 
 impl Logging {
     /// Changes the level or filter.
     pub fn change(&self, log: &str) -> Result<(), Failure> {
-        (self.0)(filter(log)?).map_err(|error| Failure::failed(format!("cannot change the log level: {error}")))
+        let changed = self.filter.reload(filter(log)?);
+        changed.map_err(|error| Failure::failed(format!("cannot change the log level: {error}")))
     }
+}
+
+/// Adds the metric and the warning about dropped lines.
+pub(super) fn register(metrics: &Metrics) {
+    metrics.register(|report| {
+        let help = "Log lines that were dropped, because standard error was blocked or could not be written.";
+        report.counter("confman_log_lines_dropped", help, STDERR.health().dropped as f64)
+    });
+    metrics.register_check(|| trouble(&STDERR.health()));
+}
+
+fn trouble(health: &OutputHealth) -> Option<Trouble> {
+    let cause = match health.last_drop.filter(|(ago, _)| *ago < WARN_AFTER_DROP) {
+        _ if health.blocked_for >= BLOCKED_MAX => "is blocked".to_owned(),
+        Some((_, Some(error))) => format!("cannot be written ({error})"),
+        Some((_, None)) => "is read too slowly".to_owned(),
+        None => return None,
+    };
+    let detail = format!(
+        "cannot write its log output, because its standard error {cause}. It serves as usual, and has dropped {} lines \
+         so far. Repair what takes its log: journald, the log driver, or the disk of the log file",
+        health.dropped
+    );
+    Some(Trouble::new("log-dropped", detail))
 }
 
 pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {

@@ -1,5 +1,6 @@
 //! What all commands have of their process: arguments, standard input and output, and signals.
 
+pub(super) mod detached;
 pub(super) mod diff;
 pub(super) mod input;
 pub(super) mod order;

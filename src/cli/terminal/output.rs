@@ -12,6 +12,7 @@ use crate::base::with_short_quotes;
 use crate::cli::Failure;
 use crate::cli::connection::Format;
 use crate::client::{Error, Pages};
+use crate::real::output::STDERR;
 
 /// Exit code: standard output cannot be written (`EX_IOERR` of sysexits.h).
 const UNWRITABLE: u8 = 74;
@@ -118,6 +119,9 @@ impl ProgressLines {
 
 /// Prints a line on stderr, ignoring write errors.
 pub(in crate::cli) fn remark(text: &str) {
+    if STDERR.is_started() {
+        return super::detached::print_line(&STDERR, &harmless(text));
+    }
     let _ = writeln!(io::stderr(), "{}", harmless(text));
 }
 

@@ -154,12 +154,6 @@ impl Client {
         Ok(keyring)
     }
 
-    /// A client of the same session that asks only the node with this base URL.
-    #[doc(hidden)]
-    pub fn only(&self, base: &str) -> Client {
-        self.at(vec![base.to_owned()])
-    }
-
     fn at(&self, nodes: Vec<String>) -> Client {
         Client { chosen_nodes: (!nodes.is_empty()).then(|| nodes.into()), ..self.clone() }
     }

@@ -8,6 +8,7 @@ pub(super) mod changes;
 pub(super) mod cluster;
 pub(super) mod config;
 mod current;
+pub(super) mod debug;
 pub(super) mod diff;
 pub(super) mod file;
 pub(super) mod groups;

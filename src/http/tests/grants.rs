@@ -200,6 +200,7 @@ fn every_endpoint_stays_within_the_grants() {
         DELETE /api/v1/cluster/members/{node}: 403 403 403 403 204
         POST /api/v1/cluster/members/{node}/replace: 403 403 403 403 201
         POST /api/v1/cluster/leader: 403 403 403 403 200
+        GET /api/v1/debug: 403 403 403 403 200
         GET /api/v1/groups: 200 200 200 200 200
         POST /api/v1/groups: 403 403 403 403 200
         GET /api/v1/groups/{group}: 200 200 200 200 200

@@ -118,6 +118,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         DELETE /api/v1/cluster/members/1 [401, 401, 403, 204]
         POST /api/v1/cluster/members/1/replace [401, 401, 403, 201]
         POST /api/v1/cluster/leader [401, 401, 403, 200]
+        GET /api/v1/debug [401, 401, 403, 200]
         GET /api/v1/groups [401, 401, 200, 200]
         POST /api/v1/groups [401, 401, 403, 200]
         GET /api/v1/groups/0 [401, 401, 200, 200]
@@ -203,6 +204,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/cluster/members/{node} GET, HEAD, PUT, DELETE
         /api/v1/cluster/members/{node}/replace POST
         /api/v1/cluster/leader POST
+        /api/v1/debug GET, HEAD
         /api/v1/groups GET, HEAD, POST
         /api/v1/groups/{group} GET, HEAD, DELETE
         /api/v1/groups/{group}/move POST

@@ -52,6 +52,8 @@
 < GET /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < HEAD /api/v1/config/{namespace}/{key}/history (reader): 200 307 400 401 403 404 406 408 409 410 429 431 500 503
 < POST /api/v1/config/{namespace}/{key}/rollback (admin): 200 201 204 307 400 401 403 404 406 408 409 410 412 413 415 422 429 431 500 501 503 504 507
+< GET /api/v1/debug (admin): 200 400 401 403 406 408 429 431 500 503
+< HEAD /api/v1/debug (admin): 200 400 401 403 406 408 429 431 500 503
 < GET /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 422 429 431 500 503
 < HEAD /api/v1/diff/{namespace} (reader): 200 307 400 401 403 406 408 409 410 422 429 431 500 503
 < GET /api/v1/groups (reader): 200 400 401 403 406 408 429 431 500 503

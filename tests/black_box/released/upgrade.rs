@@ -90,6 +90,11 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
         let shown = cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(leader)), Some(READER))?.json();
         shown.such_that(|shown| (0..3).all(|n| shown["nodes"][n]["reachable"] == true))
     });
+    wait_for("a bug report about both versions", || {
+        let files = Vec::from_iter(crate::debug::archive(cluster).into_keys());
+        let expected = [format!("node-{first}/report.json"), format!("node-{leader}/cluster.json")];
+        files.such_that(|files| expected.iter().all(|file| files.contains(file)))
+    });
     ask(cluster, first, "POST", "leader", Some(&json!({ "node": first }))).expect(200);
 
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|id| *id != first).collect();

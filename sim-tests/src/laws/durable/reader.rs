@@ -1,14 +1,16 @@
 //! Decodes the segments and snapshots of the log as `src/log` documents them. It shares no code with the writer.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
 
-use confman::base::{GroupId, LogId};
-use confman::raft::Vote;
+use confman::base::{GroupId, LogId, NodeId};
+use confman::raft::{Member, Vote};
 use confman::raft::latest::Types;
 use openraft::{EntryPayload, RaftTypeConfig};
 
 use crate::host::files::{Content, DurableFiles};
+use crate::model::Members;
 use crate::runtime::MadRuntime;
 
 /// The offset of the first record in a segment.
@@ -157,6 +159,18 @@ fn ballot(body: &[u8]) -> Option<Ballot> {
 
 /// The sets of voters in a membership entry, each of which needs a majority. `None` for any other entry.
 pub fn voters(payload: &[u8]) -> Option<Vec<Vec<u64>>> {
+    let ids = |voters: &BTreeSet<NodeId>| voters.iter().map(|node| node.0).collect();
+    Some(membership(payload)?.get_joint_config().iter().map(ids).collect())
+}
+
+/// The members in a membership entry that is not joint.
+pub fn members(payload: &[u8]) -> Option<Members> {
+    let membership = membership(payload).filter(|membership| membership.get_joint_config().len() == 1)?;
+    let nodes = membership.nodes().map(|(node, at)| (node.0, format!("peer {}, url {}", at.peer, at.url)));
+    Some(Members { voters: membership.voter_ids().map(|node| node.0).collect(), nodes: nodes.collect() })
+}
+
+fn membership(payload: &[u8]) -> Option<openraft::Membership<NodeId, Member>> {
     type Payload = <Types<MadRuntime> as RaftTypeConfig>::Payload;
     if payload.get(1) != Some(&MEMBERSHIP) {
         return None;
@@ -164,8 +178,7 @@ pub fn voters(payload: &[u8]) -> Option<Vec<Vec<u64>>> {
     let EntryPayload::Membership(membership) = postcard::from_bytes::<Payload>(&payload[1..]).ok()? else {
         return None;
     };
-    let sets = membership.get_joint_config().iter();
-    Some(sets.map(|voters| voters.iter().map(|node| node.0).collect()).collect())
+    Some(membership)
 }
 
 struct Fields<'a>(&'a [u8]);

@@ -25,6 +25,7 @@ use crate::apply::latest::model_view;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
+use crate::model::Requester;
 use crate::model::latest::{Applied, Command, Denial, Op, Outcome, Write};
 use crate::model::{self, Checked};
 use crate::peer::{FrameKind, PeerTarget};
@@ -410,7 +411,8 @@ impl Routing {
     ) -> Attempt {
         let ChangeRequest { change: what, force } = change;
         tracing::info!(%request_id, actor, force, "membership: {what} was asked for");
-        let changed = self.backend.consensus.change_members(change.clone(), deadline);
+        let requester = Requester { actor: actor.clone(), request_id: request_id.clone() };
+        let changed = self.backend.consensus.change_members_for(requester, change.clone(), deadline);
         Attempt::Ended(match self.host.until(deadline, changed).await {
             Some(Ok(changed)) => Ok(Done::MembersChanged(changed)),
             Some(Err(ChangeError::NotLeader)) => return Attempt::HandedOver,

@@ -30,7 +30,7 @@ use self::folder::Cluster;
 pub(in crate::cli) use self::folder::{Access, access};
 use self::probe::Probe;
 use self::screen::Screen;
-use crate::cli::{Failure, signals};
+use crate::cli::{Failure, detached, signals};
 
 /// How often nodes are checked until all are ready.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -72,6 +72,8 @@ Examples:
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let started_at = Instant::now();
+    detached::start_stderr(detached::note_dropped)?;
+    detached::start_stdout()?;
     let stops = signals::on_thread().map_err(signals::unhandled)?;
     let count = arguments.nodes.as_ref().and_then(|nodes| nodes.parse().ok());
     let cluster = Cluster::open(&arguments.data, count, arguments.port, arguments.tls)?;

@@ -1,6 +1,5 @@
 //! The output of `confman dev`.
 
-use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
@@ -8,6 +7,8 @@ use serde::Serialize;
 
 use super::children::Children;
 use super::folder::{Cluster, DevNode};
+use crate::cli::detached::print_line;
+use crate::real::output::{STDERR, STDOUT};
 
 /// Prints text for people on stdout. With `--json`, stdout gets only the line of JSON, and the text goes to stderr.
 pub(super) struct Screen {
@@ -22,8 +23,7 @@ impl Screen {
     /// Prints an event.
     pub fn note(&self, text: &str) {
         let text = crate::cli::output::harmless(text);
-        // The cluster keeps running if the terminal is closed.
-        let _ = if self.json { writeln!(std::io::stderr(), "{text}") } else { writeln!(std::io::stdout(), "{text}") };
+        print_line(if self.json { &STDERR } else { &STDOUT }, &text);
     }
 
     /// Reports that the process of a node has exited.
@@ -39,9 +39,7 @@ impl Screen {
     /// Reports that the cluster accepts writes.
     pub fn ready(&self, cluster: &Cluster, children: &Children, leader: Option<u64>, after: Duration) {
         let text = if self.json { as_json(cluster, children) } else { as_text(cluster, children, leader, after) };
-        let mut out = std::io::stdout();
-        // The cluster keeps running if stdout is closed.
-        let _ = writeln!(out, "{text}").and_then(|()| out.flush());
+        print_line(&STDOUT, &text);
     }
 }
 
