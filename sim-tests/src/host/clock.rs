@@ -23,10 +23,19 @@ struct Inner {
     since: (Duration, Duration),
     /// See [`ClockSkew::latest`].
     latest: WallTime,
+    /// The largest sum of the offsets so far.
+    steps_ms_max: i64,
+    /// The time that the clocks had gained while they were fast, at the last change of the drift.
+    gained: Duration,
 }
 
 /// The wall clock at the start of a simulation: 2026-01-01 00:00:00 UTC.
 const WALL_AT_BEGINNING_MS: i64 = 1_767_225_600_000;
+
+/// The time of a clock that is right.
+pub fn true_wall() -> WallTime {
+    WallTime(WALL_AT_BEGINNING_MS as u64).after(elapsed())
+}
 
 impl ClockSkew {
     fn lock(&self) -> MutexGuard<'_, Inner> {
@@ -38,9 +47,19 @@ impl ClockSkew {
         self.lock().latest
     }
 
+    /// The furthest that offsets have set the wall clock ahead so far.
+    pub fn furthest_step(&self) -> Duration {
+        Duration::from_millis(self.lock().steps_ms_max.unsigned_abs())
+    }
+
+    /// All time that the clocks have gained while they were fast.
+    pub fn gained(&self) -> Duration {
+        self.lock().gained_until(elapsed())
+    }
+
     /// Adds an offset to the wall clock, until [`mend`](Self::mend) is called with the same cause.
     pub fn step(&self, cause: u64, ms: i64) {
-        self.lock().steps_ms.insert(cause, ms);
+        self.lock().change_steps(|steps| _ = steps.insert(cause, ms));
     }
 
     /// Makes the clocks faster or slower, until [`mend`](Self::mend) is called with the same cause.
@@ -51,7 +70,7 @@ impl ClockSkew {
     /// Removes the disturbances of this cause. Time that was gained or lost by a drift is not corrected.
     pub fn mend(&self, cause: u64) {
         let mut inner = self.lock();
-        inner.steps_ms.remove(&cause);
+        inner.change_steps(|steps| _ = steps.remove(&cause));
         inner.change_rate(|drifts| _ = drifts.remove(&cause));
     }
 }
@@ -62,8 +81,19 @@ impl Inner {
         (1_000_000 + i128::from(self.drifts_ppm.values().sum::<i64>())).max(1_000)
     }
 
+    fn change_steps(&mut self, change: impl FnOnce(&mut BTreeMap<u64, i64>)) {
+        change(&mut self.steps_ms);
+        self.steps_ms_max = self.steps_ms_max.max(self.steps_ms.values().sum());
+    }
+
+    fn gained_until(&self, now: Duration) -> Duration {
+        let (true_since, local_since) = self.since;
+        self.gained + (self.local(now) - local_since).saturating_sub(now.saturating_sub(true_since))
+    }
+
     fn change_rate(&mut self, change: impl FnOnce(&mut BTreeMap<u64, i64>)) {
         let now = elapsed();
+        self.gained = self.gained_until(now);
         self.since = (now, self.local(now));
         change(&mut self.drifts_ppm);
     }

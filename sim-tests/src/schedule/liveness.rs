@@ -52,6 +52,18 @@ pub struct Liveness {
     pub backlog: Option<Backlog>,
     /// In the end, this seat is cut off, stopped cleanly, and started again.
     pub restarts: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disks: Option<DiskTrial>,
+}
+
+/// A fault that no majority avoids. It begins after all others have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+pub enum DiskTrial {
+    /// Each sync of all followers takes this long. Later the leader crashes.
+    SlowMajority { sync_ms: u64, with_leader: bool },
+    /// A store hangs. After this many commits, a minority of other nodes crashes.
+    HungStore { commits: u64, at_leader: bool },
 }
 
 /// A fault that stays. Its seat is not in the healthy majority.
@@ -97,6 +109,13 @@ pub enum Trouble {
         factor: u32,
     },
     FullDisk,
+    /// No sync of the log or of a snapshot returns.
+    StuckDisk,
+    /// All calls of the stores wait, and the log works.
+    HungStore,
+    WrongClock {
+        days: i64,
+    },
     /// Without power, the machine does not even refuse connections.
     Dead {
         has_power: bool,
@@ -113,6 +132,14 @@ pub struct Backlog {
 }
 
 impl Trouble {
+    /// Whether it is a fault of links, and not of a machine.
+    pub fn is_of_links(self) -> bool {
+        matches!(
+            self,
+            Trouble::Cut | Trouble::Slow { .. } | Trouble::Thin { .. } | Trouble::Stall | Trouble::Flap { .. }
+        )
+    }
+
     /// For the summary and the page.
     pub fn name(self) -> &'static str {
         match self {
@@ -122,6 +149,9 @@ impl Trouble {
             Trouble::Stall => "lasting cut at large frames",
             Trouble::Flap { .. } => "lasting flapping cut",
             Trouble::SlowDisk { .. } => "lasting slow disk",
+            Trouble::StuckDisk => "lasting stuck disk",
+            Trouble::HungStore => "lasting hung store",
+            Trouble::WrongClock { .. } => "lasting wrong clock",
             Trouble::FullDisk => "lasting full disk",
             Trouble::Dead { has_power: true } => "lasting crash",
             Trouble::Dead { has_power: false } => "lasting power loss",
@@ -153,6 +183,7 @@ impl Liveness {
             lines.push(format!("{what:?} at seat {seat}{only}{except}"));
         }
         lines.extend(self.backlog.map(|backlog| format!("{backlog:?}")));
+        lines.extend(self.disks.map(|trial| format!("{trial:?}")));
         lines
     }
 }
@@ -249,7 +280,7 @@ fn plan(rng: &mut StdRng, nodes: u64, groups: &GroupPlan, knobs: &Knobs) -> Live
             continue;
         }
         for _ in 0..*pick(rng, &[1, 1, 2]) {
-            let what = match rng.random_range(0..13) {
+            let what = match rng.random_range(0..17) {
                 0..4 => Trouble::Cut,
                 4 | 5 => Trouble::Stall,
                 6 => Trouble::Slow { ms: *pick(rng, &[20, 100, 400, 1_500]) },
@@ -257,10 +288,13 @@ fn plan(rng: &mut StdRng, nodes: u64, groups: &GroupPlan, knobs: &Knobs) -> Live
                 8 | 9 => Trouble::Flap { down_ms: rng.random_range(100..4_000), up_ms: rng.random_range(100..3_000) },
                 10 => Trouble::SlowDisk { factor: *pick(rng, &[30, 300, 5_000]) },
                 11 => Trouble::FullDisk,
+                12 => Trouble::StuckDisk,
+                13 | 14 => Trouble::HungStore,
+                15 => Trouble::WrongClock { days: *pick(rng, &[120, -120]) },
                 _ => Trouble::Dead { has_power: rng.random_bool(0.5) },
             };
             let mut fault = Lasting { seat, what, except: Vec::new(), only: None };
-            if !matches!(what, Trouble::SlowDisk { .. } | Trouble::FullDisk | Trouble::Dead { .. }) {
+            if what.is_of_links() {
                 let one = vec![rng.random_range(1..=seats)];
                 fault.except = pick(rng, &[Vec::new(), one, outsiders.clone()]).clone();
                 fault.except.retain(|other| *other != seat);
@@ -269,6 +303,14 @@ fn plan(rng: &mut StdRng, nodes: u64, groups: &GroupPlan, knobs: &Knobs) -> Live
             plan.lasting.push(fault);
         }
     }
+    plan.disks = match rng.random_range(0..6) {
+        0 | 1 => Some(DiskTrial::SlowMajority {
+            sync_ms: *pick(rng, &[300, 600, 1_000, 2_200]),
+            with_leader: rng.random_bool(0.3),
+        }),
+        2 => Some(DiskTrial::HungStore { commits: *pick(rng, &[0, 30]), at_leader: rng.random_bool(0.5) }),
+        _ => None,
+    };
     plan
 }
 

@@ -40,7 +40,7 @@ pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
 pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
 pub use generate::{generate, generate_with};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
-pub use liveness::{Backlog, Lasting, Liveness, Trouble, Way};
+pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;

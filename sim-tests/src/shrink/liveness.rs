@@ -8,6 +8,7 @@ pub fn simpler(schedule: &Schedule) -> Vec<Schedule> {
     let halved = plan.backlog.map(|backlog| Backlog { entries: backlog.entries / 2, ..backlog });
     let mut plans = vec![
         Liveness { backlog: None, ..plan.clone() },
+        Liveness { disks: None, ..plan.clone() },
         Liveness { restarts: None, ..plan.clone() },
         Liveness { round_trip_ms: 0, ..plan.clone() },
         Liveness { value_bytes: 0, ..plan.clone() },

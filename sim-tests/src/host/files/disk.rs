@@ -263,6 +263,10 @@ impl Disk {
         inner.takes(cost)
     }
 
+    pub(super) fn has(&self, fault: impl FnOnce(&Wrongs) -> bool) -> bool {
+        fault(&self.lock().wrongs)
+    }
+
     /// Whether the disk has a fault, or a call is still delayed by one.
     pub fn is_disturbed(&self) -> bool {
         let inner = self.lock();
@@ -399,7 +403,7 @@ impl Disk {
         if fails {
             inner.hurt.insert(incarnation);
         }
-        let cost = cost + inner.wrongs.hangs_for();
+        let cost = cost + inner.wrongs.hangs_for() + inner.wrongs.syncs_late_by();
         (inner.takes(cost), fails)
     }
 

@@ -133,6 +133,7 @@ impl Files for SimFiles {
             let (cost, fails) = disk.begin_sync(process.number);
             let io = process.record("sync", &[], format_args!("{dir}/"));
             sleep(cost).await;
+            disk.wait_while_stuck().await;
             alive(&process)?;
             process.record("synced", &[("io", Member::Number(io)), ("ok", Member::Flag(!fails))], format_args!(""));
             if fails {
@@ -189,6 +190,9 @@ impl SimFile {
             sleep_until(at).await;
             disk.settle(&inode);
             let answer = take(&answer);
+            if syncs {
+                disk.wait_while_stuck().await;
+            }
             if syncs && process.is_alive() {
                 let members = [("io", Member::Number(io)), ("ok", Member::Flag(answer.is_ok()))];
                 process.follow_up(Some(io), "synced", &members, format_args!(""));

@@ -1,6 +1,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::Disk;
+use crate::runtime::{elapsed, sleep};
+
+/// How often a call that hangs looks whether its fault has ended.
+const HANG_STEP: Duration = Duration::from_millis(100);
+
 /// A temporary fault of a disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DiskFault {
@@ -24,6 +30,12 @@ pub enum DiskFault {
     LateReads(Duration),
     /// After the next commit, the store cannot write a table. It accepts no more commits until it is opened again.
     FailTable,
+    /// Each sync of a file or a folder takes this much longer.
+    LateSyncs(Duration),
+    /// No sync of a file or a folder returns while the fault lasts.
+    StuckSyncs,
+    /// All calls of the stores wait while the fault lasts.
+    HungStores,
 }
 
 /// The current faults of a disk by cause, so that the end of one does not end another.
@@ -41,6 +53,9 @@ pub(super) struct Wrongs {
     scarce: BTreeMap<u64, u64>,
     late_reads: BTreeMap<u64, Duration>,
     tables_to_fail: BTreeSet<u64>,
+    late_syncs: BTreeMap<u64, Duration>,
+    stuck_syncs: BTreeSet<u64>,
+    hung_stores: BTreeSet<u64>,
 }
 
 impl Wrongs {
@@ -56,6 +71,9 @@ impl Wrongs {
             DiskFault::Stall(until) => _ = self.stalls.insert(cause, until),
             DiskFault::Scarce(bytes) => _ = self.scarce.insert(cause, bytes),
             DiskFault::LateReads(by) => _ = self.late_reads.insert(cause, by),
+            DiskFault::LateSyncs(by) => _ = self.late_syncs.insert(cause, by),
+            DiskFault::StuckSyncs => _ = self.stuck_syncs.insert(cause),
+            DiskFault::HungStores => _ = self.hung_stores.insert(cause),
             DiskFault::FailTable => _ = self.tables_to_fail.insert(cause),
         }
     }
@@ -76,6 +94,9 @@ impl Wrongs {
         self.scarce.remove(&cause);
         self.late_reads.remove(&cause);
         self.tables_to_fail.remove(&cause);
+        self.late_syncs.remove(&cause);
+        self.stuck_syncs.remove(&cause);
+        self.hung_stores.remove(&cause);
     }
 
     pub(super) fn access_slowness(&self) -> u32 {
@@ -100,6 +121,10 @@ impl Wrongs {
         self.stalls.values().copied().max().unwrap_or_default()
     }
 
+    pub(super) fn syncs_late_by(&self) -> Duration {
+        self.late_syncs.values().copied().max().unwrap_or_default()
+    }
+
     pub(super) fn sync_fails(&mut self) -> bool {
         self.syncs_to_fail.pop_first().is_some()
     }
@@ -120,6 +145,19 @@ impl Wrongs {
 
     pub(super) fn table_fails(&mut self) -> bool {
         self.tables_to_fail.pop_first().is_some()
+    }
+}
+
+impl Disk {
+    pub(super) async fn wait_while_stuck(&self) {
+        while self.has(|wrongs| !wrongs.stuck_syncs.is_empty()) {
+            sleep(HANG_STEP).await;
+        }
+    }
+
+    /// If the stores hang, when to look again.
+    pub fn stores_hang_until(&self) -> Option<Duration> {
+        self.has(|wrongs| !wrongs.hung_stores.is_empty()).then(|| elapsed() + HANG_STEP)
     }
 }
 

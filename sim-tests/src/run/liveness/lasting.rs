@@ -59,7 +59,12 @@ impl<'a> Troubles<'a> {
 
     /// Cuts a node off from all others. Returns the id of the fault.
     pub fn isolate(&mut self, node: u64) -> u64 {
-        self.begin(&Lasting { seat: node, what: Trouble::Cut, except: Vec::new(), only: None }, Seats { first: 1 });
+        self.strike(node, Trouble::Cut)
+    }
+
+    /// Begins a fault of a whole node, and returns its id.
+    pub fn strike(&mut self, node: u64, what: Trouble) -> u64 {
+        self.begin(&Lasting { seat: node, what, except: Vec::new(), only: None }, Seats { first: 1 });
         self.faults[self.faults.len() - 1].0
     }
 
@@ -92,6 +97,9 @@ impl<'a> Troubles<'a> {
             }
             Trouble::SlowDisk { factor } => return world.disk(node).disturb(id, DiskFault::SlowSyncs(factor)),
             Trouble::FullDisk => return world.disk(node).disturb(id, DiskFault::Free(0)),
+            Trouble::StuckDisk => return world.disk(node).disturb(id, DiskFault::StuckSyncs),
+            Trouble::HungStore => return world.disk(node).disturb(id, DiskFault::HungStores),
+            Trouble::WrongClock { days } => return world.clock(node).step(id, days * 86_400_000),
             Trouble::Dead { has_power } => {
                 self.cluster.begin_outage(node, id);
                 self.cluster.stop(node, if has_power { Stop::Crash } else { Stop::PowerLoss });
@@ -107,6 +115,7 @@ impl<'a> Troubles<'a> {
         for (id, node) in self.faults {
             world.net.reset(&[node]);
             world.disk(node).mend(id);
+            world.clock(node).mend(id);
             self.cluster.end_outage(node, id);
             world.trace.of_run("fault-over", &[("fault", Member::Number(id))], format_args!(""));
         }

@@ -1,6 +1,8 @@
 //! A run in liveness mode: a majority becomes healthy and well connected, and all other faults stay.
 
+mod blame;
 mod calm;
+mod disks;
 mod lasting;
 mod probes;
 mod requests;
@@ -23,9 +25,10 @@ use super::{Course, Stopped};
 use crate::clients::Scan;
 use crate::cluster::Cluster;
 use crate::host::net::{Disturbance, Effect};
-use crate::laws::liveness::{PIPELINED, RESTARTS, service};
+use crate::laws::liveness::blame::NAME as BLAMES;
+use crate::laws::liveness::{ONLY_SLOW, PIPELINED, RESTARTS, STILL_COUNTS, service};
 use crate::runtime::elapsed;
-use crate::schedule::{Backlog, Liveness, NAMESPACES};
+use crate::schedule::{Backlog, DiskTrial, Liveness, NAMESPACES};
 
 /// The clients that write a backlog.
 const BACKLOG_WRITERS: u64 = 32;
@@ -63,7 +66,10 @@ impl Course {
             self.phase("healthy majority");
             faults.heal();
             absence.end();
-            probes.judge().await
+            probes.judge().await?;
+            self.phase("status");
+            let blame = blame::Blame { requests: &requests, schedule: &self.schedule, plan, seats };
+            self.require(BLAMES, blame.check().await)
         };
         select(pin!(course), pin!(probes.write())).await.factor_first().0?;
 
@@ -74,6 +80,12 @@ impl Course {
         troubles.end();
         self.serves(cluster, &nobody).await?;
         self.converges(cluster, &nobody).await?;
+        if let Some(trial) = plan.disks {
+            self.phase("slow disks");
+            Box::pin(self.tries_disks(&requests, aim, trial)).await?;
+            self.serves(cluster, &nobody).await?;
+            self.converges(cluster, &nobody).await?;
+        }
         if let Some(seat) = plan.restarts {
             self.phase("restart while cut off");
             self.require(RESTARTS, calm::restarts_while_cut_off(&requests, seats.node(seat)).await)?;
@@ -83,6 +95,21 @@ impl Course {
         let events = self.served(Scan { cluster, node: cluster.leader().unwrap_or(1) }.audit().await)?;
         self.laws.judge_history(&self.trace, &self.history, ending_of(cluster, &events));
         self.stop_if_violated()
+    }
+
+    async fn tries_disks(&self, requests: &Requests<'_>, group: GroupId, plan: DiskTrial) -> Result<(), Stopped> {
+        let trial = match disks::Trial::begin(requests, group).await {
+            Ok(trial) => trial,
+            Err(why) => return self.require(service::SERVES, Err(why)),
+        };
+        match plan {
+            DiskTrial::SlowMajority { sync_ms, with_leader } => {
+                self.require(ONLY_SLOW, trial.slow_majority(Duration::from_millis(sync_ms), with_leader).await)
+            }
+            DiskTrial::HungStore { commits, at_leader } => {
+                self.require(STILL_COUNTS, trial.hung_store(commits, at_leader).await)
+            }
+        }
     }
 
     /// Adds the learners, splits and moves, and waits until each node serves each group.

@@ -181,6 +181,7 @@ impl<'a> Probes<'a> {
         for fault in self.plan.lasting.iter().filter(|fault| ends.contains(&self.seats.node(fault.seat))) {
             match fault.what {
                 _ if fault.except.iter().any(|seat| ends.contains(&self.seats.node(*seat))) => {}
+                Trouble::WrongClock { .. } => {}
                 Trouble::Slow { ms } => round_trip_ms += 2 * ms,
                 Trouble::Thin { kbit_per_s } => rates.push(kbit_per_s),
                 _ => return None,
