@@ -36,7 +36,9 @@ pub(super) struct Stopped {
 impl Stopped {
     /// Describes a replica that is [closed](RaftHandle::close).
     pub fn of(host: &Host, raft: &RaftHandle, apply: &ApplyHandle) -> Stopped {
-        Stopped { age: raft.age().time, applied: apply.view().applied(), last_log: None, at: host.clock.wall() }
+        // The next start may have no other clock to compare with.
+        let at = host.clock.uncorrected_wall();
+        Stopped { age: raft.age().time, applied: apply.view().applied(), last_log: None, at }
     }
 
     /// Adds the end of the log, which can still grow for a moment after the replica was closed.
@@ -69,7 +71,8 @@ impl Served {
     pub fn resume(&self, host: &Host, raft: &RaftHandle, apply: &ApplyHandle) {
         let Some(stopped) = self.0.get(&apply.group()) else { return };
         if apply.status().applied >= stopped.applied && raft.last_log() <= stopped.last_log {
-            raft.resume(stopped.age + Duration::from_millis(host.clock.wall().0.saturating_sub(stopped.at.0)));
+            let stopped_for_ms = host.clock.uncorrected_wall().0.saturating_sub(stopped.at.0);
+            raft.resume(stopped.age + Duration::from_millis(stopped_for_ms));
         }
     }
 }

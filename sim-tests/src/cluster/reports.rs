@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{Level, LogId};
+use confman::base::{Level, LogId, WallTime};
 
 /// The history of entries that a node keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +48,8 @@ pub struct Observation {
     /// Whether the node reports that it is ready, and whether it has the secrets of the cluster.
     pub ready: bool,
     pub has_secrets: bool,
+    /// The latest log time of any group that the node knows.
+    pub log_time: WallTime,
 }
 
 /// The members of the cluster, as a node knows them.

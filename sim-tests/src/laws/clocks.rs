@@ -8,6 +8,13 @@ use confman::base::WallTime;
 /// Source: "Wrong clock" in the guide on failures; ARCHITECTURE.md, "Log time".
 pub const NAME: &str = "log time does not follow a clock that runs ahead";
 
+/// Log time is never further ahead than the clocks of a majority of the voters have been, also after a restart.
+///
+/// Source: the same.
+pub const MAJORITY: &str = "log time stays within the clocks of a majority";
+
+/// Clocks agree within a second and a round trip, which counts up to three seconds. Ticks and backups add a little.
+const TOLERANCE: Duration = Duration::from_secs(5);
 /// A minute, and some tolerance.
 const AHEAD_MAX: Duration = Duration::from_secs(75);
 
@@ -20,9 +27,42 @@ pub fn check(before: WallTime, after: WallTime, passed: Duration) -> Result<(), 
     Err(format!("after clocks were set ahead, log time went from {before} to {after} in {passed:?}"))
 }
 
+/// Checks [`MAJORITY`].
+#[derive(Default)]
+pub struct Majority {
+    /// The furthest that a majority of any set of voters has been ahead.
+    ahead: Duration,
+}
+
+impl Majority {
+    /// Records how far the clock of each voter has been set ahead so far.
+    pub fn observe(&mut self, mut steps: Vec<Duration>) {
+        steps.sort_unstable_by(|one, other| other.cmp(one));
+        self.ahead = self.ahead.max(steps.get(steps.len() / 2).copied().unwrap_or_default());
+    }
+
+    /// `gained` is the time that all fast clocks have gained: a node continues the clocks of others with its own.
+    pub fn check(&self, log_time: WallTime, now: WallTime, gained: Duration) -> Result<(), String> {
+        if log_time <= now.after(self.ahead + gained + TOLERANCE) {
+            return Ok(());
+        }
+        Err(format!("log time is {log_time} at {now}, and no majority was more than {:?} ahead", self.ahead))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_clock_of_three_allows_nothing_and_two_do() {
+        let (minute, right) = (Duration::from_secs(60), Duration::ZERO);
+        let mut law = Majority::default();
+        law.observe(vec![right, minute, right]);
+        assert!(law.check(WallTime(60_000), WallTime(0), right).is_err());
+        law.observe(vec![minute, minute, right]);
+        law.check(WallTime(60_000), WallTime(0), right).unwrap();
+    }
 
     #[test]
     fn an_hour_is_too_much_and_a_minute_is_not() {

@@ -5,13 +5,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use confman::api::{Groups, RaftRole, Readiness};
-use confman::base::{GroupId, LogId};
+use confman::base::{GroupId, LogId, WallTime};
 
 use super::notice::Notices;
 use crate::cluster::{Cluster, Observation};
 use crate::coverage;
+use crate::host::clock::true_wall;
 use crate::laws::waiting::{Abilities, Leadership, Progress};
-use crate::laws::{Laws, damage, deaths};
+use crate::laws::{Laws, clocks, damage, deaths};
 use crate::runtime::cause::unprompted;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Point;
@@ -26,6 +27,7 @@ pub(super) struct Observer {
     laws: Laws,
     abilities: Arc<Mutex<Abilities>>,
     notices: Notices,
+    clocks: clocks::Majority,
     coverage: coverage::Watcher,
     /// The processes that have been ready: nodes and their incarnations.
     started: BTreeSet<(u64, u32)>,
@@ -36,8 +38,8 @@ pub(super) struct Observer {
 impl Observer {
     pub fn new(cluster: Cluster, laws: Laws, abilities: Arc<Mutex<Abilities>>, nodes: u64) -> Observer {
         let coverage = coverage::Watcher::new(cluster.world().trace.clone(), nodes);
-        let (notices, started, reached) = Default::default();
-        Observer { cluster, laws, abilities, notices, coverage, started, reached }
+        let (notices, clocks, started, reached) = Default::default();
+        Observer { cluster, laws, abilities, notices, clocks, coverage, started, reached }
     }
 
     pub async fn run(mut self) {
@@ -62,6 +64,7 @@ impl Observer {
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(&world, process, false));
             self.note_progress(process, seen);
         }
+        self.check_log_time(seen.iter().map(|(_, seen)| seen));
         let claims = seen.iter().filter(|(_, seen)| seen.leads).max_by_key(|(_, seen)| seen.term);
         world.points.set_leader(claims.map(|(process, _)| process.node));
         self.laws.judge(elapsed(), damage::NAME, damage::check_deaths(&world));
@@ -69,6 +72,18 @@ impl Observer {
         damage::stopped(&world).into_iter().for_each(|node| self.cluster.give_up(node));
         let look = seen.into_iter().map(|(process, seen)| (process.node, process.number, seen));
         self.coverage.look(elapsed(), &look.collect::<Vec<_>>());
+    }
+
+    fn check_log_time<'a>(&mut self, all: impl Iterator<Item = &'a Observation>) {
+        let world = self.cluster.world();
+        let mut log_time = WallTime::default();
+        for seen in all {
+            let steps = seen.membership.voters.iter().map(|voter| world.clock(*voter).furthest_step());
+            self.clocks.observe(steps.collect());
+            log_time = log_time.max(seen.log_time);
+        }
+        let gained = world.nodes().into_iter().map(|node| world.clock(node).gained()).sum();
+        self.laws.judge(elapsed(), clocks::MAJORITY, self.clocks.check(log_time, true_wall(), gained));
     }
 
     fn note_progress(&mut self, process: &Incarnation, seen: &Observation) {

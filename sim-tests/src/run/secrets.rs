@@ -56,7 +56,7 @@ impl Course {
             join_all(all.iter().map(|secret| accepting(cluster, &read, secret))).await;
             Plain::set(ENTRIES[usize::from(number == 1)], "").send(cluster, PLACE, leads.1, ADMIN_KEY).await;
             Plain::get("/api/v1/audit/secrets").send(cluster, PLACE, leads.1, ADMIN_KEY).await;
-            if number == 1 && has_log_time(cluster, leads.1, &told.body) {
+            if number == 1 && has_log_time(cluster, &told.body) {
                 let ended = ends(cluster, &read, &all[0]).await;
                 // A new leader looks for expired secrets later.
                 self.laws.judge(
@@ -71,10 +71,14 @@ impl Course {
     }
 }
 
-/// Secrets end by log time. While it is ahead of the clocks, because one was wrong before, it stands still.
-fn has_log_time(cluster: &Cluster, leader: u64, rotated: &Value) -> bool {
+/// Secrets end by log time. While it is ahead of the clocks, because they were wrong before, it stands still.
+fn has_log_time(cluster: &Cluster, rotated: &Value) -> bool {
     let log_time = rotated["apiKey"]["createdAt"].as_str().and_then(WallTime::parse);
-    log_time.is_some_and(|time| time <= SimClock::new(cluster.world().clock(leader)).wall().after(KEPT))
+    let leader = cluster.observe().into_iter().find(|(_, seen)| seen.leads);
+    let voters = leader.into_iter().flat_map(|(_, seen)| seen.membership.voters);
+    let mut clocks = Vec::from_iter(voters.map(|voter| SimClock::new(cluster.world().clock(voter)).wall()));
+    clocks.sort_unstable_by(|one, other| other.cmp(one));
+    log_time.zip(clocks.get(clocks.len() / 2)).is_some_and(|(time, majority)| time <= majority.after(KEPT))
 }
 
 /// The members that accept a secret.

@@ -81,7 +81,7 @@ fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
         }
         Shortcut::OwnPlan => (", so a change cannot name its own", "Omit the member rollout".to_owned()),
         Shortcut::NoRollout => (
-            ". This change is no repair, and an instance may be a canary or has failed as one",
+            ". This change is not a repair, and an instance may be a canary or has failed as one",
             format!("Publish it without noRollout. {emergency}"),
         ),
         Shortcut::EarlyAdvance => (", and the time of this stage has not passed", emergency),

@@ -120,6 +120,10 @@ impl Clock for Inner {
         self.outer.clock.wall()
     }
 
+    fn uncorrected_wall(&self) -> WallTime {
+        self.outer.clock.uncorrected_wall()
+    }
+
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()> {
         // A multiple of the step stays as it is.
         let rounded = Monotonic(at.0.saturating_sub(Duration::from_nanos(1))).next_multiple(TIMER_STEP.get());

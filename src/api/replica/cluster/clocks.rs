@@ -1,11 +1,11 @@
-//! Detects members with wrong clocks. No decision depends on a clock (see log time in ARCHITECTURE.md), but the times
-//! that users see come from the leader's clock.
+//! Detects members with wrong clocks, and a log time that is ahead of the clocks. See log time in ARCHITECTURE.md.
 
 use std::time::Duration;
 
 use super::{Alarm, AlarmKind, MemberView};
 use crate::base::limits::limits;
 use crate::base::{NodeId, WallTime};
+use crate::wire::Warning;
 
 limits! {
     /// How far a clock may be from the others. A report may be as old as its deadline, half a second.
@@ -32,10 +32,28 @@ pub(super) fn that_differ(members: &[MemberView]) -> Option<Alarm> {
     let others = if majority_agrees { format!(", the others have about {median}") } else { String::new() };
     let detail = format!(
         "clocks differ: {}{others}. Set the clock right there, and keep it right with NTP (chronyc tracking, timedatectl \
-         status). Nothing is lost: only the times of writes are off while such a node leads",
+         status). Until then, the cluster goes by the time that a majority of the clocks has passed",
         each.join(", ")
     );
     Some(Alarm { kind: AlarmKind::ClocksDiffer, nodes: off.into_iter().map(|(node, _)| node).collect(), detail })
+}
+
+/// A warning if log time is far ahead of the clocks of a majority of the voters. No node is to blame for that any more.
+pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Option<Warning> {
+    let voters = members.iter().filter(|member| member.voter);
+    let mut clocks = Vec::from_iter(voters.clone().filter_map(|voter| Some(voter.report.as_ref().ok()?.clock)));
+    clocks.sort_unstable();
+    let most = *clocks.get(voters.count() / 2)?;
+    if log_time <= most.after(OFF_MAX.get()) {
+        return None;
+    }
+    let detail = format!(
+        "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, API keys that expire \
+         earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, correct them. \
+         Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time: see \"Log time is \
+         ahead\" in failures.md"
+    );
+    Some(Warning { kind: "log-time-ahead".to_owned(), nodes: Vec::new(), detail })
 }
 
 /// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not
@@ -58,7 +76,7 @@ mod tests {
     const NOW: u64 = 1_700_000_000_000;
     const YEAR: u64 = 365 * 24 * 3_600_000;
 
-    fn off(clocks: &[Option<u64>]) -> Vec<u64> {
+    fn members(clocks: &[Option<u64>]) -> Vec<MemberView> {
         let view = |(at, clock): (usize, &Option<u64>)| {
             let report = clock.map(|clock| NodeReport {
                 version: String::new(),
@@ -72,8 +90,22 @@ mod tests {
             let node = NodeId(at as u64 + 1);
             MemberView { node, member: member(node.0), voter: true, report: report.ok_or("down".to_owned()) }
         };
-        let members: Vec<MemberView> = clocks.iter().enumerate().map(view).collect();
-        that_differ(&members).map_or_else(Vec::new, |alarm| alarm.nodes.into_iter().map(|node| node.0).collect())
+        clocks.iter().enumerate().map(view).collect()
+    }
+
+    fn off(clocks: &[Option<u64>]) -> Vec<u64> {
+        that_differ(&members(clocks)).into_iter().flat_map(|alarm| alarm.nodes).map(|node| node.0).collect()
+    }
+
+    #[test]
+    fn log_time_is_ahead_only_if_a_majority_of_the_clocks_says_so() {
+        let warns = |clocks: &[Option<u64>], log_time| behind_log_time(&members(clocks), WallTime(log_time)).is_some();
+        let now = Some(NOW);
+        assert!(warns(&[now], NOW + 61_000) && !warns(&[now], NOW + 60_000));
+        assert!(warns(&[now, Some(NOW + YEAR), now], NOW + YEAR));
+        assert!(warns(&[now, None, now], NOW + YEAR));
+        assert!(!warns(&[Some(NOW - YEAR), None, now], NOW));
+        assert!(!warns(&[Some(NOW - YEAR), None, None], NOW));
     }
 
     #[test]
