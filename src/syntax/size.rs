@@ -10,7 +10,7 @@ use crate::base::limits::VALUE_BYTES_MAX;
 const NODES: usize = 1_600_000;
 /// A longer text may have a node for this many bytes.
 const BYTES_PER_NODE: usize = 5;
-/// The tokens that the parser of YAML may hold. No value with its key has more.
+/// The tokens that the parser of YAML may hold. A text of the size of a value is not limited.
 const HELD_TOKENS: usize = VALUE_BYTES_MAX + 4096;
 
 /// Refuses a text with too many nodes.
@@ -24,8 +24,9 @@ pub fn check_nodes(text: &str, nodes: usize) -> Result<(), String> {
 
 /// Refuses YAML of which the parser would hold too many tokens. It holds all tokens of a pair of brackets that may
 /// turn out to be a key. So this ends its input once it has read too much without reporting an event.
-pub(super) fn check_lookahead(text: &str) -> Result<(), String> {
-    if text.len() <= HELD_TOKENS || with_tokens(text).map(|(_, tokens)| tokens).sum::<usize>() <= HELD_TOKENS {
+/// `given_bytes` is the length of the text before it was indented.
+pub(super) fn check_lookahead(text: &str, given_bytes: usize) -> Result<(), String> {
+    if given_bytes <= HELD_TOKENS || with_tokens(text).map(|(_, tokens)| tokens).sum::<usize>() <= HELD_TOKENS {
         return Ok(());
     }
     let held = Cell::new(0);
@@ -47,15 +48,18 @@ pub(super) fn check_lookahead(text: &str) -> Result<(), String> {
 
 /// Each character with an estimate of the tokens that it ends: a punctuation mark, and the scalar before that.
 fn with_tokens(text: &str) -> impl Iterator<Item = (char, usize)> {
-    let mut is_after_scalar = false;
+    let (mut is_after_scalar, mut is_after_quote) = (false, false);
     text.chars().map(move |c| {
         let tokens = match c {
             '"' | '\'' => 1,
+            // In a list, these also begin and end a mapping. After a quote they are mostly JSON.
+            ':' | '?' if !is_after_quote => 4,
             ',' | '[' | ']' | '{' | '}' | ':' | '?' | '&' | '*' | '!' | '#' | '%' => 1 + usize::from(is_after_scalar),
             _ => 0,
         };
         if !c.is_ascii_whitespace() {
             is_after_scalar = tokens == 0;
+            is_after_quote = c == '"';
         }
         (c, tokens)
     })

@@ -108,7 +108,8 @@ impl Builder {
                 Event::Scalar(text, style, anchor, tag) => {
                     let tag = tag.as_deref().map(tag_name);
                     let size = Size { nodes: 1, bytes: text.len() + tag.as_ref().map_or(0, String::len), depth: 0 };
-                    let kind = Kind::Scalar { text: text.into_owned(), is_plain: style == ScalarStyle::Plain };
+                    // A copy, because the text of the parser has spare capacity.
+                    let kind = Kind::Scalar { text: String::from(&*text), is_plain: style == ScalarStyle::Plain };
                     (Rc::new(Node { line, tag, kind }), size, anchor)
                 }
                 Event::Alias(anchor) => {

@@ -51,7 +51,7 @@ pub(super) fn parseable(text: &str) -> Result<Cow<'_, str>, Refusal> {
 
 /// Parses a text without keeping anything. Fails if it has too much for the length of the text that was given.
 fn first_error(given: &str, parsed: &str) -> Result<Option<ScanError>, String> {
-    size::check_lookahead(parsed)?;
+    size::check_lookahead(parsed, given.len())?;
     let mut nodes = 0;
     for event in Parser::new_from_str(parsed) {
         match event {

@@ -237,16 +237,16 @@ mod tests {
         (key, value.as_deref())
     }
 
-    /// Random commits, of which some are moved to a table in the meantime.
     #[test]
     fn the_last_change_wins_across_the_parts_of_a_large_commit() {
-        let large = bytes::Bytes::from(vec![7; RUN_BYTES_MAX]);
+        let large = Bytes::from(vec![7; RUN_BYTES_MAX]);
         let rows = [("b", Some("old".into())), ("a", Some(large)), ("b", Some("new".into())), ("a", None)];
         let mut recent = RecentRows::default();
         recent.add_batch(Batch { puts_and_removals: rows.map(|(key, value)| (key.into(), value)).to_vec() });
         assert_eq!(Vec::from_iter(recent.all()), [(&b"a"[..], None), (&b"b"[..], Some(&b"new"[..]))]);
     }
 
+    /// Random commits, of which some are moved to a table in the meantime.
     #[test]
     fn all_reads_show_the_last_change_of_each_key() {
         let mut rng = Rng::seed_from_u64(1);
