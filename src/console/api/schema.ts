@@ -105,7 +105,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase" | "backup.download" | "member.add" | "member.promote" | "member.remove" | "member.replace" | "member.move";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -532,6 +532,59 @@ export interface components {
             principal?: string;
             /** @description The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here. */
             secrets?: string[];
+        };
+        /** @description Something that this node has done or seen. */
+        DebugEvent: {
+            /** @description They depend on the kind. */
+            fields: {
+                [key: string]: unknown;
+            };
+            /** @description `start`, `stop`, `fatal`, `panic`, `election` or `members`. */
+            kind: string;
+            time: string;
+        };
+        /** @description The state of one Raft group on this node. */
+        DebugReplica: {
+            auditEvents: number;
+            /** @description The features of which the group has data. Absent if its store does not respond. */
+            features?: string[];
+            group: number;
+            historyBytes: number;
+            /** @description The format level. */
+            level: number;
+            logTime: string;
+        };
+        /** @description What one node knows about itself. It contains no value of an entry, and no credential. */
+        DebugReport: {
+            /** @description Oldest first. */
+            events: components["schemas"]["DebugEvent"][];
+            node: components["schemas"]["NodeId"];
+            /** @description The operating system and the processor, like `linux-x86_64`. */
+            platform: string;
+            replicas: components["schemas"]["DebugReplica"][];
+            /** @description The settings in effect, by name. A list in `[auth]` has only the number of its items. */
+            settings: {
+                [key: string]: unknown;
+            };
+            /** @description The time of the machine's clock, which the events and the warnings use too. */
+            time: string;
+            version: string;
+            /** @description The last warnings and errors of each kind since the start, oldest first. */
+            warnings: components["schemas"]["DebugWarning"][];
+        };
+        /** @description A line of the log, without the texts that could quote a value or a credential. */
+        DebugWarning: {
+            /** @description How many warnings this source has logged since the start, up to this one. */
+            count: number;
+            /** @description The message, and the other fields of the line. */
+            fields: {
+                [key: string]: unknown;
+            };
+            /** @description `WARN` or `ERROR`. */
+            level: string;
+            /** @description The module and the line of the code. */
+            source: string;
+            time: string;
         };
         /**
          * @description At most 4096 bytes of UTF-8.

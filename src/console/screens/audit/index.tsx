@@ -16,7 +16,7 @@ import "./style.css";
 /** The search goes on until it has this many events, and as many again for each click. */
 const STEP = 50;
 const ACTIONS =
-  "config config.set config.delete config.erase change change.approve change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group override".split(
+  "config config.set config.delete config.erase change change.approve change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group member backup override".split(
     " ",
   );
 
