@@ -2,8 +2,9 @@ use std::any::Any;
 use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use super::output::{EVENTS, STDERR};
 use crate::host::Lifeline;
 
 /// The exit code of a node that stopped itself (`EX_SOFTWARE` of sysexits.h).
@@ -11,6 +12,8 @@ pub const FATAL_EXIT_CODE: i32 = 70;
 
 /// How long the reason may take to be logged. The log may wait for the same broken disk that stops the node.
 const LOG_TIMEOUT: Duration = Duration::from_secs(2);
+/// The same for its copy in the data directory, which is less important.
+const EVENT_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// Stops the process if the state of the node can no longer be trusted. A restart recovers it from disk.
 pub struct ProcessLifeline {
@@ -25,7 +28,8 @@ impl ProcessLifeline {
     pub fn exiting() -> ProcessLifeline {
         let exiting = ProcessLifeline::with_hook(|_| {
             // Only the last lines may delay the exit: until then, other tasks could respond from an invalid state.
-            super::output::flush_all(LOG_TIMEOUT);
+            STDERR.flush(Instant::now() + LOG_TIMEOUT);
+            EVENTS.settle(EVENT_TIMEOUT);
             let _ = std::io::stdout().flush();
             std::process::exit(FATAL_EXIT_CODE);
         });

@@ -111,7 +111,7 @@ impl Output {
     }
 
     /// Like [`Output::settle`] until `deadline`. After half of the time, it gives up all lines but the last ones.
-    fn flush(&self, deadline: Instant) {
+    pub fn flush(&self, deadline: Instant) {
         self.settle(deadline.saturating_duration_since(Instant::now()) / 2);
         let mut state = self.lock();
         while state.lines.len() > LAST_LINES {
@@ -161,14 +161,6 @@ impl Output {
     fn lock(&self) -> MutexGuard<'_, State> {
         // The message of a panic must still get through.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Waits for the last lines of the process, for `patience` at most. Call it before each exit.
-pub fn flush_all(patience: Duration) {
-    let deadline = Instant::now() + patience;
-    for output in [&STDERR, &STDOUT, &EVENTS] {
-        output.flush(deadline);
     }
 }
 

@@ -58,7 +58,7 @@ fn fill(cluster: &mut Cluster, closed: &str) -> [Value; 2] {
     node.edit(|text| format!("{text}\n[tracing]\nendpoint = \"http://me:{MARK}@{closed}\"\n{MARK} = 1\n"));
     signal(node.pid(), libc::SIGHUP);
     node.wait_log("nothing was changed");
-    [hook["secret"].clone(), key["key"].clone()]
+    [hook["secret"].clone(), key["secret"].clone()]
 }
 
 #[test]

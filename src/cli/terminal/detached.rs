@@ -1,11 +1,11 @@
 //! The output of commands that keep something running. They must go on if nobody reads it.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{panic, thread};
 
 use crate::cli::Failure;
-use crate::real::output::{Output, STDERR, STDOUT, flush_all, to_descriptor};
+use crate::real::output::{EVENTS, Output, STDERR, STDOUT, to_descriptor};
 
 /// How long a command waits for a line, so that it comes before the output of a program that the command starts next.
 const LINE_PATIENCE: Duration = Duration::from_millis(100);
@@ -45,7 +45,10 @@ pub(in crate::cli) fn print_line(output: &Output, text: &str) {
 
 /// Waits for the last lines. Call it before the process exits, or becomes another program.
 pub(in crate::cli) fn flush() {
-    flush_all(EXIT_PATIENCE);
+    let deadline = Instant::now() + EXIT_PATIENCE;
+    for output in [&STDERR, &STDOUT, &EVENTS] {
+        output.flush(deadline);
+    }
 }
 
 /// Calls [`flush`] when it is dropped, also in a panic.
