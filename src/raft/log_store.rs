@@ -3,7 +3,7 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
-use futures_util::{Stream, stream};
+use futures_util::{Stream, TryStreamExt, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend, RaftLogReader};
 
@@ -12,9 +12,16 @@ use super::codec;
 use super::recent::RecentEntries;
 use super::types::{Payload, RaftEntry, RaftLogId, Types, Vote, log_id_of, raft_log_id};
 use crate::base::LogIndex;
-use crate::base::limits::APPEND_BYTES;
+use crate::base::limits::{APPEND_BYTES, limits};
 use crate::host::Host;
 use crate::log::Wal;
+
+limits! {
+    /// A command waits for the state machine in memory if its values are at most this long...
+    PREFETCHED_VALUE_BYTES: usize = 1 << 10;
+    /// ...and it is among the first so many entries of a commit.
+    PREFETCHED_ENTRIES: u64 = 4096;
+}
 
 /// Implements openraft's log storage with the write-ahead log. The log is responsible for order and durability; this
 /// type only converts, and keeps the last entries in memory.
@@ -63,16 +70,22 @@ impl<R: AsyncRuntime> RaftLogReader<Types<R>> for LogStore {
         self.wal.vote().map(|vote| codec::decode(&vote)).transpose()
     }
 
-    /// Returns blank entries with the ids of the real ones. openraft uses this only for the state machine, and keeps
-    /// the whole range in memory, whatever its size. So the state machine reads the contents itself, in pieces.
+    /// openraft uses this only for the state machine, and keeps the whole range in memory, whatever its size. So blank
+    /// entries stand in for all but a few small commands, and the state machine reads those itself.
     async fn entries_stream<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
     ) -> impl Stream<Item = io::Result<RaftEntry>> + OptionalSend {
         let (from, to) = bounds(&range);
-        let wal = self.wal.clone();
-        let ids = (from..to).map_while(move |index| wal.id_at(LogIndex(index)));
-        stream::iter(ids.map(|id| Ok(RaftEntry { log_id: raft_log_id(id), payload: Payload::Blank })))
+        let pieces = stream::try_unfold((self.clone(), from), move |(log, from)| async move {
+            if from >= to {
+                return Ok(None);
+            }
+            let piece = log.read(from, to, APPEND_BYTES.get()).await?;
+            let next = piece.last().map(|last| last.log_id.index + 1);
+            Ok::<_, io::Error>(next.map(|next| (stream::iter(piece.into_iter().map(Ok)), (log, next))))
+        });
+        Box::pin(pieces.try_flatten().map_ok(move |entry: RaftEntry| prefetched(entry, from)))
     }
 
     /// Limits an append by bytes as well as by entries.
@@ -141,6 +154,16 @@ impl<R: AsyncRuntime> RaftLogStorage<Types<R>> for LogStore {
         self.wal.begin_purge(log_id_of(&upto));
         Ok(())
     }
+}
+
+/// What waits in memory for an entry of the commit that begins at `first`. openraft itself needs the memberships.
+fn prefetched(mut entry: RaftEntry, first: u64) -> RaftEntry {
+    let is_far = entry.log_id.index >= first + PREFETCHED_ENTRIES.get();
+    let is_large = codec::value_bytes(&entry) > PREFETCHED_VALUE_BYTES.get();
+    if matches!(entry.payload, Payload::Normal(_)) && (is_far || is_large) {
+        entry.payload = Payload::Blank;
+    }
+    entry
 }
 
 /// The range as a half-open range of indexes.

@@ -61,7 +61,9 @@ impl<R> StateMachine<R> {
 impl<R: AsyncRuntime> StateMachine<R> {
     /// Reads the entry with this id. `ahead` keeps some of the `following` entries for the next calls.
     async fn load(&self, id: RaftLogId, following: usize, ahead: &mut VecDeque<RaftEntry>) -> io::Result<RaftEntry> {
-        if ahead.front().is_none_or(|entry| entry.log_id != id) {
+        let passed = ahead.partition_point(|entry| entry.log_id.index < id.index);
+        ahead.drain(..passed);
+        if ahead.is_empty() {
             *ahead = self.log.read(id.index, id.index + 1 + following as u64, APPEND_BYTES.get()).await?.into();
         }
         let entry = ahead.pop_front().filter(|entry| entry.log_id == id);
