@@ -101,7 +101,7 @@ class Cluster:
             self.processes[node] = self.machines[node].run(self.old.get(node, self.binary))
 
     async def upgrade_next(self) -> int:
-        node = min(self.old)
+        node = next(each for each in self.shape.learners + self.shape.voters if each in self.old)
         await self.stop(node)
         del self.old[node]
         self.start(node)

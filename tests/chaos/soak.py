@@ -29,10 +29,10 @@ class Soak:
     async def witnesses(self) -> set[int]:
         """The nodes whose processes must survive the next round."""
         if not self.sampler and time.monotonic() >= self.third and WITNESS not in self.cluster.old:
-            self.sampler = asyncio.create_task(self.sample(self.cluster.processes[WITNESS].pid))
             # With the light workload alone, caches and buffers would take hours to reach their limits.
             for workload in self.workloads:
                 await workload.write_ballast(WITNESS, 3 * TABLE_BYTES)
+            self.sampler = asyncio.create_task(self.sample(self.cluster.processes[WITNESS].pid))
         return {WITNESS} if self.sampler else set()
 
     async def sample(self, pid: int) -> None:
