@@ -193,6 +193,20 @@ fn the_cluster_is_shown_with_what_is_wrong() {
               "url": "http://n3:7400",
               "voter": true
             }
+          ],
+          "warnings": [
+            {
+              "detail": "node 2 cannot reach node 3: connection refused. Nothing listens at that address: start the node, or correct the address or the firewall. If its data is lost, use `confman cluster replace`",
+              "kind": "unreachable",
+              "nodes": [
+                3
+              ]
+            },
+            {
+              "detail": "writes that need the new version are refused until the upgrade is finished. Run the new version on all members: node 3 does not answer: the peer cannot be reached: connection refused",
+              "kind": "upgrade-unfinished",
+              "nodes": []
+            }
           ]
         }"#]].assert_eq(&rest.get("/api/v1/cluster").whole());
     rest.node.peers.heal(3);
