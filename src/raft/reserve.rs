@@ -2,10 +2,10 @@
 //!
 //! To remove history, a majority must store and apply entries, and each node must write a snapshot. So the leader refuses
 //! writes while it, or too many of the voters, are below `storage.reserveBytes`. A full follower of a cluster that writes
-//! on stops at half of it.
+//! on stops early enough to have room for a small snapshot.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,10 +13,10 @@ use futures_util::future::join_all;
 use openraft::EntryPayload;
 use tokio::sync::{Notify, watch};
 
-use super::types::RaftEntry;
+use super::types::{RaftEntry, RaftLogId};
 use super::{ProposeError, RaftRole, RaftStatus};
-use crate::base::GroupId;
 use crate::base::limits::{VALUE_BYTES_MAX, limits};
+use crate::base::{GroupId, Monotonic};
 use crate::config::StorageConfig;
 use crate::host::Host;
 use crate::model::GroupOp;
@@ -30,6 +30,8 @@ limits! {
     ASK_AFTER_BYTES_MIN: u64 = 64 << 10;
     /// ...or waits this long, while it refuses writes because of them.
     ASK_INTERVAL: Duration = Duration::from_millis(500);
+    /// A full follower accepts entries that the others have not committed within this time.
+    NEEDED_AFTER: Duration = Duration::from_secs(1);
 }
 
 /// The body of a probe. A node below its reserve responds with its free space, as eight bytes. Any other response means
@@ -41,9 +43,11 @@ pub(super) struct Reserve {
     host: Host,
     status: watch::Receiver<RaftStatus>,
     reserve_bytes: u64,
-    /// What a follower accepts below half of the reserve: the writes until its leader has noticed.
+    /// Below this free space, a follower accepts only...
+    stop_bytes: u64,
+    /// ...this much, for the writes until its leader has noticed.
     grace_bytes: u64,
-    grace_used_bytes: AtomicU64,
+    shortage: Mutex<Shortage>,
     /// What this leader has admitted since it has asked the voters.
     admitted_bytes: AtomicU64,
     ask: Notify,
@@ -51,15 +55,25 @@ pub(super) struct Reserve {
     majority_free_bytes: watch::Sender<Option<u64>>,
 }
 
+/// What a follower has seen since it last had space.
+#[derive(Default)]
+struct Shortage {
+    offered_bytes: u64,
+    /// Since when the offered entries have been uncommitted.
+    needed_since: Option<Monotonic>,
+}
+
 impl Reserve {
-    pub fn new(host: &Host, config: &StorageConfig, status: watch::Receiver<RaftStatus>) -> Reserve {
+    pub fn new(host: &Host, group: GroupId, config: &StorageConfig, status: watch::Receiver<RaftStatus>) -> Reserve {
         Reserve {
             host: host.clone(),
             status,
             reserve_bytes: config.reserve_bytes,
-            // The log has prepared one segment, and gets no further one.
-            grace_bytes: (config.reserve_bytes / 16).min(config.segment_bytes / 2),
-            grace_used_bytes: AtomicU64::new(0),
+            // Each group may still create a segment. Group 0 has the API keys and the routes, so it stops last.
+            stop_bytes: if group == GroupId::MAIN { config.reserve_bytes / 4 * 3 } else { config.reserve_bytes },
+            // The log has prepared one segment, and may get no further one.
+            grace_bytes: (config.reserve_bytes / 16).min(config.segment_bytes / 2).max(ASK_AFTER_BYTES_MIN.get()),
+            shortage: Mutex::default(),
             admitted_bytes: AtomicU64::new(0),
             ask: Notify::new(),
             majority_free_bytes: watch::Sender::new(None),
@@ -97,20 +111,31 @@ impl Reserve {
     }
 
     /// Whether this follower may store these entries.
-    pub async fn accepts(&self, entries: &[RaftEntry]) -> bool {
-        if entries.is_empty() {
-            return true;
-        }
-        if !self.status.borrow().storage_full || self.free_bytes().await >= self.reserve_bytes / 2 {
-            self.grace_used_bytes.store(0, Ordering::Relaxed);
+    pub async fn accepts(&self, entries: &[RaftEntry], committed: Option<RaftLogId>) -> bool {
+        let Some(first) = entries.first() else { return true };
+        let is_full = self.status.borrow().storage_full;
+        let free_bytes = if is_full { self.free_bytes().await } else { u64::MAX };
+        let mut shortage = self.shortage.lock().expect("no holder of this lock can panic");
+        if free_bytes >= self.stop_bytes {
+            *shortage = Shortage::default();
             return true;
         }
         let bytes = entries.iter().map(|entry| match &entry.payload {
             EntryPayload::Normal(command) if !makes_room(&command.write.op) => bytes_of(&command.write.op),
             _ => 0,
         });
-        let bytes = bytes.sum();
-        bytes == 0 || self.grace_used_bytes.fetch_add(bytes, Ordering::Relaxed) <= self.grace_bytes
+        let bytes: u64 = bytes.sum();
+        shortage.offered_bytes += bytes;
+        if bytes == 0 || shortage.offered_bytes <= self.grace_bytes {
+            return true;
+        }
+        if free_bytes < self.reserve_bytes / 2 || committed.is_some_and(|id| id.index >= first.log_id.index) {
+            shortage.needed_since = None;
+            return false;
+        }
+        // The entries that remove history come after these.
+        let now = self.host.clock.now();
+        now.since(*shortage.needed_since.get_or_insert(now)) >= NEEDED_AFTER.get()
     }
 
     /// The response to [`REQUEST`].

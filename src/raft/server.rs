@@ -122,7 +122,7 @@ impl<R: AsyncRuntime> Server<R> {
             abstention.end();
             leader_contact.record(self.host.clock.now());
         }
-        if !self.reserve.accepts(&request.entries).await {
+        if !self.reserve.accepts(&request.entries, request.leader_commit).await {
             return Err("the disk of this node is full".to_owned());
         }
         if !request.entries.is_empty()

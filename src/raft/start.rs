@@ -132,7 +132,7 @@ pub async fn start<R: AsyncRuntime>(
     };
     host.spawn("raft-status", publisher.run());
     host.spawn("raft-disk", watch_disk(host.clone(), settings.storage.reserve_bytes, publish.clone()));
-    let reserve = Arc::new(Reserve::new(host, &settings.storage, status.clone()));
+    let reserve = Arc::new(Reserve::new(host, settings.group, &settings.storage, status.clone()));
     host.spawn("raft-reserve", reserve.clone().watch_voters(peers.clone(), settings.group));
     host.spawn("raft-purges", network.purges.clone().enforce(host.clone(), raft.clone(), status.clone()));
     let (config, has_groups) = (settings.raft, Arc::new(AtomicBool::new(false)));

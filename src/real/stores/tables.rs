@@ -13,6 +13,7 @@ use std::{fs, io};
 
 use fjall::{AbstractTree, Database, Keyspace, Slice};
 use lsm_tree::Table;
+use lsm_tree::compaction::PullDown;
 
 use super::folder::{MERGED_TABLE_BYTES, merge_strategy};
 use super::recent::RecentRows;
@@ -119,15 +120,22 @@ impl Tables {
         self.shared.replace(|| Ok(keyspace.tree.major_compact(MERGED_TABLE_BYTES, self.shared.oldest_view())?))
     }
 
-    /// Frees what is possible without a merge: replaces single tables, of which a quarter or more is outdated.
+    /// Frees what is possible in small steps: merges the new tables with each other, and replaces single old ones.
     pub fn shrink(&self, spare_bytes: u64) -> fjall::Result<()> {
         let _merging = lock(&self.shared.merging);
-        let version = self.keyspace().tree.current_version();
+        let tree = &self.keyspace().tree;
+        let new: Vec<Table> = tree.current_version().l0().iter().flat_map(|run| run.iter()).cloned().collect();
+        if !new.is_empty() && self.shared.keys_if_worthwhile(&new, spare_bytes)?.is_some() {
+            self.shared.replace(|| {
+                // The result counts as the newest table.
+                let _writing = lock(&self.shared.writing);
+                Ok(tree.compact(Arc::new(PullDown(0, 0)), self.shared.oldest_view())?)
+            })?;
+        }
+        let version = tree.current_version();
         for table in version.iter_tables() {
-            let room_bytes = self.free_bytes().saturating_sub(spare_bytes);
             if self.shared.is_alone_in_its_range(table)
-                && let Some(keys) =
-                    self.shared.keys_if_small(table, room_bytes.min(table.metadata.file_size / 4 * 3))?
+                && let Some(keys) = self.shared.keys_if_worthwhile(std::slice::from_ref(table), spare_bytes)?
             {
                 self.shared.replace(|| self.shared.rewrite(table, keys))?;
             }
@@ -237,10 +245,12 @@ impl Shared {
         !range.contains_key(UNUSED_KEY) && within.all(|other| other.id() == table.id())
     }
 
-    /// The keys of a table, unless their current rows need more than this space.
-    fn keys_if_small(&self, table: &Table, bytes_max: u64) -> fjall::Result<Option<BTreeSet<Slice>>> {
+    /// The keys of tables, if their current rows fit on the disk, and save a quarter of the space or more.
+    fn keys_if_worthwhile(&self, tables: &[Table], spare_bytes: u64) -> fjall::Result<Option<BTreeSet<Slice>>> {
+        let old_bytes: u64 = tables.iter().map(|table| table.metadata.file_size).sum();
+        let bytes_max = self.free_bytes().saturating_sub(spare_bytes).min(old_bytes / 4 * 3);
         let (mut keys, mut bytes) = (BTreeSet::new(), 0);
-        for row in table.iter() {
+        for row in tables.iter().flat_map(Table::iter) {
             let key = row?.key.user_key;
             if keys.insert(key.clone()) {
                 bytes += ROW_OVERHEAD_BYTES + key.len() as u64 + u64::from(self.keyspace.size_of(&key)?.unwrap_or(0));

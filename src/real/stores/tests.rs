@@ -124,16 +124,25 @@ async fn persist_writes_the_rows_in_memory_and_merged_tables_are_deleted() {
 }
 
 #[tokio::test]
-async fn a_table_shrinks_without_a_merge_and_all_rows_stay() {
+async fn tables_shrink_together_or_alone_and_all_rows_stay() {
+    // Beside a large current value, merging all new tables is not worthwhile.
+    for current_bytes in [9, 1_000_000] {
+        shrink_beside(current_bytes).await;
+    }
+}
+
+async fn shrink_beside(current_bytes: u64) {
     let temp = tempfile::tempdir().unwrap();
     let (stores, mut rng, mut rows) = (stores_in(temp.path()), Rng::seed_from_u64(1), Rows::new());
     let store = stores.open("main").await.unwrap();
     let engine = lock(&stores.registry).open["main"].upgrade().unwrap();
     // The second table shrinks. It has a removal and a value that hide rows of the first, and rows that the third hides.
     for changes in [
-        vec![(0, 9), (10, 9), (11, 9), (12, 9), (99, 9)],
+        vec![(0, 9), (10, 9), (11, 9), (12, 9), (99, current_bytes)],
         vec![(10, 0), (11, 20), (13, 100_000), (14, 100_000)],
         vec![(1, 9), (13, 0), (14, 30)],
+        vec![(2, 9)],
+        vec![(3, 9)],
     ] {
         let mut batch = Batch::default();
         for (key, length) in changes {
@@ -149,7 +158,7 @@ async fn a_table_shrinks_without_a_merge_and_all_rows_stay() {
     engine.shrink(0).unwrap();
     let tables = fs::read_dir(temp.path().join("stores/main/engine/keyspaces/1/tables")).unwrap();
     let bytes: u64 = tables.filter_map(|table| Some(table.ok()?.metadata().ok()?.len())).sum();
-    assert!(bytes < 50_000, "{bytes}");
+    assert!(bytes < current_bytes + 50_000, "{bytes}");
     assert_rows(&*store.view(), &rows);
     drop((store, engine));
     assert_rows(&*stores.open("main").await.unwrap().view(), &rows);
