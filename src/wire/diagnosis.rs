@@ -16,11 +16,11 @@ const STEPS: &[(&[&str], &str)] = &[
     (&["[wrong-secret]", "[secret-"], "Give all nodes the same peer.secret, and restart those that had another"),
     (&["[other-directory]"], "Its data directory was deleted or exchanged: use `confman cluster replace`"),
     (&["[versions]"], "Install the newer version on all nodes"),
+    (&["is starting"], "Wait for its start: GET /health/ready shows the progress"),
     (&["refused in the handshake"], "Correct the cluster name, the node id or the address in the configuration"),
     (&["certificate", "tls "], "Correct or renew the files of peer.tls, and check the clocks"),
     (&["lookup", "look up", "resolve"], "Check the host name in its address, and the name service (DNS)"),
     (&["too many open files"], "Raise the limit of open files of the node that calls"),
-    (&["is starting"], "Wait for its start: GET /health/ready shows the progress"),
     (
         &["refused"],
         "Nothing listens at that address: start the node, or correct the address or the firewall. If its data is lost, \

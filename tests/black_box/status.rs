@@ -53,6 +53,7 @@ fn a_member_whose_disk_was_rolled_back_is_named_and_harms_nobody() {
     cluster.node(node).stop();
     assert!(Command::new("cp").arg("-a").args([&data, &old]).status().expect("cp runs").success());
     cluster.node(node).run();
+    cluster.wait_ready();
     for value in ["1", "2"] {
         cluster.set("app", "key", value);
         cluster.converge();
