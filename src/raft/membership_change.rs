@@ -7,11 +7,12 @@ use std::time::Duration;
 use futures_util::future::{Either, join_all, select};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
-use openraft::{AsyncRuntime, ChangeMembers, Instant, Precondition, RaftMetrics, ServerState};
+use openraft::{AsyncRuntime, ChangeMembers, Instant, RaftMetrics, ServerState};
 use tokio::sync::{oneshot, watch};
 
 use super::catch_up::{CatchUpError, response_deadline};
 use super::health::HANGS_AFTER;
+use super::joint;
 use super::members::{
     BaseMembership, ChangeError, ChangeRequest, Changed, Forceable, MemberChange, conflict, unused_id,
 };
@@ -288,14 +289,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 .delegate_to_one_of(base.target_voters(removed, None).intersection(&responding).copied().collect())
                 .await;
         }
-        let mut steps = Vec::new();
-        if let Some(added) = added {
-            steps.push(ChangeMembers::AddVoterIds(BTreeSet::from([added])));
-        }
-        if let Some(removed) = removed {
-            steps.push(ChangeMembers::RemoveVoters(BTreeSet::from([removed])));
-        }
-        self.propose(&base, ChangeMembers::Batch(steps), false).await
+        self.propose(&base, ChangeMembers::ReplaceAllVoters(target), false).await
     }
 
     /// Transfers the leadership to one of these voters, which will execute the change. This node cannot: openraft does
@@ -476,16 +470,15 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         change: ChangeMembers<NodeId, Member>,
         retain: bool,
     ) -> Result<LogId, ChangeError> {
-        let began_from = *self.metrics().membership_config.log_id();
-        if began_from.as_ref().map(log_id_of) != base.at {
+        let began_from = *self.metrics().membership_config;
+        if began_from.log_id().as_ref().map(log_id_of) != base.at {
             return conflict(MEMBERSHIP_CHANGED);
         }
         // The second entry of a change of voters keeps the requester of the first, also under another leader.
         if base.voters.len() == 1 {
             self.append_requester().await?;
         }
-        let unchanged = [Precondition::LastMembershipLogId { last_membership_log_id: began_from }];
-        let changed = Box::pin(self.raft.change_membership_if(change, retain, unchanged));
+        let changed = Box::pin(joint::change(&self.raft, &began_from, change, retain));
         let leadership_lost = Box::pin(self.leadership_lost());
         let outcome = match select(changed, leadership_lost).await {
             Either::Left((outcome, _)) => outcome,

@@ -22,7 +22,7 @@
 //! | `birth` | fills the storage of a new group from group 0 |
 //! | `heartbeats`, `timing` | the timers, and the times that follow from the settings |
 //! | `stamp` | timestamps for proposals |
-//! | `members`, `membership_change` | changes of the membership and of the leader: their types, and their execution |
+//! | `members`, `membership_change`, `joint` | changes of the membership and of the leader: their types, and their execution |
 //! | `catch_up`, `vacate` | their waits: for a new member's log, and until an old member has left all other groups |
 //! | `probe` | asks a node about itself before it is a member |
 //! | `publish`, `status` | publishes what a node knows about its group, and requests snapshots |
@@ -41,6 +41,7 @@ mod codec;
 mod give_way;
 mod health;
 mod heartbeats;
+mod joint;
 mod log_store;
 mod members;
 #[cfg(test)]
