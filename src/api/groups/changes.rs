@@ -64,7 +64,7 @@ impl Watches {
         if let Some(replica) = self.watched_replica(group, &filter) {
             replica.fresh(&wanted.of(group)).await?;
             replica.fresh(&Freshness { min_version: from, timeout: wanted.timeout, ..Freshness::default() }).await?;
-            return Ok(replica.watch(from, filter).await?.value);
+            return Ok(self.unless_stalled(group, replica.watch(from, filter)).await??.value);
         }
         if let Some(from) = from {
             // The replica waits for the position, and checks it. Before the birth, group 0 has the same entries.

@@ -103,7 +103,7 @@ impl Watches {
                     let position = watcher.position();
                     watch.start = position;
                     if watcher.starts_in_store() {
-                        watcher.read_store().await?;
+                        self.unless_stalled(group, watcher.read_store()).await??;
                     }
                     Part { group, position, state: PartState::Idle(watcher) }
                 }
@@ -126,6 +126,24 @@ impl Watches {
         let first = watch.position().iter().next();
         let of_main = self.groups.main().view()?.applied().filter(|_| watch.concerns(GroupId::MAIN));
         Ok(ReadAnswer { applied: of_main.or(first), value: watch })
+    }
+
+    /// Waits for a read of the store. A store that hangs stalls its replica, and the client must then go to another node.
+    pub(super) async fn unless_stalled<T>(
+        &self,
+        group: GroupId,
+        read: impl Future<Output = T>,
+    ) -> Result<T, ReadError> {
+        let host = self.groups.host();
+        let mut read = Box::pin(read);
+        loop {
+            if let Some(done) = host.until(host.clock.now().after(CHECK_INTERVAL.get()), read.as_mut()).await {
+                return Ok(done);
+            }
+            if self.contacts.is_stalled(group) {
+                return Err(ReadError::NoLeader);
+            }
+        }
     }
 }
 
