@@ -132,7 +132,7 @@ impl Watches {
     pub(super) async fn unless_stalled<T>(
         &self,
         group: GroupId,
-        read: impl Future<Output = T>,
+        read: impl Future<Output = T> + Send,
     ) -> Result<T, ReadError> {
         let host = self.groups.host();
         let mut read = Box::pin(read);
