@@ -11,10 +11,13 @@ use serde_json::Value;
 #[serde(rename_all = "camelCase")]
 pub struct DebugReport {
     pub node: u64,
+    #[schemars(extend("examples" = ["0.5.0"]))]
     pub version: String,
     /// The operating system and the processor, like `linux-x86_64`.
+    #[schemars(extend("examples" = ["linux-x86_64"]))]
     pub platform: String,
     /// The time of the machine's clock, which the events and the warnings use too.
+    #[schemars(extend("examples" = ["2026-01-15T08:00:00.000Z"]))]
     pub time: String,
     /// The settings in effect, by name. A list in `[auth]` has only the number of its items.
     pub settings: BTreeMap<String, Value>,
@@ -32,6 +35,7 @@ pub struct DebugReplica {
     pub group: u32,
     /// The format level.
     pub level: u16,
+    #[schemars(extend("examples" = ["2026-01-15T08:00:00.000Z"]))]
     pub log_time: String,
     pub audit_events: u64,
     pub history_bytes: u64,
@@ -43,8 +47,10 @@ pub struct DebugReplica {
 /// Something that this node has done or seen.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 pub struct DebugEvent {
+    #[schemars(extend("examples" = ["2026-01-15T08:00:00.000Z"]))]
     pub time: String,
     /// `start`, `stop`, `fatal`, `panic`, `election` or `members`.
+    #[schemars(extend("examples" = ["stop"]))]
     pub kind: String,
     /// They depend on the kind.
     pub fields: BTreeMap<String, Value>,
@@ -53,10 +59,13 @@ pub struct DebugEvent {
 /// A line of the log, without the texts that could quote a value or a credential.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
 pub struct DebugWarning {
+    #[schemars(extend("examples" = ["2026-01-15T08:00:00.000Z"]))]
     pub time: String,
     /// `WARN` or `ERROR`.
+    #[schemars(extend("examples" = ["WARN"]))]
     pub level: String,
     /// The module and the line of the code.
+    #[schemars(extend("examples" = ["confman::real::blocked:42"]))]
     pub source: String,
     /// How many warnings this source has logged since the start, up to this one.
     pub count: u64,

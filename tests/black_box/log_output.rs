@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::app::{App, Running};
-use crate::support::node::wait_end;
+use crate::support::node::{signal, wait_end};
 use crate::support::{ADMIN, Cluster, SuchThat, binary, wait_for};
 use crate::user::User;
 
@@ -30,10 +30,16 @@ fn start_unread(command: &mut Command) -> (Running, PipeReader) {
     (Running(command.spawn().expect("it runs")), reader)
 }
 
-/// Sends requests until node 1 counts dropped lines, and checks its warning.
+/// Makes node 1 log until it counts dropped lines, and checks its warning.
 fn log_until_dropped(cluster: &Cluster, cause: &str) {
+    // At each SIGHUP, the log quotes this invalid setting.
+    cluster.nodes[0].edit(|text| format!("{text}\n[tracing]\nendpoint = \"{}\"\n", "x".repeat(200_000)));
+    let mut requests = 0;
     wait_for("dropped lines", || {
-        (0..250).for_each(|_| _ = cluster.get_stale(1, "app", "a").expect("an answer"));
+        // A signal ends a reload that still runs, so the pauses grow.
+        signal(cluster.nodes[0].pid(), libc::SIGHUP);
+        requests += 1;
+        (0..requests).for_each(|_| _ = cluster.get_stale(1, "app", "a").expect("an answer"));
         let metrics = cluster.http.get(&format!("{}/metrics", cluster.url(1)), Some(ADMIN))?.body;
         let line = metrics.lines().find(|line| line.starts_with("confman_log_lines_dropped_total"));
         line.expect("the metric").to_owned().such_that(|line| !line.ends_with(" 0.0"))
