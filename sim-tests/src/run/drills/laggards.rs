@@ -1,6 +1,6 @@
 //! A follower that lags or hangs keeps neither erased values nor old log entries on the other nodes.
 
-use confman::base::limits::APPEND_BYTES;
+use confman::base::limits::{APPEND_BYTES, LINK_CALLS};
 
 use super::space::{keep_history, large_write};
 use super::{CAUSE, Drill, SECOND, lead, soon, with_low};
@@ -18,17 +18,17 @@ const USED_BYTES_MAX: u64 = 7 << 20;
 pub(super) async fn check(d: &mut Drill) -> Checked {
     keep_history(d, 86_400_000, 50_000).await;
     soon(async || d.ok(1, lead(1)).await).await?;
-    let slow = DiskFault::SlowSyncs(3_000);
-    let fault = d.pick([slow, slow, DiskFault::SlowIo(3_000), DiskFault::Stall(elapsed() + SECOND * 70)]);
+    let slow = DiskFault::SlowSyncs(2_000);
+    let fault = d.pick([slow, slow, DiskFault::SlowIo(2_000), DiskFault::Stall(elapsed() + SECOND * 70)]);
     d.steps.push(format!("{fault:?} at node {LAGGARD}"));
     let disk = |node| d.cluster.world().disk(node);
     disk(LAGGARD).disturb(CAUSE, fault);
-    // The follower gets one entry with each sync.
+    // The follower gets at most two entries with each sync.
     let lag = with_low(&APPEND_BYTES, 4 << 10, async {
         for value in [VALUE, "new"] {
             d.ok(1, Plain::set("a/k", value)).await?;
         }
-        d.clients(1, (1, 150), &|_| Plain::set("a/other", &"x".repeat(5_000))).await?;
+        d.clients(1, (1, 180), &|_| Plain::set("a/other", &"x".repeat(5_000))).await?;
         require(!disk(1).paths_with(VALUE.as_bytes()).is_empty(), "the log must have the value before its erasure")?;
         d.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await?;
         sleep(SECOND * 30).await;
@@ -44,7 +44,7 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
         }
         Ok(())
     });
-    lag.await?;
+    with_low(&LINK_CALLS, 8, lag).await?;
     disk(LAGGARD).mend(CAUSE);
     d.caught_up(LAGGARD).await?;
     sleep(SECOND * 30).await;

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{CAUSE, Drill, RESERVE_BYTES, SECOND, soon};
+use super::{CAUSE, Drill, SECOND, soon};
 use crate::clients::Plain;
 use crate::host::files::DiskFault;
 use crate::run::checks::{Checked, require, same};
@@ -47,7 +47,7 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
     sleep(SECOND * 60).await;
     for node in small {
         let free = d.cluster.world().disk(*node).free();
-        require(free >= 2 * RESERVE_BYTES, &format!("node {node} has only {free} bytes free with little history"))?;
+        require(free >= DISK_BYTES / 4 * 3, &format!("node {node} has only {free} bytes free with little history"))?;
     }
     for node in NODES {
         d.ok(node, large_write(node as usize)).await?;
