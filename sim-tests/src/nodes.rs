@@ -37,6 +37,8 @@ use crate::schedule::{Point, Schedule};
 
 /// Longer messages are not searched for memberships. Those with a membership are short, because it is sent at once.
 const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
+/// The body of the request for the ids of the master keys of a node.
+const MASTER_KEYS_REQUEST: &[u8] = &[4, 6];
 
 /// The master keys with these numbers. A node starts with number 0.
 pub fn master_keys(numbers: &[u8]) -> MasterKeys {
@@ -363,8 +365,14 @@ impl FrameTap for Tap {
         self.check_group_vote(from, frame);
         let mut has_time = false;
         let Frame { kind, role, body, group, .. } = Frame::decode_with(frame.clone(), |_| has_time = true).ok()?;
-        if has_time || group != GroupId::MAIN || kind == FrameKind::Group {
-            self.votes.laws().frame_of_groups(from, !has_time && group == GroupId::MAIN);
+        if has_time || group != GroupId::MAIN {
+            self.votes.laws().frame_of_groups(from, false);
+        } else if (kind, role) == (FrameKind::Group, FrameRole::Request) {
+            // Only a node that has sent such a request gets a response of this kind.
+            match &body[..] {
+                MASTER_KEYS_REQUEST => self.votes.laws().master_keys_requested(from),
+                _ => self.votes.laws().frame_of_groups(from, true),
+            }
         }
         if (kind, role) == (FrameKind::Group, FrameRole::Request) {
             self.votes.laws().question(crate::runtime::elapsed(), from, group);

@@ -48,6 +48,14 @@ impl Laws {
         self.lock().replicas.has_rollouts = true;
     }
 
+    /// Before the first secret, a node asks the voters for their master keys. Secrets need a raised level.
+    pub fn master_keys_requested(&self, node: u64) {
+        let has_raised_level = self.lock().durable.of(GroupId::MAIN).order.has_raised_level;
+        if !has_raised_level {
+            self.frame_of_groups(node, true);
+        }
+    }
+
     /// A node has sent a frame that version 0.1.0 cannot read. `is_question` if it is only one to group 0.
     pub fn frame_of_groups(&self, node: u64, is_question: bool) {
         let is_for_keys = is_question && self.lock().replicas.may_ask_for_keys;
