@@ -24,6 +24,10 @@ impl RaftHandle {
         CallTimes { waiting: self.network.store.wait(now), usual: self.network.store.usual(now) }
     }
 
+    pub(crate) fn store_hangs(&self) -> bool {
+        self.network.store.hangs(self.host.clock.now())
+    }
+
     /// The followers that have lost entries which they had acknowledged.
     pub(crate) fn rolled_back(&self) -> Vec<NodeId> {
         self.network.rollbacks.nodes(self.host.clock.now())

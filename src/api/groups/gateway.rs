@@ -16,7 +16,7 @@ use super::rpc::{AnyRpc, BoundRpc, Encoded, Reply, Requirements, Rpc, RpcKind, S
 use super::streams::ByteStream;
 use super::transport::{PING_INTERVAL, Transport};
 use crate::api::latest::{ApiHandle, Backend, ReadError, WriteError};
-use crate::api::{Freshness, LeaderRequest, OnFollower, PeerError};
+use crate::api::{Freshness, LeaderRequest, OnFollower, PeerError, RaftRole};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, NodeId, WallTime};
 use crate::host::BoxFuture;
@@ -231,11 +231,15 @@ impl Gateway {
         requirements: Requirements,
     ) -> Option<Reply> {
         let replica = self.groups.readable(group)?;
+        let Backend { state, status, consensus, .. } = &replica.shared.backend;
+        // The gateway then asks the next node. A leader hands over soon, unless all stores hang.
+        if consensus.store_hangs() && status.borrow().role != RaftRole::Leader {
+            return None;
+        }
         let first = match self.execute(&replica, request, requirements).await {
             Ok(response) => self.transport.streams.begin(self.groups.host(), response).await,
             Err(error) => Err(error),
         };
-        let Backend { state, status, .. } = &replica.shared.backend;
         let leader = status.borrow().leader.filter(|_| !replica.age().is_stale());
         Some(Reply { applied: state.status().applied, leader, first })
     }

@@ -79,6 +79,9 @@ pub trait Consensus: Send + Sync {
     fn may_serve(&self, is_caught_up: bool) -> bool {
         is_caught_up
     }
+    fn store_hangs(&self) -> bool {
+        false
+    }
     /// Its settings, if it has timeouts.
     fn config(&self) -> Option<&RaftConfig> {
         None
@@ -131,6 +134,10 @@ impl Consensus for RaftHandle {
 
     fn age(&self) -> Age {
         self.age()
+    }
+
+    fn store_hangs(&self) -> bool {
+        self.store_hangs()
     }
 
     fn may_serve(&self, is_caught_up: bool) -> bool {
