@@ -44,7 +44,23 @@ impl Survey {
         survey.cluster.node = asked.unwrap_or(survey.cluster.node);
         let silent = survey.silent_ports(given);
         survey.cluster.warnings.extend(silent);
+        survey.quote_unready_nodes();
         Some(survey)
+    }
+
+    /// A node that hangs in its start tells the cause only to clients, like a full disk.
+    fn quote_unready_nodes(&mut self) {
+        for warning in self.cluster.warnings.iter_mut().filter(|warning| warning.kind == "unreachable") {
+            if let Some(member) = self.cluster.nodes.iter().find(|member| warning.nodes == [member.node])
+                && let Some(Err(Error::Unavailable { why })) = self.views.get(&member.url)
+                && let Some((_, cause)) = why.split_once(": 503 ")
+            {
+                warning.detail = format!(
+                    "node {} runs, but does not serve ({cause}). If that lasts, check its disk and its log. Also, {}",
+                    member.node, warning.detail
+                );
+            }
+        }
     }
 
     /// The members that respond to other nodes, and not to this client.

@@ -96,3 +96,13 @@ fn a_silent_port_is_named_unless_the_client_is_behind_a_proxy() {
         assert_eq!(verdict(&Survey::of(views.into(), &[given.to_owned()]).unwrap().cluster), expected);
     }
 }
+
+#[test]
+fn a_node_that_hangs_in_its_start_is_quoted() {
+    let why = "http://n3:1: 503 version-not-reached: the disk has only 0 bytes free".to_owned();
+    let starting = ("http://n3:1".to_owned(), Err(Error::Unavailable { why }));
+    let views = [("http://n1:1".to_owned(), Ok(view(1, &[1, 2], Some(1)))), starting];
+    let report = Survey::of(views.into(), &[]).unwrap().cluster;
+    assert_eq!(verdict(&report), "unreachable [3]");
+    assert!(report.warnings[0].detail.contains("0 bytes free"));
+}
