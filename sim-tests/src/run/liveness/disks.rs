@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman::base::GroupId;
-use futures_util::future::{try_join, try_join_all};
+use futures_util::future::{join_all, try_join};
 
 use super::lasting::Troubles;
 use super::requests::{PAUSE, Requests};
@@ -15,8 +15,9 @@ use crate::schedule::Trouble;
 
 /// Differs from the ids of all other faults.
 const CAUSE: u64 = 999_999;
-const WRITERS: u32 = 3;
-const WRITES_EACH: u32 = 6;
+/// The writes go on for this many syncs.
+const SYNCS: u32 = 6;
+const WRITES_PER_SYNC: u32 = 3;
 /// With slower syncs, a write may exceed its timeout.
 const SYNC_IN_TIME: Duration = Duration::from_secs(1);
 /// Enough for a split vote, an election and the first write.
@@ -45,7 +46,7 @@ impl<'a> Trial<'a> {
         world.trace.count("slow majority");
         let slow = BTreeSet::from_iter(self.followers.iter().copied().chain(with_leader.then_some(self.leader)));
         slow.iter().for_each(|node| world.disk(*node).disturb(CAUSE, DiskFault::LateSyncs(sync)));
-        let writes = try_join_all((0..WRITERS).map(|writer| self.keeps_writing(writer, sync)));
+        let writes = self.keeps_writing(sync);
         if with_leader {
             writes.await?;
         } else {
@@ -78,20 +79,20 @@ impl<'a> Trial<'a> {
         Ok(())
     }
 
-    async fn keeps_writing(&self, writer: u32, sync: Duration) -> Result<(), String> {
-        sleep(sync * writer / WRITERS).await;
-        let mut failures = Vec::new();
-        for _ in 0..WRITES_EACH {
-            failures.extend(self.requests.write(self.leader, self.group, &format!("slow{writer}"), 0).await.err());
-            sleep(PAUSE * writer).await;
-        }
-        let allowed = if sync <= SYNC_IN_TIME { 0 } else { WRITES_EACH / 2 };
-        failures.into_iter().nth(allowed as usize).map_or(Ok(()), Err)
+    /// No write waits for an earlier one, so the log always has new entries.
+    async fn keeps_writing(&self, sync: Duration) -> Result<(), String> {
+        let write = async |number: u32| {
+            sleep(sync * number / WRITES_PER_SYNC).await;
+            self.requests.write(self.leader, self.group, &format!("slow{number}"), 0).await.err()
+        };
+        let failures = join_all((0..SYNCS * WRITES_PER_SYNC).map(write)).await;
+        let allowed = if sync <= SYNC_IN_TIME { 0 } else { failures.len() / 2 };
+        failures.into_iter().flatten().nth(allowed).map_or(Ok(()), Err)
     }
 
     /// A read may wait for the round before its own, and each round for the heartbeat in flight.
     async fn reads_promptly(&self, sync: Duration) -> Result<(), String> {
-        let end = elapsed() + sync * WRITES_EACH;
+        let end = elapsed() + sync * SYNCS;
         while elapsed() < end {
             let began = elapsed();
             self.requests.read_linearizably(self.leader, self.group).await?;
