@@ -3,7 +3,7 @@
 use confman::base::limits::{APPEND_BYTES, LINK_CALLS};
 
 use super::space::{keep_history, large_write};
-use super::{CAUSE, Drill, SECOND, lead, soon, with_low};
+use super::{CAUSE, Drill, SECOND, SEGMENT_BYTES, lead, soon, with_low};
 use crate::clients::Plain;
 use crate::host::files::DiskFault;
 use crate::run::checks::{Checked, require, same};
@@ -12,8 +12,9 @@ use crate::runtime::{elapsed, sleep};
 const VALUE: &str = "stored-by-mistake";
 const HEALTHY: [u64; 2] = [1, 2];
 const LAGGARD: u64 = 3;
-/// The entries that a log keeps, those of two snapshots and of a few seconds, and its segments. The drill writes 10 MB.
-const USED_BYTES_MAX: u64 = 7 << 20;
+/// The drill writes 10 MB. A log keeps 2 MB, 1 MB for each of two snapshots, 1.2 MB for four seconds, and three partly
+/// used segments. The store is not counted: its old rows stay for a random time.
+const LOG_BYTES_MAX: u64 = 26 * SEGMENT_BYTES;
 
 pub(super) async fn check(d: &mut Drill) -> Checked {
     keep_history(d, 86_400_000, 50_000).await;
@@ -39,8 +40,8 @@ pub(super) async fn check(d: &mut Drill) -> Checked {
         for n in 0..500 {
             d.ok(1, large_write(n)).await?;
             sleep(SECOND / 15).await;
-            let used = disk(1).used();
-            require(used <= USED_BYTES_MAX, &format!("the leader uses {used} bytes of its disk"))?;
+            let used = disk(1).paths().iter().filter(|path| path.ends_with(".seg")).count() as u64 * SEGMENT_BYTES;
+            require(used <= LOG_BYTES_MAX, &format!("the log of the leader has {used} bytes"))?;
         }
         Ok(())
     });
