@@ -75,7 +75,8 @@ impl<'a> Reloader<'a> {
     /// Applies the settings that can change without a restart. An invalid configuration changes nothing. API keys do
     /// not wait for certificates or master keys: one may have been revoked.
     async fn reload(&mut self, node: &Node) {
-        for port in self.tls.ports().cloned() {
+        for port in self.tls.ports() {
+            let port = port.clone();
             tokio::spawn(async move { port.read_again(true).await });
         }
         let arguments = self.arguments.clone();
