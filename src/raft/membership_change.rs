@@ -470,7 +470,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         change: ChangeMembers<NodeId, Member>,
         retain: bool,
     ) -> Result<LogId, ChangeError> {
-        let began_from = *self.metrics().membership_config;
+        let began_from = self.metrics().membership_config;
         if began_from.log_id().as_ref().map(log_id_of) != base.at {
             return conflict(MEMBERSHIP_CHANGED);
         }

@@ -304,10 +304,11 @@ fn plan(rng: &mut StdRng, nodes: u64, groups: &GroupPlan, knobs: &Knobs) -> Live
         }
     }
     plan.disks = match rng.random_range(0..6) {
-        0 | 1 => Some(DiskTrial::SlowMajority {
-            sync_ms: *pick(rng, &[300, 600, 1_000, 2_200]),
-            with_leader: rng.random_bool(0.3),
-        }),
+        0 | 1 => {
+            let sync_ms = *pick(rng, &[300, 600, 1_000, 2_200]);
+            // With a slow leader, a write can take three syncs. They must fit into its timeout.
+            Some(DiskTrial::SlowMajority { sync_ms, with_leader: rng.random_bool(0.3) && sync_ms <= 1_000 })
+        }
         2 => Some(DiskTrial::HungStore { commits: *pick(rng, &[0, 30]), at_leader: rng.random_bool(0.5) }),
         _ => None,
     };
