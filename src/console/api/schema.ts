@@ -539,8 +539,12 @@ export interface components {
             fields: {
                 [key: string]: unknown;
             };
-            /** @description `start`, `stop`, `fatal`, `panic`, `election` or `members`. */
+            /**
+             * @description `start`, `stop`, `fatal`, `panic`, `election` or `members`.
+             * @example stop
+             */
             kind: string;
+            /** @example 2026-01-15T08:00:00.000Z */
             time: string;
         };
         /** @description The state of one Raft group on this node. */
@@ -552,6 +556,7 @@ export interface components {
             historyBytes: number;
             /** @description The format level. */
             level: number;
+            /** @example 2026-01-15T08:00:00.000Z */
             logTime: string;
         };
         /** @description What one node knows about itself. It contains no value of an entry, and no credential. */
@@ -559,15 +564,22 @@ export interface components {
             /** @description Oldest first. */
             events: components["schemas"]["DebugEvent"][];
             node: components["schemas"]["NodeId"];
-            /** @description The operating system and the processor, like `linux-x86_64`. */
+            /**
+             * @description The operating system and the processor, like `linux-x86_64`.
+             * @example linux-x86_64
+             */
             platform: string;
             replicas: components["schemas"]["DebugReplica"][];
             /** @description The settings in effect, by name. A list in `[auth]` has only the number of its items. */
             settings: {
                 [key: string]: unknown;
             };
-            /** @description The time of the machine's clock, which the events and the warnings use too. */
+            /**
+             * @description The time of the machine's clock, which the events and the warnings use too.
+             * @example 2026-01-15T08:00:00.000Z
+             */
             time: string;
+            /** @example 0.5.0 */
             version: string;
             /** @description The last warnings and errors of each kind since the start, oldest first. */
             warnings: components["schemas"]["DebugWarning"][];
@@ -580,10 +592,17 @@ export interface components {
             fields: {
                 [key: string]: unknown;
             };
-            /** @description `WARN` or `ERROR`. */
+            /**
+             * @description `WARN` or `ERROR`.
+             * @example WARN
+             */
             level: string;
-            /** @description The module and the line of the code. */
+            /**
+             * @description The module and the line of the code.
+             * @example confman::real::blocked:42
+             */
             source: string;
+            /** @example 2026-01-15T08:00:00.000Z */
             time: string;
         };
         /**
