@@ -50,6 +50,7 @@ The metrics of a node are for those who have a key.
 < content-type: text/plain; version=0.0.4; charset=utf-8
 <
 < confman_starting gauge
+< confman_log_lines_dropped_total counter
 < process_cpu_seconds_total counter
 < process_resident_memory_bytes gauge
 < process_virtual_memory_bytes gauge
@@ -80,6 +81,7 @@ The metrics of a node are for those who have a key.
 < confman_master_key_missing gauge
 < confman_changes_failed gauge
 < confman_changes_overdue gauge
+< confman_troubles gauge
 < confman_link_round_trip_seconds gauge
 < confman_link_slow gauge
 < confman_api_key_expiry_timestamp_seconds gauge
