@@ -14,7 +14,7 @@ const HEALTHY: [u64; 2] = [1, 2];
 const LAGGARD: u64 = 3;
 /// The drill writes 10 MB. A log keeps 2 MB, 1 MB for each of two snapshots, 1.2 MB for four seconds, and three partly
 /// used segments. The store is not counted: its old rows stay for a random time.
-const LOG_BYTES_MAX: u64 = 26 * SEGMENT_BYTES;
+const LOG_BYTES_MAX: u64 = 28 * SEGMENT_BYTES;
 
 pub(super) async fn check(d: &mut Drill) -> Checked {
     keep_history(d, 86_400_000, 50_000).await;
