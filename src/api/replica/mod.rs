@@ -16,6 +16,7 @@ pub(super) mod backend;
 pub(super) mod backup;
 pub(super) mod cluster;
 mod codec;
+mod events;
 mod metrics;
 #[cfg(test)]
 mod pinned;
