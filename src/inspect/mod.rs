@@ -8,7 +8,8 @@
 //! | `snapshot` | a snapshot file; a backup has the same format |
 //! | `report` | the result |
 //!
-//! *Damage* is anything that makes a node refuse, rebuild or stop. Normal traces of a crash are reported as notes.
+//! *Damage* is an invalid checksum, or anything that makes a node refuse, rebuild or stop. Normal traces of a crash are
+//! reported as notes.
 
 mod report;
 mod snapshot;
@@ -26,7 +27,7 @@ use crate::host::{Files, StoreView};
 use crate::keys::{Steps, everything};
 use crate::log::survey::{self, LogContent, SegmentContent};
 use crate::log::{LOG_DIR, LogError, snapshot as snapshot_files};
-use crate::node::{IdentityError, ReplicaRecord, Served, identity, restore};
+use crate::node::{IdentityError, ReplicaRecord, Served, event_file, identity, restore};
 use crate::raft;
 
 pub use report::{
@@ -52,6 +53,7 @@ pub async fn directory<R: AsyncRuntime>(
 ) -> Report {
     let mut report = Report::default();
     let identity = identity_of(files, &mut report).await;
+    check_events(files, &mut report).await;
     let mut dir =
         DirectoryReport { identity, ..replica::<R>(files, GroupId::MAIN, &mut open_store, &mut report).await };
     let mut others = ReplicaRecord::groups(files).await.unwrap_or_default();
@@ -142,6 +144,19 @@ pub async fn file<R: AsyncRuntime>(files: &dyn Files, path: &str) -> Report {
 
 const TORN: &str = "incomplete record: a power loss interrupted writes that were not acknowledged. The next start \
                     removes it";
+
+async fn check_events(files: &dyn Files, report: &mut Report) {
+    /// More than such a file can have.
+    const BYTES_MAX: usize = 1 << 20;
+    for name in [event_file::PREVIOUS, event_file::CURRENT] {
+        let Ok(file) = files.open(name).await else { continue };
+        match file.read_at(0, BYTES_MAX).await.map(|bytes| event_file::first_damage(&bytes)) {
+            Ok(None) => {}
+            Ok(offset) => report.damaged(name, offset, "invalid checksum. Only bug reports use this file: delete it"),
+            Err(error) => report.damaged(name, None, error.to_string()),
+        }
+    }
+}
 
 async fn identity_of(files: &dyn Files, report: &mut Report) -> Option<IdentityReport> {
     match identity::look(files).await {

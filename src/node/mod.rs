@@ -9,6 +9,7 @@
 //! | `salvage` | makes a backup from the data directories of stopped nodes |
 //! | `identity` | the cluster and the node that a data directory belongs to |
 //! | `served` | what a node had served when it was stopped cleanly |
+//! | `event_file` | the format of the events that a node keeps for bug reports |
 //! | `small_file` | files that are replaced as a whole |
 //! | `guard` | decides which nodes may connect |
 //! | `addresses` | members whose addresses change |
@@ -31,6 +32,8 @@ mod bootstrap;
 mod checks;
 mod deliveries;
 mod duties;
+#[doc(hidden)]
+pub mod event_file;
 mod groups;
 mod guard;
 #[doc(hidden)]

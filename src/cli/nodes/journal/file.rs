@@ -7,17 +7,16 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use crate::node::Journal;
+use crate::node::event_file::{CURRENT, PREVIOUS, decode, encode};
 use crate::real::output::EVENTS;
 use crate::wire::debug::DebugEvent;
 
-const CURRENT: &str = "events.jsonl";
-const PREVIOUS: &str = "events.old.jsonl";
 /// At this size, the current file replaces the previous one. It has about 2,500 events then.
 const BYTES_MAX: u64 = 256 << 10;
 
 pub(super) fn save(event: &DebugEvent) {
     let line = serde_json::to_string(event).expect("an event has only texts as keys");
-    EVENTS.push((line + "\n").into());
+    EVENTS.push(encode(&line).into());
 }
 
 /// Loads the earlier events, and saves all of this process. Call it when the node has accepted the directory as its own.
@@ -43,7 +42,7 @@ fn load(folder: &Path) -> Vec<DebugEvent> {
         let _ = file.take(2 * BYTES_MAX).read_to_end(&mut bytes);
         bytes.push(b'\n');
     }
-    bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()
+    bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_str(decode(line)?).ok()).collect()
 }
 
 fn append(folder: &Path, line: &[u8]) -> io::Result<()> {
@@ -52,7 +51,8 @@ fn append(folder: &Path, line: &[u8]) -> io::Result<()> {
     // A power loss or a full disk can leave half a line.
     let mut last = *b"\n";
     if file.read_at(&mut last, length.saturating_sub(1))? == 1 && last != *b"\n" {
-        file.write_all(b"\n")?;
+        let end = fs::read(folder.join(CURRENT))?.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+        file.set_len(end as u64)?;
     }
     file.write_all(line)?;
     if length >= BYTES_MAX {
@@ -68,7 +68,7 @@ mod tests {
     #[test]
     fn the_newest_events_are_kept_also_after_a_torn_line() {
         let folder = tempfile::tempdir().unwrap();
-        let line = |n: u64| format!("{{\"time\":\"{n:20000}\",\"kind\":\"start\",\"fields\":{{}}}}\n");
+        let line = |n: u64| encode(&format!("{{\"time\":\"{n:20000}\",\"kind\":\"start\",\"fields\":{{}}}}"));
         for n in 0..100 {
             append(folder.path(), b"{\"ti\xff").unwrap();
             append(folder.path(), line(n).as_bytes()).unwrap();
