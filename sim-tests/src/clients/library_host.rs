@@ -50,6 +50,15 @@ pub fn admin_client(cluster: &Cluster, place: Place, rng: &mut StdRng) -> Client
     )
 }
 
+/// The client of `confman status`, with the default timeout.
+pub fn status_client(cluster: &Cluster, place: Place, rng: &mut StdRng) -> Client {
+    let mut nodes = cluster.members();
+    nodes.shuffle(rng);
+    let config = ClientConfig::new(nodes.into_iter().map(url)).expect("these are addresses");
+    let host = client_host(cluster, place, (rng.random(), "status".to_owned()), Arc::default());
+    Client::new(config.with_key(ADMIN_KEY), host)
+}
+
 /// The feed of a new process of an instance, with the default timeouts.
 pub fn instance_feed(cluster: &Cluster, place: Place, namespace: &str, name: &str, rng: &mut StdRng) -> Feed {
     let mut nodes = cluster.members();

@@ -19,7 +19,7 @@ mod watcher;
 pub use application::{FATAL, Program, REFUSED};
 pub use auditor::verify_audits;
 pub use client::{Client, Team};
-pub use library_host::{admin_client, instance_feed};
+pub use library_host::{admin_client, instance_feed, status_client};
 pub use plain::{Plain, probe};
 pub use reader::IndexReader;
 pub use regular::Regular;

@@ -22,6 +22,8 @@ use crate::wire::{Cluster, Group, Keyring, Warning};
 pub(super) const PATH: &str = "/api/v1/cluster";
 /// How much longer than the first node the others may take. A node waits half a second for a silent member.
 const LATE_AFTER: Duration = Duration::from_secs(2);
+/// The further time for a node that others reach. It may wait for a member on a slow or full link.
+const SLOW_LINK_WAIT: Duration = Duration::from_secs(4);
 
 type Views = BTreeMap<String, Result<Cluster, Error>>;
 
@@ -179,10 +181,11 @@ impl Client {
         let began = clock.now();
         let given = &self.inner.config.addresses;
         let ask = |base: String| async move { (self.ask_once::<Cluster>(&base, PATH).await, base) };
-        let late = |base: &str| Err(Error::Unavailable { why: format!("{base}: no response in time") });
         let mut views = Views::from_iter(given.iter().map(|base| (base.clone(), late(base))));
         let mut waiting = FuturesUnordered::from_iter(views.keys().cloned().map(ask));
-        let mut deadline = began.after(self.timeout);
+        let end = began.after(self.timeout);
+        let mut late_at = end;
+        let mut deadline = end;
         while let Some((mut view, base)) = until(clock, deadline, waiting.next()).await.flatten() {
             let is_known = |view: &Cluster| views.values().flatten().any(|other| merge::includes(other, view));
             if !given.contains(&base) && view.as_ref().is_ok_and(|view| !is_known(view)) {
@@ -200,10 +203,11 @@ impl Client {
                 }
                 if waits_anew {
                     let now = clock.now();
-                    deadline = now.after(now.since(began) + LATE_AFTER).min(began.after(self.timeout));
+                    late_at = now.after(now.since(began) + LATE_AFTER);
                 }
             }
             views.insert(base, view);
+            deadline = end.min(if awaits_running_node(&views) { late_at.after(SLOW_LINK_WAIT) } else { late_at });
         }
         views
     }
@@ -218,12 +222,24 @@ impl Client {
         let mut operation = self.operation(&call)?;
         operation.is_linearizable = false;
         operation.is_outside_session = true;
+        // An attempt gets half of this. No other node is asked after it, so it may take all the time.
+        operation.timeout = operation.timeout.saturating_mul(2);
         match Box::pin(self.attempt(&mut operation, base.to_owned())).await {
             Attempt::Done(response) => found(response?),
             Attempt::Stale(stale) => found(stale.response),
             Attempt::Retry(retry) => Err(Error::Unavailable { why: retry.why }),
         }
     }
+}
+
+/// The view of an address until it responds.
+fn late(base: &str) -> Result<Cluster, Error> {
+    Err(Error::Unavailable { why: format!("{base}: no response in time") })
+}
+
+fn awaits_running_node(views: &Views) -> bool {
+    let mut members = views.values().flatten().flat_map(|view| &view.nodes);
+    members.any(|member| member.reachable && views.get(&member.url) == Some(&late(&member.url)))
 }
 
 /// The refusal of a node, or else any other response, or else the reasons of all addresses.

@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::lasting::Seats;
 use super::requests::{PAUSE, Requests};
-use crate::clients::admin_client;
+use crate::clients::status_client;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::liveness::blame::{Culprit, Faulty};
 use crate::run::leaders::{applied, claims};
@@ -36,7 +36,7 @@ impl Blame<'_> {
     /// Reads reports until they have named each culprit, and the last one names no healthy node.
     pub async fn check(&self) -> Result<(), String> {
         let cluster = self.requests.cluster;
-        let client = admin_client(cluster, PLACE, &mut stream(self.schedule.seed, "blame"));
+        let client = status_client(cluster, PLACE, &mut stream(self.schedule.seed, "blame"));
         let mut faulty = Faulty::default();
         for fault in &self.plan.lasting {
             faulty.nodes.insert(self.seats.node(fault.seat));
