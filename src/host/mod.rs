@@ -11,6 +11,8 @@ pub mod fake;
 mod cache;
 mod files;
 mod net;
+#[cfg(feature = "node")]
+mod pace;
 mod receivers;
 mod store;
 mod traces;
@@ -27,6 +29,8 @@ use std::time::Duration;
 pub use cache::CacheFile;
 pub use files::{File, Files};
 pub use net::{Link, LinkReceiver, LinkSender, PeerNet};
+#[cfg(feature = "node")]
+pub(crate) use pace::Pace;
 use rand::rngs::StdRng;
 pub use receivers::Receivers;
 pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
@@ -50,6 +54,11 @@ pub trait Clock: Send + Sync {
     fn now(&self) -> Monotonic;
     /// The time of the wall clock. It may jump, and may differ from that of other nodes.
     fn wall(&self) -> WallTime;
+    /// The time of this machine alone. Within a node, [`Clock::wall`] is corrected by the clocks of the other nodes.
+    #[doc(hidden)]
+    fn uncorrected_wall(&self) -> WallTime {
+        self.wall()
+    }
     /// Completes at `at` or soon after. Completes at once if `at` has passed.
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()>;
 }

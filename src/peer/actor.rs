@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use rand::Rng as _;
 
+use super::clocks::MajorityClock;
 use super::frame::{BODY_BYTES_MAX, FrameKind};
 use super::handshake::{Credentials, Nonce, Remote};
 use super::incoming::{self, Sessions};
@@ -33,6 +34,7 @@ pub(super) struct Context {
     pub refusals: LastRefusals,
     pub sessions: Sessions,
     pub heard: HeardTime,
+    clock: Arc<MajorityClock>,
     pub qualities: Qualities,
     links: Mutex<BTreeMap<(NodeId, Lane), Weak<Outgoing>>>,
     /// The number of handshakes with each node, and the protocol version of the last one.
@@ -117,6 +119,7 @@ impl PeerHandle {
     ) -> PeerHandle {
         let context = Arc::new(Context {
             host: host.clone(),
+            clock: Arc::new(MajorityClock::new(identity.node, host.clock.clone())),
             identity,
             secret,
             guard,
@@ -211,8 +214,22 @@ impl PeerHandle {
         self.0.context.qualities.round_trips(self.0.context.host.clock.now())
     }
 
+    /// Whether a node answers the pings.
+    pub(crate) fn is_in_contact(&self, node: NodeId) -> bool {
+        self.0.context.qualities.is_in_contact(node, self.0.context.host.clock.now())
+    }
+
+    pub(crate) fn unstable_links(&self) -> Vec<NodeId> {
+        self.0.context.qualities.unstable(self.0.context.host.clock.now())
+    }
+
     pub(crate) fn transfers(&self, node: NodeId) -> Transfers {
         self.0.context.qualities.transfers(node)
+    }
+
+    /// The clock of this node, corrected by those of the voters.
+    pub(crate) fn clock(&self) -> &Arc<MajorityClock> {
+        &self.0.context.clock
     }
 
     /// The log time that frames carry. Each frame that arrives raises it.

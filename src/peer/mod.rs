@@ -23,6 +23,7 @@
 mod actor;
 mod backoff;
 mod calls;
+mod clocks;
 mod frame;
 mod handshake;
 mod incoming;
@@ -40,6 +41,7 @@ mod tests;
 
 pub use actor::PeerHandle;
 use bytes::Bytes;
+pub(crate) use clocks::{ClockReading, MajorityClock};
 pub use frame::{BODY_BYTES_MAX, FRAME_FORMAT, Frame, FrameError, FrameKind, FrameRole};
 pub use handshake::{Acceptor, Claims, Credentials, Initiator, Nonce, Remote, Step, VERSIONS, Versions};
 pub use refusal::{Refusal, RefusalCode};

@@ -31,10 +31,10 @@ mod open;
 #[cfg(feature = "node")]
 mod open_files;
 #[cfg(feature = "node")]
-mod peer_names;
-#[cfg(feature = "node")]
 #[doc(hidden)]
 pub mod output;
+#[cfg(feature = "node")]
+mod peer_names;
 #[cfg(feature = "node")]
 mod pool;
 #[cfg(feature = "node")]

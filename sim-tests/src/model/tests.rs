@@ -37,7 +37,12 @@ struct Run {
 impl Run {
     /// The entry is "a" from 1:5, and "b" from 1:7.
     fn new() -> Run {
-        let run = Run::default().logs(at(1), Does::RaiseLevel(confman::base::Level::NEWEST)).writes(set("a"), at(5), 201, entry("a", 1, at(5)));
+        let run = Run::default().logs(at(1), Does::RaiseLevel(confman::base::Level::NEWEST)).writes(
+            set("a"),
+            at(5),
+            201,
+            entry("a", 1, at(5)),
+        );
         run.logs(at(6), Does::Nothing).writes(set("b"), at(7), 200, entry("b", 2, at(7)))
     }
 

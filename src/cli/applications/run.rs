@@ -11,8 +11,8 @@ use super::feed::{self, FeedOptions, keep};
 use super::health::{self, HealthOptions};
 use super::names::Names;
 use super::restart;
-use crate::cli::{Failure, detached};
 use crate::cli::connection::ReadOptions;
+use crate::cli::{Failure, detached};
 use crate::client::{Feed, Mark, Reporter, Start, Update};
 use crate::wire::Entry;
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use confman::base::{GroupId, LogId, NodeId};
-use confman::raft::{Member, Vote};
 use confman::raft::latest::Types;
+use confman::raft::{Member, Vote};
 use openraft::{EntryPayload, RaftTypeConfig};
 
 use crate::host::files::{Content, DurableFiles};
