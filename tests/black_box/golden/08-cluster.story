@@ -90,6 +90,10 @@
 <   "alarms": []
 < }
 
+> follower admin HEAD /api/v1/debug
+< 200 OK
+< content-type: application/json
+
 > leader reader HEAD /api/v1/cluster
 < 200 OK
 < content-type: application/json
