@@ -69,19 +69,23 @@ impl RaftStateMachine<TestTypes> for WithoutGaps {
         Strm: Stream<Item = io::Result<EntryResponder<TestTypes>>> + Unpin + OptionalSend,
     {
         while let Some(entry) = entries.next().await {
-            let entry = entry?;
-            self.fill_up_to(log_id_of(&entry.0.log_id)).await;
-            self.inner.apply(stream::iter([Ok(entry)])).await?;
+            let (entry, responder) = entry?;
+            let id = log_id_of(&entry.log_id);
+            self.fill_up_to(id).await;
+            // The suite may begin with a blank entry. A real log begins with a membership, which each snapshot needs.
+            if id.index.0 == 0 && matches!(entry.payload, Payload::Blank) {
+                let mut applied = self.apply.apply_batch(vec![no_membership(id.term.0)]).await.expect("it applies");
+                if let Some(responder) = responder {
+                    responder.send(applied.remove(0));
+                }
+            } else {
+                self.inner.apply(stream::iter([Ok((entry, responder))])).await?;
+            }
         }
         Ok(())
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<TokioRuntime> {
-        // The suite purges logs of which nothing was applied, and then wants a snapshot. In a node, only entries that
-        // are in a snapshot are purged.
-        if self.apply.status().applied.is_none() {
-            self.apply.apply_batch(vec![no_membership(0)]).await.expect("the first entry applies");
-        }
         self.inner.get_snapshot_builder().await
     }
 
