@@ -50,6 +50,12 @@ pub fn run(data: &[u8]) {
         let (proposed, names) = (node.seen.proposed(), node.seen.names());
         knows_its_keys(&asked, &answer, &proposed, &names);
         for op in &proposed {
+            // The download of a backup is the only read with an audit event.
+            if matches!(op, Op::Resource(event) if event.id.name == "backup.download") {
+                assert_eq!((&asked.method, asked.uri.path()), (&Method::GET, "/api/v1/backup"), "{op:?}");
+                assert_eq!(answer.status, StatusCode::OK);
+                continue;
+            }
             assert!([Method::PUT, Method::DELETE, Method::POST].contains(&asked.method), "{op:?} by {}", asked.method);
             is_within_the_limits(op);
             if matches!(op, Op::Txn(_) | Op::CreateApiKey(_) | Op::RotateApiKey { .. } | Op::RevokeApiKey { .. }) {
