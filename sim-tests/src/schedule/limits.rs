@@ -148,13 +148,16 @@ mod tests {
 
     use super::*;
 
+    /// The product no longer has these limits. They keep their places, so that seeds and saved schedules stay the same.
+    const REMOVED: &[&str] = &["log::snapshot::copy::CHECK_SPACE_EVERY_BYTES"];
+
     #[test]
     fn the_limits_of_modules_exist() {
         for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES) {
             let Some((module, name)) = place(path) else { continue };
             let file = format!("{}/../src/{}", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
             let source = [".rs", "/mod.rs"].iter().find_map(|end| std::fs::read_to_string(file.clone() + end).ok());
-            assert!(source.unwrap().contains(&format!(" {name}: ")), "{path}");
+            assert_eq!(source.unwrap().contains(&format!(" {name}: ")), !REMOVED.contains(path), "{path}");
         }
     }
 

@@ -33,6 +33,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
     ),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
+    ("a check after the faults reads the reports of the nodes", &["/api/v1/debug"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),
     (
         "they have no replicated state",
