@@ -27,7 +27,7 @@ fn short() -> Schedule {
 /// No node ever starts an election, so the cluster does not serve requests in time, which violates a law.
 fn without_leader() -> Schedule {
     let mut schedule = Schedule { nodes: 3, ..short() };
-    schedule.knobs.election_timeout_ms = (100_000, 200_000);
+    schedule.knobs.election_timeout_ms = (150_000, 300_000);
     schedule
 }
 
@@ -153,7 +153,7 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     let small = kept(Path::new(&out));
     // Without the power loss at the end, it takes one cut to lose the first leader.
     assert!(small.faults.len() == 1 && small.checks == Some([].into()) && small.nodes == 2, "{small:?}");
-    assert_eq!(small.knobs.election_timeout_ms, (100_000, 200_000));
+    assert_eq!(small.knobs.election_timeout_ms, (150_000, 300_000));
     expect(&["run", "--schedule", &out], 1, &["VIOLATED: requests are served"]);
     let sound = file(&folder, "short.json", &short());
     expect(&["shrink", "--schedule", &sound, "--out", &out], 3, &["nothing to shrink"]);
