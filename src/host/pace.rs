@@ -50,6 +50,11 @@ impl Pace {
         now.since(self.lock().running_since.unwrap_or(now))
     }
 
+        /// The time of the last complete call, however long ago. Zero if there was none.
+    pub fn last(&self) -> Duration {
+        self.lock().times.front().copied().unwrap_or_default()
+    }
+
     /// The usual time of a call. Zero if it is unknown.
     pub fn usual(&self, now: Monotonic) -> Duration {
         let calls = self.lock();

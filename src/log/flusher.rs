@@ -83,7 +83,6 @@ pub struct State {
     pub waiters: Vec<(LogIndex, oneshot::Sender<io::Result<()>>)>,
     /// When the flusher took the operations that it is writing.
     pub busy_since: Option<Monotonic>,
-    pub last_sync_time: Duration,
     /// Open segments, for reading.
     pub segments: BTreeMap<u32, Segment>,
     /// Why the log failed. A failure is final.
@@ -305,7 +304,6 @@ impl Flusher {
             let limits = state.truncations.iter().copied();
             // A pending truncation has already removed the entries after its target.
             state.synced = limits.fold(meta.last, lower);
-            state.last_sync_time = synced.since(began);
             state.vote.clone_from(&meta.vote);
             state.take_satisfied()
         };

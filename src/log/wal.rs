@@ -56,7 +56,6 @@ impl Wal {
             truncations: VecDeque::new(),
             waiters: Vec::new(),
             busy_since: None,
-            last_sync_time: Duration::ZERO,
             segments: recovered.segments.into_iter().map(|(seq, (segment, _))| (seq, segment)).collect(),
             failed: None,
         };
@@ -218,7 +217,7 @@ impl Wal {
 
     /// How long the last complete sync took, with the write before it.
     pub(crate) fn last_sync_time(&self) -> Duration {
-        self.shared.lock().last_sync_time
+        self.shared.syncs.last()
     }
 
     /// Returns once all entries up to and including `index` are durable on this node.
