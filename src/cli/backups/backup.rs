@@ -136,18 +136,21 @@ fn receive(
         runtime.block_on(first_backup(nodes, is_linearizable, endpoints, &mut failures))
     };
     let mut response = ask(&given, true)?;
+    // Without a survey, nothing says which node is the least stale.
+    let mut members = given.clone();
     if response.is_none()
         && let Ok(survey) = connection.run(async |client| Ok(client.survey_once().await?))
     {
-        let members = Vec::from_iter(survey.members().into_iter().map(|(base, _)| base.clone()));
+        members = Vec::from_iter(survey.members().into_iter().map(|(base, _)| base.clone()));
         let unasked = Vec::from_iter(members.iter().filter(|base| !given.contains(base)).cloned());
         if survey.staleness().is_none() {
             response = ask(&unasked, true)?;
         }
-        if response.is_none() {
-            response = ask(&members, false)?;
-        }
     }
+    if response.is_none() {
+        response = ask(&members, false)?;
+    }
+
     // A refusal says more than a node that is away.
     let failure = failures.into_iter().max_by_key(|failure| failure.exit_code == REFUSED);
     let response = response.ok_or_else(|| failure.unwrap_or_else(|| Failure::invalid("no address")))?;
