@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::wait::wait_up_to;
 
 /// The time limit for the browser. It is much longer than a page needs, because the machine may be busy.
-const PATIENCE: Duration = Duration::from_secs(180);
+const PATIENCE: Duration = Duration::from_secs(900);
 
 /// The path of the browser, if one is installed.
 pub fn find() -> Option<PathBuf> {

@@ -4,7 +4,6 @@ mod browser;
 mod made_up;
 
 use std::path::Path;
-use std::time::Instant;
 
 use made_up::MadeUp;
 use rand::RngExt;
@@ -23,10 +22,10 @@ fn look(name: &str, trace: &str) -> Option<Value> {
     let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}.html", std::process::id()));
     let mut html = Vec::new();
     explain(trace.as_bytes(), &mut html).unwrap();
+    let counter = format!("<script>{}</script><script>", include_str!("work.js"));
+    let html = String::from_utf8(html).unwrap().replacen("<script>", &counter, 1);
     std::fs::write(&page, html).unwrap();
-    let began = Instant::now();
     let seen = browser::look(&browser, &page);
-    eprintln!("{name}: opened in {} ms, looked at in {:.1} s", seen["openMs"], began.elapsed().as_secs_f64());
     assert_eq!(seen["errors"], json!([]), "{seen:#}");
     std::fs::remove_file(&page).unwrap();
     Some(seen)
@@ -155,13 +154,15 @@ fn the_steps_show_what_failed_and_what_is_missing() {
 }
 
 #[test]
-fn a_hundred_thousand_events_are_drawn_within_seconds() {
+fn a_hundred_thousand_events_are_drawn_with_bounded_work() {
     let made = made_up(100_000, 5, 8);
     let Some(seen) = look("big", &made.lines) else { return };
     shows(&seen, &made);
     assert!(made.doubled > 0 && made.lost > 0 && made.faults > 0, "the made-up run has all that is counted");
-    let ms = |what: &str| seen[what].as_u64().unwrap();
-    assert!(ms("openMs") < 5_000 && ms("fitDrawMs") < 1_000 && ms("zoomDrawMs") < 1_000, "{seen:#}");
+    let count = |what: &str| seen[what].as_u64().unwrap();
+    assert!((1..made.events).contains(&count("canvasCallsMax")), "a drawing has less than a call per event: {seen:#}");
+    assert!((1..made.events / 5).contains(&count("elementsCreated")), "few events become elements: {seen:#}");
+    assert!((1..made.events * 200).contains(&count("itemsVisited")), "no event is compared with all others: {seen:#}");
     assert!(seen["fitSummed"].as_u64().unwrap() > made.sent / 2, "the whole run is summed up");
     assert!(seen["fitArrows"].as_u64().unwrap() < 5_000, "and its arrows are few enough to be drawn");
 }
