@@ -23,7 +23,7 @@ fn term(revision: &Value) -> u64 {
 }
 
 /// Creates a backup, and returns its JSON output.
-fn take(cluster: &Cluster, from: u64, file: &Path) -> Value {
+pub fn take(cluster: &Cluster, from: u64, file: &Path) -> Value {
     let file = file.to_str().expect("a plain path");
     let taken = confman(&["backup", file, "--address", cluster.url(from), "--key", ADMIN, "--output", "json"]);
     printed(&taken, 0);
@@ -246,7 +246,6 @@ fn an_interrupted_or_damaged_transfer_leaves_no_file() {
     take(&cluster, 1, &whole);
     let bytes = std::fs::read(&whole).expect("the backup");
     std::fs::remove_file(&whole).expect("it goes away");
-    let revision = "1:5";
     // Half of the backup: as chunks without an end, with the full length, and with its own length. Then all of it,
     // with a changed byte, and with another revision than announced.
     let mut flipped = bytes.clone();
@@ -261,15 +260,7 @@ fn an_interrupted_or_damaged_transfer_leaves_no_file() {
         (format!("Content-Length: {}", bytes.len()), bytes.clone()),
     ];
     for (header, body) in cases {
-        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let url = format!("http://{}", listener.local_addr().expect("an address"));
-        let answer = format!("HTTP/1.1 200 OK\r\nX-Confman-Version: {revision}\r\n{header}\r\n\r\n");
-        let server = std::thread::spawn(move || {
-            let (mut stream, _) = listener.accept().expect("a client");
-            let mut request = [0; 4096];
-            let _ = stream.read(&mut request);
-            stream.write_all(&[answer.as_bytes(), &body].concat()).expect("it is sent");
-        });
+        let (url, server) = respond_once(&header, body);
         let file = folder.path().join("b");
         let output = confman(&["backup", file.to_str().expect("a path"), "--address", &url, "--key", ADMIN]);
         server.join().expect("the server ends");
@@ -277,4 +268,32 @@ fn an_interrupted_or_damaged_transfer_leaves_no_file() {
         assert!(said.contains("No file was written"), "{header}: {said}");
         assert_eq!(std::fs::read_dir(folder.path()).expect("a folder").count(), 0, "{header}: nothing is left");
     }
+}
+
+#[test]
+fn the_next_node_is_asked_after_an_interrupted_transfer() {
+    let cluster = Cluster::start(1, "");
+    let (broken, server) = respond_once("Content-Length: 200000", vec![1; 100_000]);
+    let addresses = format!("{broken},{}", cluster.url(1));
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("b");
+    let file = file.to_str().expect("a path");
+    let output = confman(&["backup", file, "--address", &addresses, "--key", ADMIN]);
+    server.join().expect("the server ends");
+    printed(&output, 0);
+    printed(&confman(&["inspect", file]), 0);
+}
+
+/// Starts a server that sends this body to one client, as a backup. Returns its URL.
+fn respond_once(header: &str, body: Vec<u8>) -> (String, std::thread::JoinHandle<()>) {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let url = format!("http://{}", listener.local_addr().expect("an address"));
+    let head = format!("HTTP/1.1 200 OK\r\nX-Confman-Version: 1:5\r\n{header}\r\n\r\n");
+    let server = std::thread::spawn(move || {
+        let (mut stream, _) = listener.accept().expect("a client");
+        let mut request = [0; 4096];
+        let _ = stream.read(&mut request);
+        stream.write_all(&[head.as_bytes(), &body].concat()).expect("it is sent");
+    });
+    (url, server)
 }

@@ -1,7 +1,7 @@
 //! `confman backup`: writes the state of a running cluster at one revision to a file.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal, Seek, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -131,57 +131,86 @@ fn receive(
     partial: &PartialFile,
 ) -> Result<String, Failure> {
     let given = Vec::from_iter(endpoints.addresses.iter().map(|it| it.trim_end_matches('/').to_owned()));
-    let mut failures = Vec::new();
-    let mut ask = |nodes: &[String], is_linearizable| {
-        runtime.block_on(first_backup(nodes, is_linearizable, endpoints, &mut failures))
-    };
-    let mut response = ask(&given, true)?;
+    let mut download =
+        Download { endpoints, tls: endpoints.tls.load()?, partial, failures: Vec::new(), given_up: Vec::new() };
+    let mut ask = |nodes: &[String], is_linearizable| runtime.block_on(download.ask_in_turn(nodes, is_linearizable));
+    let mut revision = ask(&given, true)?;
     // Without a survey, nothing says which node is the least stale.
     let mut members = given.clone();
-    if response.is_none()
+    if revision.is_none()
         && let Ok(survey) = connection.run(async |client| Ok(client.survey_once().await?))
     {
         members = Vec::from_iter(survey.members().into_iter().map(|(base, _)| base.clone()));
         let unasked = Vec::from_iter(members.iter().filter(|base| !given.contains(base)).cloned());
         if survey.staleness().is_none() {
-            response = ask(&unasked, true)?;
+            revision = ask(&unasked, true)?;
         }
     }
-    if response.is_none() {
-        response = ask(&members, false)?;
+    if revision.is_none() {
+        revision = ask(&members, false)?;
     }
-
-    // A refusal says more than a node that is away.
-    let failure = failures.into_iter().max_by_key(|failure| failure.exit_code == REFUSED);
-    let response = response.ok_or_else(|| failure.unwrap_or_else(|| Failure::invalid("no address")))?;
-    runtime.block_on(write(response, partial))
+    // Any other failure says more than a node that is away.
+    let failure = download.failures.into_iter().max_by_key(|failure| failure.exit_code != UNAVAILABLE);
+    revision.ok_or_else(|| failure.unwrap_or_else(|| Failure::invalid("no address")))
 }
 
-/// Asks one node after the other, until one begins to send a backup.
-async fn first_backup(
-    nodes: &[String],
-    is_linearizable: bool,
-    endpoints: &Endpoints,
-    failures: &mut Vec<Failure>,
-) -> Result<Option<Response<Incoming>>, Failure> {
-    let tls = endpoints.tls.load()?;
-    for base in nodes {
-        match request_from(base, is_linearizable, endpoints, tls.as_ref()).await {
-            Ok(response) if response.status() == 200 => {
-                if !is_linearizable {
-                    output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
-                }
-                return Ok(Some(response));
+/// The attempts to get one backup.
+struct Download<'a> {
+    endpoints: &'a Endpoints,
+    tls: Option<ClientTls>,
+    partial: &'a PartialFile,
+    failures: Vec<Failure>,
+    /// The nodes that did not respond, or did not finish. They are not asked again.
+    given_up: Vec<String>,
+}
+
+/// How a transfer has ended.
+enum Transfer {
+    Complete { revision: String },
+    Interrupted { why: String },
+}
+
+impl Download<'_> {
+    /// Asks one node after the other, until one has sent a whole backup. Returns its revision.
+    async fn ask_in_turn(&mut self, nodes: &[String], is_linearizable: bool) -> Result<Option<String>, Failure> {
+        for base in nodes {
+            if self.given_up.contains(base) {
+                continue;
             }
+            let Some(response) = self.begin(base, is_linearizable).await? else { continue };
+            if !is_linearizable {
+                output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
+            }
+            match write(response, self.partial).await? {
+                Transfer::Complete { revision } => return Ok(Some(revision)),
+                Transfer::Interrupted { why } => {
+                    output::remark(&format!("warning: {base} did not finish its backup: looking for another node"));
+                    self.give_up(base, interrupted(&why));
+                    self.partial.clear()?;
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// The response of a node that begins to send a backup.
+    async fn begin(&mut self, base: &str, is_linearizable: bool) -> Result<Option<Response<Incoming>>, Failure> {
+        match request_from(base, is_linearizable, self.endpoints, self.tls.as_ref()).await {
+            Ok(response) if response.status() == 200 => return Ok(Some(response)),
             // A stale node may still accept a key that was revoked.
             Ok(response) if matches!(response.status().as_u16(), 401 | 403) => {
                 return Err(refusal(&format!("{base}{PATH}"), response).await);
             }
-            Ok(response) => failures.push(refusal(&format!("{base}{PATH}"), response).await),
-            Err(failure) => failures.push(failure),
+            Ok(response) => self.failures.push(refusal(&format!("{base}{PATH}"), response).await),
+            Err(failure) => self.give_up(base, failure),
         }
+        Ok(None)
     }
-    Ok(None)
+
+    fn give_up(&mut self, base: &str, failure: Failure) {
+        self.given_up.push(base.to_owned());
+        self.failures.push(failure);
+    }
 }
 
 async fn request_from(
@@ -205,8 +234,8 @@ async fn request_from(
     })
 }
 
-/// Writes the backup to the file. Returns the revision that the node announced.
-async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Result<String, Failure> {
+/// Writes the backup to the file. Fails if the file cannot be written.
+async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Result<Transfer, Failure> {
     let revision = response.headers().get("x-confman-version").and_then(|value| value.to_str().ok());
     let revision = revision.unwrap_or_default().to_owned();
     if let Some(warning) = response.headers().get("x-confman-warning") {
@@ -215,7 +244,7 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
     let (mut out, mut bytes, mut progress) = (&partial.file, 0, Progress::of("KiB received", None));
     loop {
         match tokio::time::timeout(IDLE_TIMEOUT, response.body_mut().frame()).await {
-            Ok(None) => return Ok(revision),
+            Ok(None) => return Ok(Transfer::Complete { revision }),
             Ok(Some(Ok(frame))) => {
                 let data = frame.into_data().unwrap_or_default();
                 out.write_all(&data).map_err(|error| partial.failed(error))?;
@@ -223,13 +252,13 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
                 crate::real::write_back::after(out, data.len(), bytes as u64).map_err(|error| partial.failed(error))?;
                 progress.show(bytes >> 10);
             }
-            Ok(Some(Err(error))) => return Err(interrupted(&error)),
-            Err(_) => return Err(interrupted(&format_args!("no data for {} s", IDLE_TIMEOUT.as_secs()))),
+            Ok(Some(Err(error))) => return Ok(Transfer::Interrupted { why: error.to_string() }),
+            Err(_) => return Ok(Transfer::Interrupted { why: format!("no data for {} s", IDLE_TIMEOUT.as_secs()) }),
         }
     }
 }
 
-fn interrupted(why: &dyn std::fmt::Display) -> Failure {
+fn interrupted(why: &str) -> Failure {
     Failure::failed(format!("the transfer was interrupted: {why}"))
         .advise("No file was written. Try again, or use another node")
 }
@@ -268,6 +297,10 @@ impl PartialFile {
             })?;
         let (file, path) = created.into_parts();
         Ok(PartialFile { path, file })
+    }
+
+    fn clear(&self) -> Result<(), Failure> {
+        self.file.set_len(0).and_then(|()| (&self.file).rewind()).map_err(|error| self.failed(error))
     }
 
     fn failed(&self, error: io::Error) -> Failure {
