@@ -7,7 +7,7 @@ use crate::api::{LeaderRequest, OnFollower};
 use crate::base::RequestId;
 use crate::base::limits::limits;
 use crate::model::latest::{Op, Write};
-use crate::model::{Action, ClusterEvent, Key};
+use crate::model::{Action, ClusterEvent, Key, Resource};
 
 limits! {
     /// How long a request waits for its audit event. Operators must be able to work while the cluster cannot write.
@@ -28,10 +28,10 @@ impl ApiHandle {
         let host = &self.shared.host;
         let (sender, result) = tokio::sync::oneshot::channel();
         let api = self.clone();
-        host.spawn("cluster-event", async move { drop(sender.send(api.write(request).await)) });
+        host.spawn("cluster-event", async move { drop(sender.send(api.write_event(request).await)) });
         let why = match host.until(host.clock.now().after(RECORD_WAIT_MAX.get()), result).await {
-            Some(Ok(Ok(_))) => return,
-            Some(Ok(Err(error))) => error.to_string(),
+            Some(Ok(Ok(()))) => return,
+            Some(Ok(Err(why))) => why,
             Some(Err(_)) | None => "the cluster has not written it yet".to_owned(),
         };
         tracing::warn!(
@@ -43,5 +43,14 @@ impl ApiHandle {
             why,
             "the audit log may lack this event"
         );
+    }
+
+    async fn write_event(&self, request: LeaderRequest<Write>) -> Result<(), String> {
+        // An older leader does not refuse a kind of resource that it does not know. It would commit the event, and only
+        // the newer nodes would add it to their audit log.
+        if !self.has_level(ClusterEvent::KIND.level).await.map_err(|error| error.to_string())? {
+            return Err("the upgrade of the cluster is not finished".to_owned());
+        }
+        self.write(request).await.map(drop).map_err(|error| error.to_string())
     }
 }

@@ -95,6 +95,10 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
         let expected = [format!("node-{first}/report.json"), format!("node-{leader}/cluster.json")];
         files.such_that(|files| expected.iter().all(|file| files.contains(file)))
     });
+    // The old leader must not get the audit event of this backup: the states would differ at the end.
+    let folder = tempfile::tempdir().expect("a folder");
+    crate::backup::take(cluster, first, &folder.path().join("backup"));
+    cluster.node(first).wait_log("the audit log may lack this event");
     ask(cluster, first, "POST", "leader", Some(&json!({ "node": first }))).expect(200);
 
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|id| *id != first).collect();
