@@ -27,8 +27,8 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
 const DISK_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many requests may wait for an unknown key. While the provider is slow, anybody can send such requests.
 const WAITING_MAX: usize = 16;
-/// How long a failed attempt is reported. Each token causes a new one.
-const REPORTED_FOR: Duration = Duration::from_secs(60);
+/// How often a node that lacks keys asks again by itself, so that its warning ends without a token.
+const RECHECK_AFTER: Duration = Duration::from_secs(60);
 const UNPUBLISHED_MAX: usize = 64;
 
 /// Kubernetes refuses to send its keys as `application/json`.
@@ -47,8 +47,8 @@ struct Inner {
     /// One task at a time makes an attempt to fetch them.
     attempts: Mutex<Attempts>,
     waiting: Semaphore,
-    /// When and why the last attempt has failed, while no keys are known.
-    failure: Arc<RwLock<Option<(Monotonic, String)>>>,
+    /// Why the keys cannot be fetched, from when none are known or a token needs another one, until an attempt succeeds.
+    lack: Arc<RwLock<Option<String>>>,
 }
 
 #[derive(Default)]
@@ -57,6 +57,8 @@ struct Attempts {
     tried_at: Option<Monotonic>,
     /// When the last successful one began.
     fetched_at: Option<Monotonic>,
+    /// Why the last one has failed.
+    failure: Option<String>,
     /// Hashes of the latest key ids that the provider did not have, although it was asked after a token had named them.
     unpublished: VecDeque<[u8; 32]>,
 }
@@ -91,13 +93,18 @@ impl SigningKeys {
             token_endpoint: RwLock::default(),
             attempts: Mutex::default(),
             waiting: Semaphore::new(WAITING_MAX),
-            failure: Arc::default(),
+            lack: Arc::default(),
         });
         let (host, inner) = (host.clone(), Arc::downgrade(&keys));
         host.clone().spawn("oidc-keys", async move {
-            while let Some(inner) = inner.upgrade() {
-                drop(SigningKeys(inner).fetch_again().await);
-                host.sleep(REFRESH_AFTER).await;
+            let mut refresh_at = host.clock.now();
+            while let Some(keys) = inner.upgrade().map(SigningKeys) {
+                if host.clock.now() >= refresh_at || keys.is_lacking() {
+                    drop(keys.fetch_again().await);
+                    refresh_at = host.clock.now().after(REFRESH_AFTER);
+                }
+                drop(keys);
+                host.sleep(RECHECK_AFTER).await;
             }
         });
         SigningKeys(keys)
@@ -124,6 +131,7 @@ impl SigningKeys {
             return Ok(());
         }
         if attempts.fetched_at.is_none_or(|at| at < asked_at) {
+            self.set_lack(attempts.failure.clone());
             return Err(TokenError::NoKeys);
         }
         attempts.unpublished.truncate(UNPUBLISHED_MAX - 1);
@@ -131,18 +139,25 @@ impl SigningKeys {
         Ok(())
     }
 
-    /// Reports a node that refuses all tokens of the provider.
+    /// Reports a node that refuses tokens because it cannot fetch their keys.
     pub fn register(&self, metrics: &Metrics) {
-        let failure = self.0.failure.clone();
-        let clock = self.0.host.clock.clone();
+        let lack = self.0.lack.clone();
         metrics.register_check(move || {
-            let (at, why) = failure.read().expect("no holder of this lock can panic").clone()?;
+            let why = lack.read().expect("no holder of this lock can panic").clone()?;
             let detail = format!(
-                "has no keys of an identity provider, and refuses its tokens: {why}. Check the provider, and the \
-                 resolver, the authority and the token file of this node"
+                "cannot fetch the keys of an identity provider, and refuses the tokens that need them: {why}. Check \
+                 the provider, and the resolver, the authority and the token file of this node"
             );
-            (clock.now().since(at) < REPORTED_FOR).then(|| Trouble::new("issuer-keys-missing", detail))
+            Some(Trouble::new("issuer-keys-missing", detail))
         });
+    }
+
+    fn is_lacking(&self) -> bool {
+        self.0.lack.read().expect("no holder of this lock can panic").is_some()
+    }
+
+    fn set_lack(&self, why: Option<String>) {
+        *self.0.lack.write().expect("no holder of this lock can panic") = why;
     }
 
     pub fn token_endpoint(&self) -> Option<String> {
@@ -170,10 +185,10 @@ impl SigningKeys {
         }
         attempts.tried_at = Some(now);
         let fetched = self.fetch().await;
-        *self.0.failure.write().expect("no holder of this lock can panic") = match (&fetched, self.known()) {
-            (Err(why), None) => Some((now, why.clone())),
-            _ => None,
-        };
+        attempts.failure = fetched.as_ref().err().cloned();
+        if self.known().is_none() || self.is_lacking() {
+            self.set_lack(attempts.failure.clone());
+        }
         match fetched {
             Ok(keys) => {
                 tracing::debug!(keys = keys.len(), "fetched the keys of the identity provider");

@@ -120,6 +120,29 @@ async fn new_keys_are_fetched_when_they_are_used() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_key_that_cannot_be_fetched_is_reported_until_the_provider_is_back() {
+    let (_fake, provider, node) = start();
+    let metrics = crate::metrics::Metrics::default();
+    let node = node.reporting_to(&metrics);
+    let kinds = || Vec::from_iter(metrics.troubles().into_iter().map(|trouble| trouble.kind));
+    let token = || provider.token(&claims("ann", &["ops"], NOW + 6_000));
+    assert!(verify(&node, &token()).await.is_ok());
+
+    provider.set_down(true);
+    tokio::time::sleep(Duration::from_secs(700)).await;
+    assert!(kinds().is_empty(), "the known keys are enough");
+
+    provider.change_key();
+    assert_eq!(verify(&node, &token()).await, Err(TokenError::NoKeys));
+    tokio::time::sleep(Duration::from_secs(200)).await;
+    assert_eq!(kinds(), ["issuer-keys-missing"]);
+
+    provider.set_down(false);
+    tokio::time::sleep(Duration::from_secs(61)).await;
+    assert!(kinds().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn keys_come_only_from_the_issuer_and_over_https() {
     for discovery in [
         json!({"issuer": "https://other.test", "jwks_uri": "https://keys.test/all?x=1"}),

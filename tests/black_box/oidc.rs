@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::support::browser::read_request;
 use crate::support::node::signal;
-use crate::support::{Cluster, confman, entry_url, printed};
+use crate::support::{Cluster, SuchThat, confman, entry_url, printed, wait_for};
 
 pub struct Provider {
     pub issuer: String,
@@ -97,6 +97,26 @@ fn a_token_works_on_all_nodes() {
 }
 
 #[test]
+fn a_leader_that_cannot_fetch_the_keys_hands_over() {
+    let provider = Provider::with(8, "Bearer right");
+    let settings = format!(
+        "[[auth.issuers]]\nname = \"pods\"\nissuer = {:?}\naudience = \"confman\"\ntokenFile = \"token\"\n\
+         [[auth.issuers.grants]]\nclaim = \"sub\"\nvalue = \"ann\"\nrole = \"writer\"\n",
+        provider.issuer
+    );
+    let mut cluster = Cluster::prepare(3, &settings);
+    // Node 1 is the first leader.
+    for (id, token) in [(1, "wrong"), (2, "right"), (3, "right")] {
+        std::fs::write(cluster.node(id).config.with_file_name("token"), token).expect("a file");
+    }
+    let cluster = cluster.run_all();
+    let leader = wait_for("another leader", || cluster.leader()?.such_that(|leader| *leader != 1));
+    let url = entry_url(cluster.url(leader), "app", "k");
+    let token = provider.token("payments", 600);
+    wait_for("a write", || cluster.http.put(&url, Some(&token), r#"{"value":"v"}"#)?.with_status(&[200, 201]));
+}
+
+#[test]
 fn the_provider_is_reached_through_the_proxy_of_the_environment() {
     let proxy = TcpListener::bind("127.0.0.1:0").expect("a port");
     let issuer = TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("an address");
@@ -107,8 +127,7 @@ fn the_provider_is_reached_through_the_proxy_of_the_environment() {
     command.env("HTTPS_PROXY", format!("http://user:pass@{}", proxy.local_addr().expect("an address")));
     cluster.node(1).run_command(command);
     proxy.set_nonblocking(true).expect("a socket");
-    let (mut stream, _) =
-        crate::support::wait_for("the node to connect", || proxy.accept().map_err(|error| error.to_string()));
+    let (mut stream, _) = wait_for("the node to connect", || proxy.accept().map_err(|error| error.to_string()));
     let (head, _) = read_request(&mut stream).expect("a request");
     assert!(head.starts_with(&format!("CONNECT {issuer} ")) && head.contains("Basic dXNlcjpwYXNz"), "{head}");
     stream.write_all(b"HTTP/1.1 200 OK\r\n\r\n").expect("it waits");

@@ -107,7 +107,7 @@ fn sighup_reloads_keys_and_log_level() {
     assert_eq!((status(&cluster, READER), status(&cluster, "another-key-of-the-black-box-tests")), (401, 404));
     let log = cluster.node(1).wait_log("these changed settings need a restart");
     assert!(log.contains("\"settings\":\"dataDir\""), "settings that need a restart are named: {log}");
-        cluster.node(1).wait_log("\"level\":\"DEBUG\"");
+    cluster.node(1).wait_log("\"level\":\"DEBUG\"");
 
     reload(&mut cluster, &before.replace("role =", "rule ="), "nothing was changed");
     assert!(cluster.nodes[0].log_text().contains("did you mean `role`?"), "{}", cluster.nodes[0].log_text());
@@ -124,7 +124,7 @@ fn the_log_contains_no_secrets_and_no_values() {
     let bearer = format!("Bearer {ADMIN}");
     let body = format!("{{\"value\":\"{value}\"}}");
     cluster.http.send("PUT", &url, &[("Authorization", &bearer)], Some(&body)).expect("an answer").expect(200);
-        for node in &mut cluster.nodes {
+    for node in &mut cluster.nodes {
         node.stop();
         let log = node.log_text();
         for secret in [value, ADMIN, "secret-of-the-black-box-tests"] {

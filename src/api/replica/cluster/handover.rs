@@ -1,5 +1,6 @@
 //! A leader that commits well may still fail the clients of all nodes. Followers redirect writes to its HTTP port, and
-//! it needs the master key for secrets, timers and hooks. It then hands over to a voter that is better off.
+//! it verifies their tokens. It needs the master key for secrets, timers and hooks. If it lacks one of these, it hands
+//! over to a voter that is better off.
 //!
 //! The leadership only moves to a smaller handicap, so a fault of all nodes does not keep it moving.
 
@@ -20,6 +21,8 @@ limits! {
 /// The worst one is the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 enum Handicap {
+    #[error("this node cannot fetch the keys of an identity provider")]
+    IssuerUnreachable,
     #[error("this node lacks the master key")]
     NoMasterKey,
     #[error("clients cannot connect to this node")]
@@ -31,7 +34,10 @@ impl Handicap {
         if has_trouble(health, &["port-dead", "descriptors-exhausted"]) {
             return Some(Handicap::NoClients);
         }
-        health.missing_key.as_ref().map(|_| Handicap::NoMasterKey)
+        if health.missing_key.is_some() {
+            return Some(Handicap::NoMasterKey);
+        }
+        has_trouble(health, &["issuer-keys-missing"]).then_some(Handicap::IssuerUnreachable)
     }
 }
 
