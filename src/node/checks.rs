@@ -26,7 +26,8 @@ limits! {
     PROBE_PAUSE: Duration = Duration::from_secs(3);
 }
 
-const CHECK_DISK: &str = "Check the disk, and what else uses it (iostat -x, dmesg). If it is broken, replace the node";
+const CHECK_DISK: &str = "Check the disk, and what else uses it (iostat -x, dmesg). If the node leads, use \
+                          `confman cluster transfer`. If the disk is broken, replace the node";
 
 pub(super) struct Checks {
     host: Host,
@@ -65,7 +66,7 @@ impl Checks {
 
     fn of_storage(&self) -> Vec<Trouble> {
         let status = self.raft.subscribe().borrow().clone();
-        // The log and the store may wait for space, which is no fault of their own.
+        // On a full disk, the log and the store wait for space, so their times mean nothing.
         if status.storage_full {
             let detail = format!(
                 "has a full disk: {} MiB are free, which is less than storage.reserveBytes. It refuses writes while it \

@@ -78,7 +78,7 @@ impl Survey {
             {
                 let detail = format!(
                     "node {node} responds to other nodes, but does not serve this client ({error}). Check its http.url, \
-                     its certificate, the firewall, and its log"
+                     its certificate, its [auth] settings, the firewall, and its log"
                 );
                 warnings.push(Warning::new("no-service", [node], detail));
             }

@@ -119,11 +119,14 @@ impl Model {
             let differs = self.nodes.values().any(|it| setting(it) != setting(&self.nodes[&1]));
             if differs { NODES.to_vec() } else { Vec::new() }
         };
+        let has_odd_keys = |node: &u64| {
+            self.nodes.values().filter(|it| it.has_more_api_keys == self.nodes[node].has_more_api_keys).count() == 1
+        };
         let mut clocks = NODES.map(|node| self.nodes[&node].clock_s);
         clocks.sort_unstable();
         let wrong = Vec::from_iter(NODES.into_iter().filter(|node| self.nodes[node].clock_s.abs_diff(clocks[1]) > 60));
         [
-            ("api-keys-differ", differ(|it| it.has_more_api_keys)),
+            ("api-keys-differ", NODES.into_iter().filter(has_odd_keys).collect()),
             ("history-differs", differ(|it| it.has_more_history)),
             ("clocks-differ", if wrong.len() > 1 { NODES.to_vec() } else { wrong }),
         ]

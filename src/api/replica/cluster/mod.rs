@@ -457,6 +457,7 @@ fn damaged(members: &[MemberView]) -> Vec<Alarm> {
 }
 
 /// One alarm that names all nodes that responded. Only the operator knows which set of keys is correct.
+/// Names the nodes that differ from a majority, or all if there is none.
 fn key_sets_that_differ(members: &[MemberView]) -> Option<Alarm> {
     let mut by_set: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
     for member in members {
@@ -467,6 +468,7 @@ fn key_sets_that_differ(members: &[MemberView]) -> Option<Alarm> {
     if by_set.len() < 2 {
         return None;
     }
+    by_set.retain(|_, nodes| nodes.len() <= members.len() / 2);
     let mut nodes: Vec<NodeId> = by_set.into_values().flatten().collect();
     nodes.sort();
     let detail = "not all nodes accept the same API keys and tokens: give all nodes the same [auth] settings and send them \

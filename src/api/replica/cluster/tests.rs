@@ -68,6 +68,8 @@ fn different_key_sets_are_noticed_among_those_who_answer() {
     let differ = [view(1, Ok(report(None, 0, 4))), view(2, Ok(report(None, 0, 3)))];
     let alarm = key_sets_that_differ(&differ).expect("an alarm");
     assert_eq!(alarm.nodes, vec![NodeId(1), NodeId(2)]);
+    let one_differs = [(1, 4), (2, 3), (3, 4)].map(|(node, key_set)| view(node, Ok(report(None, 0, key_set))));
+    assert_eq!(key_sets_that_differ(&one_differs).expect("an alarm").nodes, [NodeId(2)]);
 }
 
 #[test]
