@@ -90,6 +90,8 @@ class Examination:
         nodes = sorted(self.cluster.shape.nodes, key=lambda node: node not in sick)
 
         async def obstacle() -> str | None:
+            for node in sick:
+                self.cluster.machines[node].fill_disk()
             status = await self.cluster.status(host, nodes)
             wrong = status if isinstance(status, str) else next(health.diagnosis(status, sick), None)
             if wrong:

@@ -72,13 +72,18 @@ class Machine:
             stderr=self.output,
         )
 
+    def fill_disk(self) -> None:
+        """Takes all but the free space of the ailment, also what the node has freed since."""
+        if not self.ailment or self.ailment.free_bytes is None:
+            return
+        # The kernel refuses a size below the use, which may just have grown.
+        while not self.resize(shutil.disk_usage(self.disk).used + self.ailment.free_bytes):
+            pass
+
     def afflict(self, ailment: Ailment, process: subprocess.Popen[bytes]) -> None:
         self.ailment = ailment
         self.turn(ailment.knobs)
-        if ailment.free_bytes is not None:
-            # The kernel refuses a size below the use, which may just have grown.
-            while not self.resize(shutil.disk_usage(self.disk).used + ailment.free_bytes):
-                pass
+        self.fill_disk()
         if ailment.descriptors_max is not None:
             limit_descriptors(process.pid, ailment.descriptors_max)
         if ailment.stalls_log_reader:
