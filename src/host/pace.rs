@@ -50,7 +50,7 @@ impl Pace {
         now.since(self.lock().running_since.unwrap_or(now))
     }
 
-        /// The time of the last complete call, however long ago. Zero if there was none.
+    /// The time of the last complete call, however long ago. Zero if there was none.
     pub fn last(&self) -> Duration {
         self.lock().times.front().copied().unwrap_or_default()
     }

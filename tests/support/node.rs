@@ -90,7 +90,7 @@ impl Node {
         Some(status)
     }
 
-        /// The log so far. No response waits for its lines, so wait for a line that you expect, or stop the node first.
+    /// The log so far. No response waits for its lines, so wait for a line that you expect, or stop the node first.
     pub fn log_text(&self) -> String {
         fs::read_to_string(&self.log).unwrap_or_default()
     }

@@ -5,9 +5,10 @@ import shutil
 import time
 from typing import Any
 
+from ..cluster import ADMIN
 from ..processes import until
 from ..proxy import Proxy
-from ..trial import Trial, scenario, size_of
+from ..trial import SECRET, Trial, scenario, size_of
 
 
 @scenario()
@@ -144,3 +145,17 @@ async def processes_spread_and_return_to_their_nodes(t: Trial) -> None:
     await client.has(3)
     t.fault(None)
     await until("the return", minutes_later, lambda node: node == home)
+
+
+@scenario("sdk")
+async def load_leaves_a_node_without_the_master_key(t: Trial) -> None:
+    await t.own_cluster(3)
+    await t.set("password", SECRET, secret=True)
+    t.use_key(ADMIN)
+    sick = t.cluster.hosts[0]
+    await t.cluster.kill(sick)
+    (t.path / "master.key").unlink()
+    await t.cluster.start(sick)
+    # The first node that a client asks is a random one.
+    for _ in range(8):
+        assert (await t.value(load=True))["password"] == SECRET

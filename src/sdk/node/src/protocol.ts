@@ -78,10 +78,18 @@ export async function readList(link: Link, selection: Selection, query: Query): 
     const response = await link.request(pathOf("config", selection, { ...query, limit: "1000" }));
     const body = bodyOf(response);
     const page = updateOf(link, selection, response, body, true);
+    if (body.withheld?.[0]) await requireMasterKey(link, selection, body.withheld[0]);
     entries.push(...page.entries);
     if (page.problem || !body.pagination?.nextCursor) return { ...page, entries };
     query = { cursor: body.pagination.nextCursor };
   }
+}
+
+/** Fails if the node cannot decrypt a withheld secret. A list does not say why it withholds one, but a file does. */
+async function requireMasterKey(link: Link, selection: Selection, key: string): Promise<void> {
+  const response = await link.request(pathOf("config", { ...selection, prefix: key }, { format: "json" }));
+  const { type, detail = "" } = bodyOf(response);
+  if (type === `${PROBLEM_BASE}secret-unavailable`) throw new ConfmanError("unavailable", `${link.address}: ${detail}`);
 }
 
 export function pathOf(route: string, { namespace, prefix, own, resolve }: Selection, query: Query): string {

@@ -1,6 +1,6 @@
 """The two ways to read, the poll and the list, and what their responses mean."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Literal, NotRequired, TypedDict
 from urllib.parse import quote, urlencode
 
@@ -75,10 +75,19 @@ def read_list(link: Link, selection: Selection, query: Query, idle_s: float) -> 
     while True:
         response = link.request(path("config", selection, {**query, "limit": "1000"}), None, idle_s)
         page = update_of(link, selection, response, is_about_entries=True)
+        if withheld := response.body.get("withheld"):
+            require_master_key(link, selection, withheld[0], idle_s)
         entries += page.entries
         if page.problem or not response.body["pagination"]["hasMore"]:
             return Update(entries, page.revision, problem=page.problem)
         query = {"cursor": response.body["pagination"]["nextCursor"]}
+
+
+def require_master_key(link: Link, selection: Selection, key: str, idle_s: float) -> None:
+    """Fails if the node cannot decrypt a withheld secret. A list does not say why it withholds one, but a file does."""
+    body = link.request(path("config", replace(selection, prefix=key), {"format": "json"}), None, idle_s).body
+    if body.get("type") == f"{PROBLEM_BASE}secret-unavailable":
+        raise ConfmanError("unavailable", f"{link.address}: {body.get('detail')}")
 
 
 def path(route: str, selection: Selection, query: Query) -> str:
