@@ -22,7 +22,7 @@ fn look(name: &str, trace: &str) -> Option<Value> {
     let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}.html", std::process::id()));
     let mut html = Vec::new();
     explain(trace.as_bytes(), &mut html).unwrap();
-    let counter = format!("<script>{}</script><script>", include_str!("work.js"));
+    let counter = format!("<script>{}</script><script>", include_str!("../../../../src/console/tests/count-work.mjs"));
     let html = String::from_utf8(html).unwrap().replacen("<script>", &counter, 1);
     std::fs::write(&page, html).unwrap();
     let seen = browser::look(&browser, &page);

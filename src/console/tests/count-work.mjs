@@ -1,4 +1,5 @@
-// Counts the work of a page, and adds the counts to the result of its check. Unlike times, they are the same on each machine.
+// Counts the work of a page of the simulator, and adds the counts to the result of its check. Unlike times, they are the
+// same on each machine. sim-tests/tests/all/explain uses this file, which is here for the linter.
 {
   const work = { canvasCallsMax: 0, elementsCreated: 0, itemsVisited: 0 };
 
