@@ -97,9 +97,7 @@ fn every_read_of_state_sees_the_version_that_it_names() {
         });
         let reached = rest.send(&format!("GET {path}"), &[ADMIN, "X-Confman-Min-Version: 5:3"], "");
         assert_eq!((reached.status.as_u16(), reached.header("x-confman-version")), (200, Some("5:3")), "{path}");
-        // This node has no leader to write the audit event of a backup.
-        let audit_wait_ms = if path == "/api/v1/backup" { 1000 } else { 0 };
-        assert_eq!(rest.world.elapsed(), Duration::from_millis(400 + audit_wait_ms), "{path}");
+        assert_eq!(rest.world.elapsed(), Duration::from_millis(400), "{path}");
     }
 }
 
