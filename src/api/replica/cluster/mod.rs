@@ -456,8 +456,7 @@ fn damaged(members: &[MemberView]) -> Vec<Alarm> {
     alarms
 }
 
-/// One alarm that names all nodes that responded. Only the operator knows which set of keys is correct.
-/// Names the nodes that differ from a majority, or all if there is none.
+/// The alarm names the nodes that differ from a majority. Without a majority, it names all nodes that responded.
 fn key_sets_that_differ(members: &[MemberView]) -> Option<Alarm> {
     let mut by_set: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
     for member in members {
