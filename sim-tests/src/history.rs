@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use axum::http::{Response, StatusCode};
 use bytes::Bytes;
-use confman::base::{GroupId, LogId};
+use confman::base::{GroupId, LogId, WallTime};
 use flate2::bufread::GzDecoder;
 use serde_json::{Value, json};
 
 use crate::laws::Laws;
 use crate::laws::applications::Late;
-use crate::model::{Life, Op, Request, Write};
+use crate::lookup::Lookup;
+use crate::model::{Credential, Life, Op, Read, Request, Write, is_token};
 use crate::runtime::elapsed;
 
 /// One request to one node.
@@ -55,6 +56,8 @@ struct Inner {
     not_executed: Vec<String>,
     lives: Vec<Life>,
     late: Option<Late>,
+    /// The credential that has got each ticket.
+    tickets: Lookup<String, Credential>,
 }
 
 impl History {
@@ -68,11 +71,14 @@ impl History {
     }
 
     /// Returns the number of the exchange.
-    pub fn add(&self, exchange: Exchange) -> usize {
+    pub fn add(&self, mut exchange: Exchange) -> usize {
         if exchange.request.op == Op::Write(Write::RotateKeyring) {
             self.laws.rotation_asked();
         }
-        let exchanges = &mut self.lock().exchanges;
+        let Inner { exchanges, tickets, .. } = &mut *self.lock();
+        if let Some(holder) = exchange.request.ticket.as_ref().and_then(|ticket| tickets.get(ticket)) {
+            exchange.request.credential = holder.clone();
+        }
         exchanges.push(exchange);
         exchanges.len() - 1
     }
@@ -83,9 +89,23 @@ impl History {
         exchange.response = Some((elapsed(), response.clone()));
         let is_acknowledged =
             exchange.request.op.is_write() && !exchange.request.is_dry_run && response.status().is_success();
+        if exchange.request.op == Op::Read(Read::Ticket)
+            && let Some(ticket) = Answered::of(0, response).body["ticket"].as_str()
+        {
+            let holder = exchange.request.credential.clone();
+            inner.tickets.insert(ticket.to_owned(), holder);
+        }
         if let Some(revision) = version_of(response).filter(|_| is_acknowledged) {
             inner.acknowledged.push(revision);
             self.laws.acknowledged(revision);
+        }
+    }
+
+    /// Reads the clock of the node of an exchange, if that decides about its token.
+    pub fn add_clock(&self, number: usize, wall: impl FnOnce() -> WallTime) {
+        let request = &mut self.lock().exchanges[number].request;
+        if matches!(&request.credential, Credential::Secret(text) if is_token(text)) {
+            request.clocks.push(wall());
         }
     }
 

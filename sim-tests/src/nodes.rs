@@ -9,7 +9,7 @@ use bytes::Bytes;
 use confman::api::Groups;
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use confman::config::{ApiKey, Interfaces, NodeConfig};
-use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
+use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
 use confman::http::Entrance;
 use confman::keys::{Space, StateView, changes, namespace_changes, resources};
 use confman::metrics::Metrics;
@@ -26,7 +26,7 @@ use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
-use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode};
+use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, Outside, SimNode};
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
@@ -53,7 +53,7 @@ impl NodeFactory for RealNodes {
     fn start(
         &self,
         host: Host,
-        receivers: Arc<dyn Receivers>,
+        outside: Outside,
         config: NodeConfig,
         schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
@@ -66,7 +66,8 @@ impl NodeFactory for RealNodes {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
-            let startup = startup.with_receivers(receivers).with_interfaces(interfaces);
+            let startup = startup.with_receivers(outside.receivers).with_interfaces(interfaces);
+            let startup = startup.with_identity_provider(outside.issuer);
             let startup = startup.with_master_keys(master_keys(&[0]));
             entrance.send(startup.service()).ok();
             let node =

@@ -20,6 +20,7 @@ use crate::coverage;
 use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::entropy::SimEntropy;
 use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
+use crate::host::issuer::Issuer;
 use crate::host::lifeline::SimLifeline;
 use crate::host::net::{Net, NetSettings, SimNet};
 use crate::host::points::Points;
@@ -99,6 +100,7 @@ pub struct World {
     pub points: Points,
     /// The receivers of hooks.
     pub inbox: Inbox,
+    pub issuer: Issuer,
     machines: Mutex<BTreeMap<u64, Machine>>,
     deaths: Mutex<Vec<Death>>,
     /// Each node that has made a group from the rows of group 0, with its log line.
@@ -137,6 +139,7 @@ impl World {
             net: Net::new(net, seed, trace.clone()),
             points: Points::default(),
             inbox: Inbox::new(seed),
+            issuer: Issuer::default(),
             trace,
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
             deaths: Mutex::default(),

@@ -2,10 +2,12 @@
 
 use axum::http::{Method, Request};
 use bytes::Bytes;
+use confman::host::Clock;
 
 use super::transport::{Reply, Seen};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::history::Exchange;
+use crate::host::clock::SimClock;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model;
 use crate::runtime::{cause, elapsed};
@@ -69,13 +71,21 @@ impl<'a> Attempt<'a> {
                 events: self.asked.into_iter().collect(),
             })
         });
+        self.read_clock();
         (self.request.clone(), self.number)
+    }
+
+    fn read_clock(&self) {
+        if let Some(number) = self.number {
+            self.cluster.history().add_clock(number, || SimClock::new(self.cluster.world().clock(self.node)).wall());
+        }
     }
 
     pub fn end(&mut self, reply: Option<&Reply>) {
         if self.asked.take().is_none() {
             return;
         }
+        self.read_clock();
         let (outcome, detail) = match reply {
             Some(Reply::Answer(response)) => {
                 let outcome = match response.status().as_u16() {

@@ -41,6 +41,8 @@ impl Looks {
             "createKey" | "rotateKey" | "revokeKey" => &["keys", "get", "watch"],
             "setPolicy" | "deletePolicy" => &["policy", "changes", "set"],
             "propose" | "edit" | "approve" | "reject" | "comment" | "confirm" | "setHook" | "deleteHook" => return,
+            "ticket" => &["watch"],
+            "skipMessage" | "rotateHook" => &["hook"],
             _ => OF_ENTRIES,
         };
         let name = Some((write.namespace.clone(), write.key.clone()));

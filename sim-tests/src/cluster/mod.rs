@@ -15,7 +15,7 @@ use confman::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
-use confman::host::{BoxFuture, Host, Receivers, Row, Span};
+use confman::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
 use confman::http::Entrance;
 use confman::raft::Member;
 use confman::secrets::MasterKeys;
@@ -25,6 +25,7 @@ use tokio::sync::oneshot;
 
 use crate::coverage::Point;
 use crate::history::History;
+use crate::host::issuer;
 use crate::host::net::FrameTap;
 use crate::laws::votes::VoteTap;
 use crate::runtime::cause::{Caused, aside};
@@ -73,6 +74,12 @@ pub trait SimNode: Send + Sync {
     fn reload_master_keys(&self, keys: MasterKeys);
 }
 
+/// The services that a node calls, besides other nodes.
+pub struct Outside {
+    pub receivers: Arc<dyn Receivers>,
+    pub issuer: Arc<dyn Transport>,
+}
+
 /// Starts the nodes of a cluster.
 pub trait NodeFactory: Send + Sync {
     /// Starts a node on this host. Fails with the reason if the node does not start. `entrance` gets what responds to
@@ -80,7 +87,7 @@ pub trait NodeFactory: Send + Sync {
     fn start(
         &self,
         host: Host,
-        receivers: Arc<dyn Receivers>,
+        outside: Outside,
         config: NodeConfig,
         schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
@@ -300,13 +307,8 @@ impl Cluster {
     pub fn boot(&self, node: u64) -> (Arc<Incarnation>, oneshot::Receiver<Entrance>) {
         let (process, host) = self.0.world.boot(node);
         let (opens, entrance) = oneshot::channel();
-        let starting = self.0.factory.start(
-            host,
-            self.0.world.inbox.line(&process),
-            self.node_config(node),
-            self.schedule(),
-            opens,
-        );
+        let outside = self.outside(&process, &host);
+        let starting = self.0.factory.start(host, outside, self.node_config(node), self.schedule(), opens);
         let (cluster, started) = (self.clone(), process.clone());
         process.tasks().spawn(Caused::new(async move {
             let process = started;
@@ -323,6 +325,15 @@ impl Cluster {
         (process, entrance)
     }
 
+    fn outside(&self, process: &Arc<Incarnation>, host: &Host) -> Outside {
+        let Inner { world, schedule, .. } = &*self.0;
+        let disturbed_ms = if schedule.is_undisturbed() { 0 } else { schedule.disturbed_ms };
+        Outside {
+            receivers: world.inbox.line(process, host.clock.clone()),
+            issuer: world.issuer.line(process, world.seed, Duration::from_millis(disturbed_ms)),
+        }
+    }
+
     /// Starts a node that is not part of this cluster, with changed settings of the member `like`. It runs on the
     /// machine [`COPIES`], and has the address of that machine.
     pub async fn start_stranger(
@@ -336,13 +347,8 @@ impl Cluster {
         (config.peer.listen, config.peer.address) = (address.clone(), address);
         change(&mut config);
         let (process, host) = self.0.world.boot(COPIES);
-        let starting = self.0.factory.start(
-            host,
-            self.0.world.inbox.line(&process),
-            config,
-            self.schedule(),
-            oneshot::channel().0,
-        );
+        let outside = self.outside(&process, &host);
+        let starting = self.0.factory.start(host, outside, config, self.schedule(), oneshot::channel().0);
         let starting = process.tasks().spawn(Caused::new(Guarded::new(starting)));
         starting.await.map_err(|error| error.to_string())?.map_err(|Panicked(what)| format!("{PANICKED}: {what}"))?
     }
@@ -509,7 +515,7 @@ impl Cluster {
                 per_second_max: 0,
             },
             monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..Default::default() },
-            oidc: None,
+            oidc: self.0.schedule.workload.shares.contains_key(&schedule::Share::Token).then(issuer::config),
             api_keys: vec![admin_key("simulated", ADMIN_KEY)],
         }
     }

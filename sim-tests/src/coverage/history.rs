@@ -32,6 +32,9 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         (.., "storage-full") => Point::RefusedStorageFull,
         (.., "quota-exceeded") => Point::QuotaExceeded,
         (.., "idempotency-mismatch") => Point::KeyOfAnotherRequest,
+        (.., "compacted") if told.body["erased"].is_string() => Point::AskedForErased,
+        (Op::Write(Write::SkipMessage(..)), 200, _) => Point::MessageSkipped,
+        (_, 200, _) if told.body["diff"][0]["erased"].is_array() => Point::ErasedInChange,
         (.., "compacted") => Point::AskedBelowTheFloor,
         (.., "version-unknown") => Point::VersionUnknown,
         (.., "change-required") => Point::ChangeRequired,
@@ -75,6 +78,18 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
     });
 }
 
+/// Reports the coverage points of tokens and tickets.
+pub fn of_credential(trace: &Trace, exchange: &Exchange, told: &Answered) {
+    let has_token = !exchange.request.clocks.is_empty();
+    let is_about_token = told.body["detail"].as_str().is_some_and(|detail| detail.contains("token"));
+    trace.sometimes(match (&exchange.request.ticket, told.status.as_u16()) {
+        (Some(ticket), 200) if !ticket.starts_with(&format!("{}.", told.node)) => Point::TicketOfAnotherNode,
+        (None, 200..300) if has_token => Point::TokenAccepted,
+        (None, 503) if is_about_token => Point::TokenWithoutKey,
+        _ => return,
+    });
+}
+
 /// Reports the coverage points of timers and hooks. `actions` are those of the audit log, each with its actor.
 pub fn of_reviews<'a>(trace: &Trace, actions: impl Iterator<Item = (&'a str, &'a str)>, messages: &[Message]) {
     for (action, _) in actions.filter(|(_, actor)| *actor == "confman") {
@@ -88,6 +103,12 @@ pub fn of_reviews<'a>(trace: &Trace, actions: impl Iterator<Item = (&'a str, &'a
     let mut accepted = BTreeSet::new();
     for message in messages.iter().filter(|message| message.is_accepted) {
         trace.count("messages of hooks accepted");
+        if message.part().is_some_and(|(number, count)| number == count) {
+            trace.sometimes(Point::MessageDivided);
+        }
+        if message.header("webhook-signature").contains(' ') {
+            trace.sometimes(Point::MessageSignedTwice);
+        }
         if !accepted.insert(&message.id) {
             trace.sometimes(Point::MessageRepeated);
         }

@@ -12,7 +12,7 @@ mod outcomes;
 pub mod sites;
 mod watcher;
 
-pub use history::{of_exchange, of_reviews};
+pub use history::{of_credential, of_exchange, of_reviews};
 pub use outcomes::{FaultSpan, Sort, number_of, of_outcome};
 pub use watcher::Watcher;
 
@@ -212,4 +212,20 @@ points! {
     MessageRepeated = "a hook repeated a message",
     /// A receiver refused a message of a group other than group 0.
     HookLaggedAfterSplit = "a hook lagged after a split",
+    /// A receiver accepted the last part of a revision.
+    MessageDivided = "a hook divided a message",
+    /// A receiver accepted a message with the signatures of two keys.
+    MessageSignedTwice = "a message had two signatures",
+    /// An admin gave up a message that had failed.
+    MessageSkipped = "a message of a hook was skipped",
+    /// A read or a rollback was refused, because it needed an erased value.
+    AskedForErased = "a request needed an erased value",
+    /// A change request had lost a value in an erasure.
+    ErasedInChange = "a change request showed an erased value",
+    /// A request with a token of the identity provider succeeded.
+    TokenAccepted = "a token was accepted",
+    /// A node could not verify a token, because it lacked the key.
+    TokenWithoutKey = "a node lacked the key of a token",
+    /// A watch with a ticket was admitted by another node than the one that gave the ticket.
+    TicketOfAnotherNode = "a node accepted the ticket of another one",
 }

@@ -1,38 +1,68 @@
 //! The receivers of hooks. They record each message when it arrives. While they are disturbed, they are down for
 //! seconds, refuse messages, respond late, and lose their responses.
+//!
+//! The path of a URL is `/{receiver}/{anything}`, or `/{receiver}/{limit}/{anything}` for a picky receiver. While that is
+//! disturbed, it refuses large messages and some others for good, and responds with many statuses.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use axum::http::{Request, Response};
+use axum::http::{HeaderMap, Method, Request, Response};
 use bytes::Bytes;
-use confman::base::LogId;
-use confman::host::{BoxFuture, Receivers};
+use confman::base::{LogId, WallTime};
+use confman::host::{BoxFuture, Clock, Receivers};
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
 use serde_json::Value;
+use time::OffsetDateTime;
 
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::{cause, elapsed, sleep};
 use crate::seed::stream;
 use crate::world::Incarnation;
 
-/// The only host that nodes may call. The first part of a path names a receiver there.
+/// The only host that nodes may call.
 pub const HOST: &str = "receiver.test";
+/// The limits of picky receivers, in bytes. Above `max` they respond with 413, and above `cut` they close the connection.
+pub const LIMITS: [&str; 6] = ["max-1200", "max-1200", "max-2500", "max-30000", "max-1000000", "cut-66000"];
 /// A receiver is up or down for whole periods of this length.
 const PERIOD: Duration = Duration::from_secs(3);
+/// A picky receiver never accepts one of this many messages.
+const POISONED_ONE_IN: u32 = 40;
 
 /// A request that has reached a receiver.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Message {
     pub node: u64,
+    /// The task of the node that has sent it.
+    pub task: u64,
     pub at: Duration,
+    /// The same time on the two clocks of the node.
+    pub local: Duration,
+    pub wall: WallTime,
+    pub method: Method,
     pub url: String,
+    pub headers: HeaderMap,
     /// The header `webhook-id`.
     pub id: String,
+    pub bytes: Bytes,
     pub body: Value,
     /// Whether the receiver has processed it. The node may not learn that.
     pub is_accepted: bool,
+    /// `None` if the node has not waited for it.
+    pub outcome: Option<Outcome>,
+}
+
+/// What a node has learned about a message.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Outcome {
+    /// On the monotonic clock of the node.
+    pub local: Duration,
+    /// `None` if the connection has failed.
+    pub status: Option<u16>,
+    /// The pause that `Retry-After` asks for.
+    pub pause: Duration,
 }
 
 /// All receivers of a run. Cheap to clone.
@@ -50,11 +80,15 @@ struct Inner {
 /// What a receiver does with a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
-    Accepted,
+    /// With the status.
+    Accepted(u16),
     Slow,
     Down,
-    Refused,
+    Refused(u16),
+    /// With `Retry-After` in seconds.
     Busy,
+    /// With `Retry-After` as a date.
+    Closed,
     /// It is accepted, and the connection breaks.
     Broken,
     /// It is accepted, and the node waits until its timeout.
@@ -65,6 +99,7 @@ enum Fate {
 struct Line {
     inbox: Inbox,
     process: Arc<Incarnation>,
+    clock: Arc<dyn Clock>,
 }
 
 pub fn is_allowed(url: &str) -> bool {
@@ -72,13 +107,41 @@ pub fn is_allowed(url: &str) -> bool {
 }
 
 impl Message {
+    /// The text for Slack names none.
     pub fn revision(&self) -> LogId {
         self.body["data"]["revision"].as_str().and_then(|text| text.parse().ok()).unwrap_or_default()
+    }
+
+    pub fn events(&self) -> &[Value] {
+        self.body["data"]["events"].as_array().map_or(&[], Vec::as_slice)
+    }
+
+    /// Its number and the number of all parts, if its revision is divided.
+    pub fn part(&self) -> Option<(u64, u64)> {
+        self.body["data"]["part"].as_u64().zip(self.body["data"]["parts"].as_u64())
+    }
+
+    /// Empty if it is missing.
+    pub fn header(&self, name: &str) -> &str {
+        self.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+    }
+
+    /// The status that the node has got.
+    pub fn status(&self) -> Option<u16> {
+        self.outcome?.status
+    }
+
+    /// Whether the node knows that it was accepted.
+    pub fn is_delivered(&self) -> bool {
+        matches!(self.status(), Some(200..300))
     }
 }
 
 impl fmt::Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some((number, count)) = self.part() {
+            write!(f, "part {number} of {count} of ")?;
+        }
         write!(f, "the message about {} from node {} at {:?}", self.revision(), self.node, self.at)
     }
 }
@@ -93,8 +156,8 @@ impl Inbox {
         self.0.lock().expect("no panic under this lock")
     }
 
-    pub fn line(&self, process: &Arc<Incarnation>) -> Arc<dyn Receivers> {
-        Arc::new(Line { inbox: self.clone(), process: process.clone() })
+    pub fn line(&self, process: &Arc<Incarnation>, clock: Arc<dyn Clock>) -> Arc<dyn Receivers> {
+        Arc::new(Line { inbox: self.clone(), process: process.clone(), clock })
     }
 
     /// 0 ends the disturbance.
@@ -107,20 +170,85 @@ impl Inbox {
         self.lock().messages.clone()
     }
 
-    fn draw(&self, receiver: &str) -> (Fate, Duration) {
-        let Inner { seed, rng, failing_percent, .. } = &mut *self.lock();
-        let period = format!("receivers/{receiver}/{}", elapsed().as_secs() / PERIOD.as_secs());
-        let fate = match rng.random_range(0..20) {
+    /// Returns the number of the message.
+    fn add(&self, message: Message) -> usize {
+        let messages = &mut self.lock().messages;
+        messages.push(message);
+        messages.len() - 1
+    }
+
+    /// The fate of a message, and the time until its response.
+    fn draw(&self, message: &Message) -> (Fate, Duration) {
+        let inner = &mut *self.lock();
+        let mut path = message.url.split('/').skip(3);
+        let period =
+            format!("receivers/{}/{}", path.next().unwrap_or_default(), elapsed().as_secs() / PERIOD.as_secs());
+        let Inner { seed, rng, failing_percent, .. } = inner;
+        let mut fate = match rng.random_range(0..20) {
             _ if stream(*seed, &period).random_ratio(*failing_percent, 100) => Fate::Down,
             // A hook sends dozens of messages in a second, and pauses after each failure.
-            _ if !rng.random_ratio(*failing_percent, 500) => Fate::Accepted,
+            _ if !rng.random_ratio(*failing_percent, 500) => Fate::Accepted(204),
             0..8 => Fate::Slow,
-            8..12 => Fate::Refused,
+            8..12 => Fate::Refused(500),
             12..14 => Fate::Busy,
             14..19 => Fate::Broken,
             _ => Fate::Unanswered,
         };
-        (fate, Duration::from_micros(rng.random_range(200..if fate == Fate::Slow { 1_500_000 } else { 4_000 })))
+        let takes = Duration::from_micros(rng.random_range(200..if fate == Fate::Slow { 1_500_000 } else { 4_000 }));
+        if let Some(limit) = path.next().filter(|limit| LIMITS.contains(limit))
+            && inner.failing_percent > 0
+        {
+            fate = inner.be_picky(fate, limit, message);
+        }
+        (fate, takes)
+    }
+}
+
+impl Inner {
+    fn be_picky(&mut self, usual: Fate, limit: &str, message: &Message) -> Fate {
+        let (how, bytes_max) = limit.split_once('-').expect("it is one of the limits");
+        let is_large = bytes_max.parse().is_ok_and(|bytes_max: usize| message.bytes.len() > bytes_max);
+        let is_poisoned = stream(self.seed, &format!("receivers/{}", message.id)).random_ratio(1, POISONED_ONE_IN);
+        let mut pick = |statuses: &[u16]| *statuses.choose(&mut self.rng).expect("there are choices");
+        match usual {
+            Fate::Down => Fate::Down,
+            _ if is_large && how == "cut" => Fate::Down,
+            _ if is_large => Fate::Refused(413),
+            _ if is_poisoned => Fate::Refused(400),
+            Fate::Accepted(_) => Fate::Accepted(pick(&[200, 200, 202, 204, 299])),
+            Fate::Refused(_) => Fate::Refused(pick(&[301, 307, 401, 404, 410, 502])),
+            Fate::Slow if self.rng.random_bool(0.5) => Fate::Closed,
+            _ => usual,
+        }
+    }
+}
+
+/// A time as HTTP writes it (RFC 9110, section 5.6.7).
+fn http_date(time: WallTime) -> String {
+    let time = OffsetDateTime::from_unix_timestamp(time.0 as i64 / 1_000).expect("no clock is that far ahead");
+    let (hour, minute, second) = time.to_hms();
+    let weekday = time.weekday().to_string();
+    let month = time.month().to_string();
+    format!("{weekday:.3}, {:02} {month:.3} {} {hour:02}:{minute:02}:{second:02} GMT", time.day(), time.year())
+}
+
+impl Line {
+    fn message(&self, request: Request<Bytes>) -> Message {
+        let (parts, bytes) = request.into_parts();
+        let message = Message {
+            node: self.process.node,
+            task: cause::task(),
+            at: elapsed(),
+            local: self.clock.now().0,
+            wall: self.clock.wall(),
+            method: parts.method,
+            url: parts.uri.to_string(),
+            headers: parts.headers,
+            body: serde_json::from_slice(&bytes).unwrap_or_default(),
+            bytes,
+            ..Message::default()
+        };
+        Message { id: message.header("webhook-id").to_owned(), ..message }
     }
 }
 
@@ -132,24 +260,28 @@ impl Receivers for Line {
 
     fn send(&self, request: Request<Bytes>) -> BoxFuture<'_, Result<Response<()>, String>> {
         Box::pin(async move {
-            let (fate, takes) = self.inbox.draw(request.uri().path().split('/').nth(1).unwrap_or_default());
-            let message = Message {
-                node: self.process.node,
-                at: elapsed(),
-                url: request.uri().to_string(),
-                id: request.headers().get("webhook-id").and_then(|id| id.to_str().ok()).unwrap_or_default().to_owned(),
-                body: serde_json::from_slice(request.body()).unwrap_or_default(),
-                is_accepted: !matches!(fate, Fate::Down | Fate::Refused | Fate::Busy),
-            };
+            let mut message = self.message(request);
+            let (fate, takes) = self.inbox.draw(&message);
+            message.is_accepted = !matches!(fate, Fate::Down | Fate::Refused(_) | Fate::Busy | Fate::Closed);
             self.process.event("hook", format_args!("{} to {}: {fate:?}", message.revision(), message.url));
-            self.inbox.lock().messages.push(message);
+            let wall = message.wall;
+            let number = self.inbox.add(message);
             sleep(takes).await;
-            let response = match fate {
-                Fate::Accepted | Fate::Slow => Response::builder().status(204),
-                Fate::Refused => Response::builder().status(500),
-                Fate::Busy => Response::builder().status(429).header("retry-after", "2"),
-                Fate::Down | Fate::Broken => return Err("the connection has failed".to_owned()),
+            let (status, pause) = match fate {
+                Fate::Accepted(status) | Fate::Refused(status) => (Some(status), Duration::ZERO),
+                Fate::Slow => (Some(204), Duration::ZERO),
+                Fate::Busy => (Some(429), Duration::from_secs(2)),
+                Fate::Closed => (Some(503), Duration::from_secs(3)),
+                Fate::Down | Fate::Broken => (None, Duration::ZERO),
                 Fate::Unanswered => std::future::pending().await,
+            };
+            self.inbox.lock().messages[number].outcome = Some(Outcome { local: self.clock.now().0, status, pause });
+            let response = Response::builder().status(status.ok_or("the connection has failed")?);
+            let response = match fate {
+                Fate::Busy => response.header("retry-after", pause.as_secs()),
+                Fate::Closed => response.header("retry-after", http_date(wall.after(pause))),
+                Fate::Refused(300..400) => response.header("location", format!("http://{HOST}/moved")),
+                _ => response,
             };
             Ok(response.body(()).expect("made of sane parts"))
         })

@@ -29,6 +29,7 @@ pub fn expected(law: &'static str) -> &'static str {
         drills::REPAIRS => "A node reports damage and a lack of space, serves no damaged data, and recovers.",
         drills::SETTINGS => "Alarms and the use of secrets follow the clocks, the settings and the keys of the nodes.",
         emptied::NAME => "A member whose data was deleted is refused by the others.",
+        super::erasure::NAME => "After 30 seconds, no file and no store of a member has an erased value.",
         expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
@@ -73,6 +74,7 @@ pub fn expected(law: &'static str) -> &'static str {
         strangers::NAME => "A node with a copy of the data of a running member is refused.",
         tickets::NAME => "A ticket admits one watch, at any node.",
         timers::NAME => "A timer fires when the clocks of a majority have reached its time, and not before.",
+        super::tokens::NAME => "A node accepts a token if and only if it has fetched the key of its signature.",
         traces::NAME => "The trace of a write has all its steps, and other requests have no spans.",
         upgrade::EARLY => {
             "The cluster uses new formats after all members have run the new version for the configured time."

@@ -10,13 +10,14 @@ use confman::model::Registry;
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
-use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts};
+use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts, tickets, tokens};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
 use crate::history::{Answered, Exchange, History};
+use crate::host::issuer::Fetch;
 use crate::host::receivers::Message;
-use crate::model::{self, Audited, Logs, Model, Polls, Request, Restored};
+use crate::model::{self, Audited, ErasedValue, Logs, Model, Polls, Request, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
@@ -39,6 +40,7 @@ pub struct Ending {
     pub audited: Audited,
     /// All that the receivers of hooks have got.
     pub messages: Vec<Message>,
+    pub fetches: Vec<Fetch>,
     pub timeline: Timeline,
     pub abilities: Abilities,
     pub restored: Option<Restored>,
@@ -53,7 +55,8 @@ impl Broken {
 }
 
 impl Laws {
-    pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) {
+    /// Returns the erased values that no file may have.
+    pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) -> Vec<ErasedValue> {
         let (exchanges, not_executed) = history.end();
         let mut violations: Vec<(_, _, _)> = Vec::new();
         let mut note = |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
@@ -82,6 +85,16 @@ impl Laws {
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
                 note(model::NAME, Some(exchange), model.judge(exchange, told));
+                if let Some(token) = model.token(&exchange.request).filter(|_| exchange.request.ticket.is_none()) {
+                    note(
+                        tokens::NAME,
+                        Some(exchange),
+                        tokens::check(exchange, told, token, &ending.fetches, &exchanges),
+                    );
+                }
+                let uses = tickets::check_use(exchange, told, &exchanges, model, &ending.abilities);
+                note(tickets::NAME, Some(exchange), uses);
+                coverage::of_credential(trace, exchange, told);
                 let waits = ending.abilities.check(model, exchange, told);
                 note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
             }
@@ -122,6 +135,7 @@ impl Laws {
             let writes = model.as_ref().zip(of).map(|(model, of)| add_causes(&mut violation, model, of, &exchanges));
             self.lock().record(violation, &about, &writes.unwrap_or_default());
         }
+        model.map(|model| model.erased_values(&exchanges)).unwrap_or_default()
     }
 }
 

@@ -3,9 +3,10 @@ use crate::world::RESTORED;
 
 /// A hook gets each event that it matches, from its creation on, at least once. A message arrives only after its
 /// receiver has accepted the earlier ones of its group, and those of its namespaces from before a split. A repeat has
-/// the same `webhook-id`. After the faults, all messages arrive. The model knows the events, and checks the messages.
+/// the same `webhook-id`. After the faults, all messages arrive. The model knows the events. It checks the body and the
+/// signatures of each message, what follows each response of a receiver, and what the API reports about a hook.
 ///
-/// Source: "Hooks" in the guide on changes, policies and hooks.
+/// Source: the guide on hooks.
 pub const NAME: &str = "a hook gets every event, in order";
 
 /// A restored cluster sends nothing.
@@ -20,8 +21,7 @@ mod tests {
 
     #[test]
     fn a_message_of_a_restored_cluster_is_seen() {
-        let (at, url, id, body) = Default::default();
-        let message = Message { node: 1, at, url, id, body, is_accepted: false };
+        let message = Message { node: 1, ..Message::default() };
         assert!(check_senders(&[Message { node: RESTORED, ..message.clone() }]).is_err());
         check_senders(&[message]).unwrap();
     }

@@ -1,7 +1,54 @@
-/// A ticket admits one watch, at any node.
+use std::time::Duration;
+
+use super::waiting::Abilities;
+use crate::history::{Answered, Exchange};
+use crate::model::{Model, Op, Read};
+
+/// A ticket is valid for 30 seconds on the clock of its node. A fault can make that clock faster or slower.
+const VALID_AT_LEAST: Duration = Duration::from_secs(20);
+const VALID_AT_MOST: Duration = Duration::from_secs(45);
+
+/// A ticket admits one watch, at any node, for 30 seconds. The model checks that the watch has the grants of its key.
 ///
 /// Source: the REST contract, "Browsers".
 pub const NAME: &str = "a ticket admits one watch, at any node";
+
+/// Checks the response to a request, if it has a ticket. `all` are the exchanges of the run.
+pub fn check_use(
+    watch: &Exchange,
+    told: &Answered,
+    all: &[Exchange],
+    model: &Model,
+    abilities: &Abilities,
+) -> Result<(), String> {
+    let Some(ticket) = &watch.request.ticket else { return Ok(()) };
+    let status = |it: &Exchange| it.response.as_ref().map(|(_, response)| response.status().as_u16());
+    let gives_it = |it: &&Exchange| {
+        it.request.op == Op::Read(Read::Ticket)
+            && it.response.as_ref().is_some_and(|(_, response)| Answered::of(0, response).body["ticket"] == *ticket)
+    };
+    // The model refuses a ticket that no node has given.
+    let Some(given) = all.iter().find(gives_it) else { return Ok(()) };
+    let mut others = all.iter().filter(|it| it.request.ticket.as_ref() == Some(ticket) && it.id != watch.id);
+    let what = match told.status.as_u16() {
+        200 if let Some(other) = others.clone().find(|it| status(it) == Some(200)) => {
+            format!("admits a watch with the ticket of {}", other.id)
+        }
+        200 if watch.began > given.ended() + VALID_AT_MOST => "admits a watch with an old ticket".to_owned(),
+        401 => {
+            // A client follows a redirect with the same ticket.
+            let may_be_used = others.any(|it| it.began <= watch.ended() && status(it) != Some(307));
+            let is_old = watch.ended() > given.began + VALID_AT_LEAST;
+            let could_ask = abilities.could_ask(told.node, given.node.unwrap_or(0), given.began..watch.ended());
+            if may_be_used || is_old || !could_ask || model.may_be_invalid(watch) {
+                return Ok(());
+            }
+            format!("refuses the unused ticket of {}", given.id)
+        }
+        _ => return Ok(()),
+    };
+    Err(format!("node {} {what}\n  {}: {}", told.node, watch.id, watch.text))
+}
 
 /// Checks the statuses of two watches with the same ticket.
 pub fn check(first: u16, second: u16) -> Result<(), String> {

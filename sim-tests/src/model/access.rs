@@ -1,5 +1,6 @@
 //! Secrets and grants, and the requests that are refused before they are executed.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId, WallTime};
@@ -9,8 +10,11 @@ use super::Model;
 use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
+use super::tokens::{Token, is_token};
 use crate::history::{Answered, Exchange};
+use crate::host::issuer::published_keys;
 use crate::host::receivers::is_allowed;
+use crate::lookup::Lookup;
 
 /// The principal of [`Credential::Admin`].
 pub const ADMIN: &str = "simulated@client";
@@ -29,6 +33,8 @@ pub struct Caller {
 pub struct Secrets {
     admin: Caller,
     all: Vec<Secret>,
+    /// The valid tokens that clients have sent.
+    tokens: Lookup<String, Token>,
 }
 
 struct Secret {
@@ -70,7 +76,12 @@ impl Caller {
 
     /// A node that writes by itself.
     pub fn leader() -> Caller {
-        Caller { principal: "confman".to_owned(), key: None, grants: vec![(Role::Admin, String::new())] }
+        Caller::without_key("confman".to_owned(), vec![(Role::Admin, String::new())])
+    }
+
+    /// A caller that has no API key of the cluster.
+    pub fn without_key(principal: String, grants: Vec<Grant>) -> Caller {
+        Caller { principal, key: None, grants }
     }
 }
 
@@ -81,14 +92,23 @@ pub fn grants_of(key: &Value) -> impl Iterator<Item = (Role, &str)> {
     roles.chain(all("secrets").map(|prefix| (Role::Secrets, text(prefix).trim_matches('*'))))
 }
 
-impl Default for Secrets {
-    fn default() -> Secrets {
-        let admin = Caller { principal: ADMIN.to_owned(), key: None, grants: vec![(Role::Admin, String::new())] };
-        Secrets { admin, all: Vec::new() }
-    }
-}
-
 impl Secrets {
+    /// Before the first API key is created.
+    pub fn new(exchanges: &[Exchange]) -> Secrets {
+        let admin = Caller::without_key(ADMIN.to_owned(), vec![(Role::Admin, String::new())]);
+        let texts = BTreeSet::from_iter(exchanges.iter().filter_map(|exchange| match &exchange.request.credential {
+            Credential::Secret(text) if is_token(text) => Some(text),
+            _ => None,
+        }));
+        let tokens = texts.into_iter().filter_map(|text| Some((text.clone(), Token::parse(text)?))).collect();
+        Secrets { admin, all: Vec::new(), tokens }
+    }
+
+    pub fn token(&self, credential: &Credential) -> Option<&Token> {
+        let Credential::Secret(text) = credential else { return None };
+        self.tokens.get(text)
+    }
+
     fn find(&self, credential: &Credential) -> Option<&Secret> {
         let Credential::Secret(text) = credential else { return None };
         self.all.iter().rfind(|secret| secret.text.as_ref() == Some(text))
@@ -96,7 +116,11 @@ impl Secrets {
 
     /// Whose secret it is or was.
     pub fn caller(&self, credential: &Credential) -> Option<&Caller> {
-        if *credential == Credential::Admin { Some(&self.admin) } else { Some(&self.find(credential)?.caller) }
+        match self.token(credential) {
+            _ if *credential == Credential::Admin => Some(&self.admin),
+            Some(token) => Some(&token.caller),
+            None => Some(&self.find(credential)?.caller),
+        }
     }
 
     pub fn ended(&self, credential: &Credential) -> Option<LogId> {
@@ -158,8 +182,9 @@ impl Secrets {
     pub fn refusals(&self, request: &Request) -> Vec<Refusal> {
         let (op, caller) = (&request.op, self.caller(&request.credential));
         let is_forbidden = caller.is_some_and(|caller| op.needs().iter().any(|(role, on)| !caller.has(*role, *on)));
+        let has_expired = self.token(&request.credential).is_some_and(|token| token.has_expired(request));
         let all = [
-            (caller.is_none(), (401, "unauthorized")),
+            (caller.is_none() || has_expired, (401, "unauthorized")),
             (is_forbidden, (403, "forbidden")),
             (!request.is_valid(), (400, "invalid-request")),
             (op.is_too_large(), (413, "payload-too-large")),
@@ -174,6 +199,23 @@ impl Secrets {
 }
 
 impl Model {
+    /// The token of a request, unless it is one that no node may accept.
+    pub fn token(&self, request: &Request) -> Option<&Token> {
+        self.secrets.token(&request.credential)
+    }
+
+    /// Whether a node may refuse the API key or the token of a request.
+    pub fn may_be_invalid(&self, exchange: &Exchange) -> bool {
+        let Exchange { request, began, .. } = exchange;
+        let is_published =
+            |token: &Token| [*began, exchange.ended()].iter().all(|at| published_keys(*at).contains(&token.key));
+        match (self.secrets.find(&request.credential), self.token(request)) {
+            (Some(secret), _) => secret.is_valid_for <= exchange.ended(),
+            (_, Some(token)) => token.may_have_expired(request) || !is_published(token),
+            _ => request.credential != Credential::Admin,
+        }
+    }
+
     /// Whether the response is such a refusal. Fails if it must be one, and is not.
     pub(super) fn is_refused(&self, exchange: &Exchange, told: &Answered, bounds: &[Bound]) -> Result<bool, String> {
         let (request, mut required) = (&exchange.request, self.secrets.refusals(&exchange.request));
@@ -186,9 +228,10 @@ impl Model {
             required.push((401, "unauthorized"));
         }
 
+        let is_scoped = secret.is_some() || self.token(request).is_some();
         let is_txn = request.op.txn().is_some();
         let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(..)));
-        let needs_upgrade = request.level() > 1 || is_effective_audit || (secret.is_some() && request.op.is_write());
+        let needs_upgrade = request.level() > 1 || is_effective_audit || (is_scoped && request.op.is_write());
         let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch and `against` are such parameters, and so is an invalid one of the audit log.
@@ -205,9 +248,10 @@ impl Model {
             (expires, (400, "invalid-request")),
             // Another law checks that only damage is reported as damage.
             (text(&told.body["detail"]).contains("is damaged") || request.is_head, (500, "internal")),
-            (secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended()), (401, "unauthorized")),
+            // Other laws check when a node may refuse a ticket, or the key of a token.
+            (self.may_be_invalid(exchange) || request.ticket.is_some(), (401, "unauthorized")),
             // A key that may write nowhere is refused before its transaction is read.
-            (is_txn && !request.is_valid() && secret.is_some(), (403, "forbidden")),
+            (is_txn && !request.is_valid() && is_scoped, (403, "forbidden")),
             (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress")),
         ];
         let allowed = allowed.iter().filter_map(|(applies, refusal)| applies.then_some(refusal));

@@ -11,6 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::grants_of;
 use super::environments::is_secret;
+use super::erasure::{Applied, Erased};
 use super::logs::Logs;
 use super::pages::{Item, Position};
 use super::pattern::{any, optional, variable};
@@ -44,6 +45,7 @@ pub struct Audit<'a> {
     pub version: Option<LogId>,
     /// A restored cluster removes history by itself, and may have done so up to this index. Otherwise 0.
     pub own_floor: u64,
+    pub applied: &'a Applied,
 }
 
 impl Audit<'_> {
@@ -93,8 +95,10 @@ impl Audit<'_> {
     /// The value of a row is shown as long as it is kept.
     fn value(&self, change: &Change, row: &Option<Arc<Value>>, replaced_at: Option<LogId>) -> Value {
         let floor = self.logs.floor(self.logs.owner(&change.namespace), self.version.map_or(u64::MAX, |it| it.index.0));
+        let erased = |entry| self.state.erased(entry, self.applied);
         match (&change.id, row) {
-            (Id::Entry(_), Some(entry)) if is_secret(entry) => Value::Null,
+            (Id::Entry(_), Some(entry)) if is_secret(entry) || erased(entry) == Erased::Yes => Value::Null,
+            (Id::Entry(_), Some(entry)) if erased(entry) == Erased::Maybe => optional(text(&entry["value"])),
             (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most.max(self.own_floor)) => {
                 entry["value"].clone()
             }
@@ -189,8 +193,9 @@ impl Reading<'_> {
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
             }
         };
+        let applied = &self.applied();
         let (audit, cut) = (
-            Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor: 0 },
+            Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor: 0, applied },
             position.cut.clone(),
         );
         let filters = if let Read::Audit(_, filters) = read { &filters[..] } else { &[] };

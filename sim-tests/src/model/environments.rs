@@ -203,7 +203,7 @@ impl Reading<'_> {
 
     /// The same for a read of a state.
     pub(super) fn veiled<'v>(&self, entry: &'v Value) -> Cow<'v, Value> {
-        self.veiled_since(entry, self.told.version, || {
+        self.unless_erased(self.veiled_since(entry, self.told.version, || {
             let body = &self.told.body;
             let items = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
             let is_same =
@@ -211,7 +211,7 @@ impl Reading<'_> {
             matches!(self.told.status.as_u16(), 400 | 403)
                 || body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
                 || items.chain([body]).any(|it| is_same(it) && is_secret(it))
-        })
+        }))
     }
 
     /// Whether a split may have taken a former parent away, so that the past cannot be read.

@@ -66,6 +66,8 @@ pub enum Does {
         actor: String,
         request: String,
     },
+    /// Erases the copies that splits have left of an entry of another group.
+    EraseCopies(Name),
     /// Creates or rotates the keys of secrets.
     Keyring,
     /// Begins a split of these prefixes, unless it is refused.
@@ -177,6 +179,36 @@ impl Logs {
     pub(super) fn entry(&self, at: LogId) -> Option<&Logged> {
         let entries = &self.entries[&at.group()];
         entries.binary_search_by_key(&at, |(id, _)| *id).ok().map(|found| &entries[found].1)
+    }
+
+    /// The entries of group 0 that ask for a split, with `true`, or end one. Each has its index.
+    fn split_steps(&self) -> impl DoubleEndedIterator<Item = (u64, bool)> {
+        self.entries.get(&GroupId::MAIN).into_iter().flatten().filter_map(|(at, logged)| match logged.does {
+            Does::Prepare(_) => Some((at.index.0, true)),
+            Does::Born(_) => Some((at.index.0, false)),
+            _ => None,
+        })
+    }
+
+    pub(super) fn has_asked_for_split(&self) -> bool {
+        self.split_steps().next().is_some()
+    }
+
+    /// Whether a split was asked for up to an index of group 0, and none has ended since.
+    pub(super) fn may_be_splitting(&self, index: u64) -> bool {
+        self.split_steps().rfind(|(at, _)| *at <= index).is_some_and(|(_, asks)| asks)
+    }
+
+    /// Whether a split is definitely in progress at an index of group 0.
+    pub(super) fn is_splitting(&self, index: u64) -> bool {
+        let Some((asked, true)) = self.split_steps().rfind(|(at, _)| *at <= index) else { return false };
+        let next = self.split_steps().find(|(at, _)| *at > index).map_or(u64::MAX, |(at, _)| at);
+        self.groups().any(|group| (asked..next).contains(&self.birth(group)))
+    }
+
+    /// Whether a group has erased its copies of an entry at any time.
+    pub(super) fn erases_copies(&self, group: GroupId, name: &Name) -> bool {
+        self.entries[&group].iter().any(|(_, logged)| matches!(&logged.does, Does::EraseCopies(of) if of == name))
     }
 
     /// The lineage of a group up to an index.

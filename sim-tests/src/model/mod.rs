@@ -10,11 +10,13 @@
 //! | `state.rs` | all changes, and the rows at any revision |
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
+//! | `tokens.rs` | the tokens of the identity provider |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs` | parents and secrets |
+//! | `erasure/` | erased values |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
@@ -28,6 +30,7 @@ mod causes;
 mod consul;
 mod diffs;
 mod environments;
+mod erasure;
 mod files;
 mod logs;
 mod members;
@@ -46,6 +49,7 @@ mod spring;
 mod state;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod tree;
 mod watch;
 mod writes;
@@ -58,6 +62,8 @@ pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
+use erasure::Applied;
+pub use erasure::ErasedValue;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;
@@ -74,6 +80,7 @@ pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, 
 pub use reviews::Polls;
 use serde_json::{Value, json};
 use state::{Cut, State};
+pub use tokens::{Token, is_token};
 pub use tree::consul_name;
 
 use crate::history::{Answered, Exchange};
@@ -267,7 +274,9 @@ impl Model {
         if restored.is_one_moment {
             self.state.check_moment(&cut, |_| true)?;
         }
-        let audit = audit::Audit { state: &self.state, logs: &self.logs, version: None, own_floor: restored.floor };
+        let applied = &Applied { least: cut.clone(), until: Default::default() };
+        let audit =
+            audit::Audit { state: &self.state, logs: &self.logs, version: None, own_floor: restored.floor, applied };
         let events = audit.newest_first(0).filter(|(_, number)| cut.has(self.state.changes[*number].stamp.at));
         let events = Value::from_iter(events.map(|(_, number)| audit.event(number)));
         self.learned.variables.check("its audit log", &events, &shown.into())?;
@@ -289,12 +298,18 @@ impl Model {
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }
-        let bounds = self.shown.bounds(&self.logs, exchange, told);
+        // A node gives a ticket without a look at its state. The watch has that.
+        let is_for_ticket = request.op == Op::Read(Read::Ticket);
+        let bounds = if is_for_ticket { Vec::new() } else { self.shown.bounds(&self.logs, exchange, told) };
         if told.is_unavailable() || self.needs_no_entry(exchange, told) || self.is_refused(exchange, told, &bounds)? {
             return match self.executions.effect_of(&exchange.id) {
                 Some(at) => Err(format!("it is refused, but has taken effect at {at}")),
                 None => Ok(()),
             };
+        }
+        if is_for_ticket {
+            let ticket = Expected::ok(json!({ "ticket": pattern::some_text() }));
+            return ticket.check(request, told, &mut self.learned.variables);
         }
         real_time::check_session(&self.state, request, told)?;
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");

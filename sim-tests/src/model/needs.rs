@@ -87,6 +87,10 @@ impl Model {
         if has_many_steps(&self.state, &request.op, last.is_some()) {
             return None;
         }
+        // It may wait for the identity provider, or for the node that gave its ticket.
+        if request.ticket.is_some() || !request.clocks.is_empty() {
+            return None;
+        }
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
         let Op::Read(read) = &request.op else {
@@ -203,6 +207,8 @@ fn has_many_steps(state: &State, op: &Op, is_logged: bool) -> bool {
         Op::Read(Read::Tree(_) | Read::Spring(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
         // A check of current values asks the leader again for each namespace.
         Op::Read(Read::Violations(_)) => true,
+        // It has an entry in each group.
+        Op::Write(Write::Erase(_)) => state.changes.iter().any(|change| change.action == "group.split"),
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
         // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
         Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),

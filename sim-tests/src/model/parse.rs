@@ -48,6 +48,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     let parts = Vec::from_iter(parts.iter().map(String::as_str));
     let op = match request.method().as_str() {
         "GET" | "HEAD" => Op::Read(http.read(resource, &parts)?),
+        "POST" if path == "watch/ticket" => Op::Read(Read::Ticket),
         "POST" if resource == "instances" => Op::Read(Read::Poll {
             namespace: (*parts.first()?).to_owned(),
             prefix: http.parameter("prefix").unwrap_or_default().to_owned(),
@@ -57,12 +58,16 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         }),
         method => Op::Write(http.write(method, resource, &parts)?),
     };
-    let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")))?;
+    let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")));
+    let ticket = http.parameter("ticket").filter(|_| secret.is_none());
+    let secret = secret.or(ticket.map(|_| ""))?;
     let session = http.header("x-confman-session").map(|text| session(text).0).unwrap_or_default();
     let least = versions(http.header("x-confman-min-version").or(http.parameter("minVersion")).unwrap_or_default());
     Some(Request {
         op,
         credential: if secret == ADMIN_KEY { Credential::Admin } else { Credential::Secret(secret.to_owned()) },
+        ticket: ticket.map(str::to_owned),
+        clocks: Vec::new(),
         idempotency_key: http.header("idempotency-key").map(|key| key.trim_matches('"').to_owned()),
         versions: [least, session.clone()].concat(),
         session,
@@ -119,6 +124,7 @@ impl Http<'_> {
             ("POST", "config", [namespace, key, "rollback"]) => {
                 Write::RollBack(named(namespace, key), string("revision")?.parse().ok()?, condition)
             }
+            ("POST", "config", [namespace, key, "erase"]) => Write::Erase(named(namespace, key)),
             ("POST", "txn", []) => Write::Txn { compare: compare(), ops: ops() },
             ("PUT", "namespaces", [path]) => {
                 let (description, owner) = (string("description"), string("owner"));
@@ -185,6 +191,13 @@ impl Http<'_> {
             }
             ("DELETE", "hooks", [name]) => Write::DeleteHook((*name).to_owned()),
             ("POST", "keyring", ["rotate"]) => Write::RotateKeyring,
+            ("POST", "hooks", [name, "skip"]) => {
+                Write::SkipMessage((*name).to_owned(), string("revision").and_then(|it| it.parse().ok()))
+            }
+            ("POST", "hooks", [name, "rotate"]) => {
+                let keep_old = humantime::parse_duration(body["keepOld"].as_str().unwrap_or("24h")).ok()?;
+                Write::RotateHook((*name).to_owned(), keep_old)
+            }
             ("POST", "hooks", [name, "test"]) => Write::TestHook((*name).to_owned()),
             _ => return None,
         })

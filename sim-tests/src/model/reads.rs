@@ -107,6 +107,9 @@ impl Reading<'_> {
             let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
+        if is(410, "compacted") && self.is_refused_for_erasure(read, &told.body)? {
+            return Ok(true);
+        }
         if told.status == 410 && self.may_lack_a_parent() {
             return Ok(true);
         }
@@ -326,6 +329,11 @@ impl Reading<'_> {
         }
         self.check_status(200)?;
         let (caller, is_masked) = (self.caller, self.request.is_masked);
+        let is_erased = |entry: &Value| {
+            let is_hidden = |item: &Value| item["revision"] == entry["revision"] && item["erased"] == true;
+            self.is_erased(entry, || self.told.items().iter().any(is_hidden))
+        };
+        let erased = Vec::from_iter(changes[..most].iter().map(|it| it.after.as_deref().is_some_and(is_erased)));
         let items = changes[..most].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
@@ -336,7 +344,11 @@ impl Reading<'_> {
                 })
             });
             item["deleted"] = after.is_none().into();
-            if is_secret(&item) && (is_masked || !caller.may_see(&item)) {
+            if erased[number] {
+                item["erased"] = true.into();
+                item["secret"] = true.into();
+            }
+            if is_secret(&item) && (erased[number] || is_masked || !caller.may_see(&item)) {
                 item["value"] = Value::Null;
             }
             Item { is_required: number < least, ..Item::new(number, Cow::Owned(item)) }

@@ -87,12 +87,14 @@ impl Model {
     ) -> Result<Model, (Option<&'a Exchange>, String)> {
         let by_id: Lookup<&str, &Exchange> =
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
-        let (state, secrets, executions, receipts, splitting) = Default::default();
+        let (state, executions, receipts, splitting) = Default::default();
+        let secrets = Secrets::new(exchanges);
         let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splitting };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
         let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
-        for exchange in exchanges.iter().filter(|exchange| exchange.request.is_dry_run) {
+        for exchange in exchanges.iter().filter(|exchange| exchange.request.is_dry_run || is_refused_erasure(exchange))
+        {
             if let Some(version) = exchange.response.as_ref().and_then(|(_, response)| version_of(response)) {
                 dry_runs.entry(version).or_default().push(exchange);
             }
@@ -162,6 +164,7 @@ impl Model {
                         members.change(&mut replay.state, stamp(""), new).map_err(|what| (None, what))?;
                     }
                     Does::Prepare(prefixes) => replay.splitting.push(prefixes),
+                    Does::EraseCopies(_) => {}
                     Does::Nothing | Does::Members(_) | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
@@ -173,6 +176,12 @@ impl Model {
         state.sort_by_time();
         Ok(Model { logs, state, secrets, executions, shown: Default::default(), learned: Default::default() })
     }
+}
+
+/// With groups, a node tries an erasure as a dry run, before it erases the copies in the other groups.
+fn is_refused_erasure(exchange: &Exchange) -> bool {
+    let is_refused = exchange.response.as_ref().is_some_and(|(_, response)| response.status().is_client_error());
+    is_refused && matches!(exchange.request.op, Op::Write(Write::Erase(_)))
 }
 
 impl<'a> Replay<'a> {
@@ -260,7 +269,7 @@ impl<'a> Replay<'a> {
         }
         stamp.actor.clone_from(&caller.principal);
         let took_effect = match &exchange.response {
-            Some((_, response)) if request.is_dry_run => response.status().is_success(),
+            Some((_, response)) if stamp.is_dry_run => response.status().is_success(),
             _ => self.audited.contains_key(&at),
         };
         let receipt =
@@ -271,11 +280,17 @@ impl<'a> Replay<'a> {
             let is_same = (&same.op, &same.override_reason, &same.condition)
                 == (&request.op, &request.override_reason, &request.condition);
             let mismatch = (at, Expected::problem(422, "idempotency-mismatch"));
+            let first = *first;
+            let is_unsure = expected.status == Expected::UNSURE;
             let mut again = expected.clone();
             if same.credential != request.credential {
                 reviews::show_again(&mut again.body, &caller);
             }
-            return Some(if is_same || expected.status == Expected::UNSURE { (*first, again) } else { mismatch });
+            match write {
+                Write::RollBack(..) => self.writing(&caller, stamp, None).erase_in_entry_again(&mut again.body),
+                _ => self.writing(&caller, stamp, None).erase_in_change_again(&mut again.body, first),
+            }
+            return Some(if is_same || is_unsure { (first, again) } else { mismatch });
         }
         if let Err(refusal) = self.check_group(request, at, took_effect) {
             return refusal.map(|refusal| (at, refusal));
@@ -292,7 +307,9 @@ impl<'a> Replay<'a> {
         } else if expected.status / 100 == 2 {
             self.secrets.change(exchange, write, stamp, expected.body.get("apiKey").unwrap_or(&Value::Null));
         }
-        if let Some(receipt) = receipt.filter(|_| !text(&expected.body["type"]).ends_with("/different-groups")) {
+        let is_of_groups =
+            ["/different-groups", "/group-conflict"].iter().any(|it| text(&expected.body["type"]).ends_with(it));
+        if let Some(receipt) = receipt.filter(|_| !is_of_groups && !stamp.is_dry_run) {
             self.receipts.entry(receipt).or_default().push((at, request, expected.clone()));
         }
         Some((at, expected))

@@ -13,6 +13,10 @@ use super::state::Id;
 pub struct Request {
     pub op: Op,
     pub credential: Credential,
+    /// The ticket of a watch. Then `credential` is the one that has got the ticket.
+    pub ticket: Option<String>,
+    /// For a token: the wall clock of the node when the request arrived, and when it ended.
+    pub clocks: Vec<WallTime>,
     pub idempotency_key: Option<String>,
     /// The versions that it must see, including those of its session.
     pub versions: Vec<LogId>,
@@ -61,6 +65,7 @@ pub enum Write {
     Set(Name, Content, Condition),
     Delete(Name, Condition),
     RollBack(Name, LogId, Condition),
+    Erase(Name),
     /// An operation without a content deletes its entry.
     Txn {
         compare: Vec<(Name, Option<LogId>)>,
@@ -107,6 +112,10 @@ pub enum Write {
     SetHook(String, Value),
     DeleteHook(String),
     TestHook(String),
+    /// With the name of a hook, and the revision of the message.
+    SkipMessage(String, Option<LogId>),
+    /// With the time for which the old key signs too.
+    RotateHook(String, Duration),
     RotateKeyring,
 }
 
@@ -202,6 +211,8 @@ pub enum Read {
     Instances(String),
     /// Of a change request.
     Canaries(String),
+    /// Asks for the ticket of a watch.
+    Ticket,
 }
 
 /// What a client of Consul reads.
@@ -284,7 +295,7 @@ pub type Grant = (Role, String);
 pub enum Credential {
     /// The key in the configuration of the nodes.
     Admin,
-    /// Any other text.
+    /// Any other text, like a token.
     Secret(String),
 }
 

@@ -68,6 +68,7 @@ impl Op {
                 W::Set((path, _), ..) | W::Delete((path, _), _) | W::RollBack((path, _), ..) => {
                     vec![(Role::Writer, Some(path))]
                 }
+                W::Erase((path, _)) => vec![(Role::Admin, Some(path))],
                 W::SetNamespace { path, .. } | W::DeleteNamespace(path, _) => vec![(Role::Writer, Some(path))],
                 W::Txn { compare, ops }
                 | W::Propose(Draft { compare, ops, .. })
@@ -82,6 +83,7 @@ impl Op {
                 W::CreateKey { principal: Some(_), .. } => vec![(Role::Admin, Some(""))],
                 W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
                 W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
+                W::SkipMessage(..) | W::RotateHook(..) => vec![(Role::Admin, None)],
                 W::Step(_, Step::Approve(_) | Step::Advance(_)) => vec![(Role::Publisher, None)],
                 W::Step(..) => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
@@ -125,7 +127,7 @@ impl Op {
     pub fn names(&self) -> Vec<&Name> {
         use {Read as R, Write as W};
         match self {
-            Op::Write(W::Set(name, ..) | W::Delete(name, _) | W::RollBack(name, ..))
+            Op::Write(W::Set(name, ..) | W::Delete(name, _) | W::RollBack(name, ..) | W::Erase(name))
             | Op::Read(R::Entry { name, .. } | R::History(name)) => vec![name],
             _ if let Some((compare, ops)) = self.txn() => {
                 compare.iter().map(|(name, _)| name).chain(ops.iter().map(|(name, _)| name)).collect()
@@ -143,7 +145,7 @@ impl Op {
         }
     }
 
-    fn contents(&self) -> Vec<&Content> {
+    pub(super) fn contents(&self) -> Vec<&Content> {
         match self {
             Op::Write(Write::Set(_, content, _)) => vec![content],
             _ if let Some((_, ops)) = self.txn() => ops.iter().filter_map(|(_, content)| content.as_ref()).collect(),
@@ -197,6 +199,7 @@ impl Op {
             W::Set(..)
                 | W::Delete(..)
                 | W::RollBack(..)
+                | W::Erase(_)
                 | W::Txn { .. }
                 | W::SetNamespace { .. }
                 | W::DeleteNamespace(..)
@@ -208,7 +211,8 @@ impl Op {
     /// The format level that a cluster needs for it.
     fn level(&self) -> u8 {
         use Write as W;
-        if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_))
+        if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_) | W::Erase(_))
+        | Op::Write(W::SkipMessage(..) | W::RotateHook(..))
         | Op::Write(
             W::SetHook(..) | W::DeleteHook(_) | W::RotateKeyring | W::SetNamespace { parents: Some(_), .. },
         ) = self

@@ -3,6 +3,7 @@
 use confman::base::LogId;
 use serde_json::{Map, Value, json};
 
+use super::erasure::Erased;
 use super::pattern::Variables;
 use super::request::{Credential, Spring};
 use super::state::{Cut, text};
@@ -47,10 +48,22 @@ impl Model {
         };
         // It reads in several steps, between which the floor can pass the state that was current.
         let may_be_gone = logs.has_groups() || logs.floor(Default::default(), u64::MAX).most > 0;
+        let erased = |label: &[LogId]| {
+            let of_namespace = |(namespace, _): &(String, String)| {
+                let cuts = match label {
+                    [] => self.shown.during(state, logs, namespace, exchange),
+                    label => Vec::from_iter(at(label, namespace)),
+                };
+                let entries = |cut| state.winners(&state.sources(namespace, cut), cut).into_values().flatten();
+                self.has_erased_value(cuts.iter().flat_map(entries), exchange)
+            };
+            spring.named.iter().map(of_namespace).max().unwrap_or(Erased::No)
+        };
         let caller = match (self.secrets.caller(credential), told.status.as_u16()) {
             _ if told.is_unavailable() || told.body.to_string().contains("is damaged") => return Ok(()),
             (_, 401 | 403) if *credential != Credential::Admin => return Ok(()),
-            (_, 410) if may_be_gone => return Ok(()),
+            (_, 410) if may_be_gone || erased(&spring.label) != Erased::No => return Ok(()),
+            (_, 200) if erased(&spring.label) == Erased::Yes => return Err("it needs an erased value".to_owned()),
             (_, 404) if spring.label.iter().any(|it| may_be_gone || !logs.has(*it)) => return Ok(()),
             (Some(caller), 200) if spring.named.iter().all(|(namespace, _)| caller.reads(namespace)) => caller,
             _ => return Err("it cannot have this status".to_owned()),

@@ -60,6 +60,8 @@ pub struct Change {
     pub is_revert: bool,
     /// Whom the history names instead of the actor.
     pub author: Option<String>,
+    /// What has become of the row without a change of its own, each with the log entry.
+    rewritten: Vec<(LogId, Arc<Value>)>,
 }
 
 /// A state: the last index of each group. It has nothing of the groups that it does not name.
@@ -124,7 +126,8 @@ impl State {
 
     /// A row after all changes so far.
     pub fn latest(&self, id: &Id) -> Option<&Value> {
-        self.changes(id).next_back()?.after.as_deref()
+        let last = self.changes(id).next_back()?;
+        last.rewritten.last().map(|(_, row)| &**row).or(last.after.as_deref())
     }
 
     pub fn row(&self, id: &Id, cut: &Cut) -> Option<&Value> {
@@ -133,7 +136,9 @@ impl State {
 
     fn last_of(&self, numbers: &[usize], cut: &Cut) -> Option<&Value> {
         let earlier = numbers.partition_point(|number| cut.has(self.changes[*number].stamp.at));
-        self.changes[*numbers[..earlier].last()?].after.as_deref()
+        let last = &self.changes[*numbers[..earlier].last()?];
+        let rewritten = last.rewritten.iter().rfind(|(at, _)| cut.has(*at));
+        rewritten.map(|(_, row)| &**row).or(last.after.as_deref())
     }
 
     /// All rows that ever existed from this one on, in their order, each as it is in a state.
@@ -183,7 +188,14 @@ impl State {
             notes: Vec::new(),
             is_revert: false,
             author: None,
+            rewritten: Vec::new(),
         });
+    }
+
+    /// Replaces a row that exists, without an audit event.
+    pub fn rewrite(&mut self, id: &Id, at: LogId, row: Value) {
+        let last = *self.rows[id].last().expect("the row exists");
+        self.changes[last].rewritten.push((at, Arc::new(row)));
     }
 
     /// Adds a member to the audit events of the changes from this one on.

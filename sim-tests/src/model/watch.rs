@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::pattern::brief;
 use super::reads::Reading;
-use super::request::Name;
+use super::request::{Name, Read};
 use super::state::{Change, Id, revision, text};
 use crate::history::{Answered, versions};
 
@@ -26,8 +26,8 @@ pub fn changed(told: &Answered) -> impl Iterator<Item = LogId> {
 }
 
 /// A change as one namespace has it.
-struct Watched<'a> {
-    at: LogId,
+pub(super) struct Watched<'a> {
+    pub at: LogId,
     name: Name,
     before: Option<&'a Value>,
     after: Option<&'a Value>,
@@ -41,7 +41,7 @@ impl<'a> Reading<'a> {
     }
 
     /// The index of a position in the lineage of a group. `None` if the position says nothing about it.
-    fn index_of_position(&self, position: &[LogId], group: GroupId) -> Option<u64> {
+    pub(super) fn index_of_position(&self, position: &[LogId], group: GroupId) -> Option<u64> {
         position.iter().filter_map(|version| self.logs.index_in(group, *version)).max()
     }
 
@@ -56,7 +56,10 @@ impl<'a> Reading<'a> {
             return Ok(());
         } else if next.is_empty() || !next.iter().all(|version| logs.has(*version)) {
             return Err("its position must consist of committed entries".to_owned());
-        } else if !told.body["reset"].is_null() {
+        }
+        let read =
+            Read::Watch { namespace: namespace.map(str::to_owned), prefix: prefix.to_owned(), from: from.to_vec() };
+        if !told.body["reset"].is_null() && !self.is_refused_for_erasure(&read, &told.body["reset"])? {
             self.check_compacted(&told.body["reset"], Some(self.oldest_watched(&next)))?;
         }
         if !logs.has_groups() && self.exchange.node.is_some() {
@@ -99,10 +102,13 @@ impl<'a> Reading<'a> {
                     .peek()
                     .copied()
                     .filter(|it| revision(it) == Some(at) && it["namespace"] == of && it["key"] == key);
+                let lacks_previous = || own.is_none_or(|event| event["previous"].is_null());
+                let before = before.filter(|entry| !self.is_erased(entry, lacks_previous));
                 let [previous, entry] = [(before, "previous"), (after, "entry")].map(|(entry, member)| {
                     let is_hidden =
                         || own.is_none_or(|event| event[member].is_null() || event[member]["secret"] == true);
-                    self.seen(&self.veiled_since(entry?, Some(at), is_hidden), &of).map(Cow::into_owned)
+                    let entry = self.unless_erased(self.veiled_since(entry?, Some(at), is_hidden));
+                    self.seen(&entry, &of).map(Cow::into_owned)
                 });
                 if after.is_some() && entry.is_none() {
                     withheld.insert(if namespace.is_some() { key } else { format!("{of}/-/{key}") });
@@ -126,7 +132,13 @@ impl<'a> Reading<'a> {
     }
 
     /// The changes that a watch reports of a group, after the first index and up to the second.
-    fn watched(&self, only: Option<&str>, prefix: &str, group: GroupId, (begin, end): (u64, u64)) -> Vec<Watched<'a>> {
+    pub(super) fn watched(
+        &self,
+        only: Option<&str>,
+        prefix: &str,
+        group: GroupId,
+        (begin, end): (u64, u64),
+    ) -> Vec<Watched<'a>> {
         let (state, logs, mut all) = (self.state, self.logs, Vec::new());
         let parts = state.lineage(logs, group, begin, end).into_iter();
         for changes in parts.flat_map(|part| part.chunk_by(|one, other| one.stamp.at == other.stamp.at)) {

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::Expected;
 use super::access::{Caller, grants_of, key_id};
 use super::environments::{is_secret, stored_bytes};
+use super::erasure;
 use super::logs::{Checked, Floor, Logs};
 use super::pattern::{any, optional};
 use super::request::{Condition, Content, Grant, Name, Role, Write, is_within};
@@ -111,12 +112,16 @@ impl Writing<'_> {
                 let content = self.content_at(&id, *to)?;
                 self.meets(&id, condition)?;
                 let Some(content) = content else { return self.delete(name) };
+                if let Some(erased) = self.erased_revision(name, *to) {
+                    return Err(erasure::refusal(erased));
+                }
                 let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
                 let content = if is_over_secret { self.kept_secret(name, &content)? } else { content };
                 let expected = self.put(name, &content);
                 // The caller may lack the right, and a node that lags the key.
                 if is_secret(&expected.body) { expected.with("value", optional(&content.value)) } else { expected }
             }
+            Write::Erase(name) => self.erase(name)?,
             Write::Txn { compare, ops } => {
                 self.compares(compare)?;
                 let results = self.perform_all(&self.kept_secrets(ops)?);
@@ -196,6 +201,8 @@ impl Writing<'_> {
             Write::DeletePolicy(path) => self.delete_policy(path)?,
             Write::SetHook(name, hook) => self.set_hook(name, hook)?,
             Write::DeleteHook(name) => self.delete_hook(name)?,
+            Write::SkipMessage(name, named) => self.skip_message(name, *named)?,
+            Write::RotateHook(name, keep_old) => self.rotate_hook(name, *keep_old)?,
             Write::TestHook(_) | Write::RotateKeyring => return Err(Expected::absent()),
         })
     }

@@ -60,8 +60,10 @@ impl Course {
         let abilities = Abilities { disturbed, questions, frame, ..abilities };
         let faults = self.played.lock().expect("no panic under this lock").spans.clone();
         let ending = Ending { faults, timeline, abilities, restored, ..ending_of(cluster, &events) };
-        self.laws.judge_history(&self.trace, &self.history, ending);
-        self.stop_if_violated().map(|()| events)
+        let erased = self.laws.judge_history(&self.trace, &self.history, ending);
+        self.stop_if_violated()?;
+        self.forgets(cluster, &erased).await?;
+        Ok(events)
     }
 
     async fn survives_a_blackout(&self, cluster: &Cluster) -> Result<(), Stopped> {
@@ -144,7 +146,8 @@ pub(super) fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
     let (registry, mut audited) = (newest_registry(cluster), Audited::new());
     let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
     events.iter().for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
-    Ending { registry, heads, audited, messages: cluster.world().inbox.messages(), ..Ending::default() }
+    let messages = cluster.world().inbox.messages();
+    Ending { registry, heads, audited, messages, fetches: cluster.world().issuer.fetches(), ..Ending::default() }
 }
 
 fn revision(event: &Value) -> Option<LogId> {

@@ -9,6 +9,7 @@ mod clocks;
 mod disks;
 mod drills;
 mod ending;
+mod erasure;
 mod faults;
 mod fleets;
 mod groups;
@@ -33,6 +34,7 @@ mod secrets;
 mod settle;
 mod start;
 mod storage;
+mod tokens;
 mod trials;
 mod undisturbed;
 mod upgrade;
@@ -280,6 +282,7 @@ impl Course {
         // Until here, so that hooks also lag during the splits that the faults have postponed.
         cluster.world().inbox.disturb(0);
         self.lets_clients_finish(&cluster, working).await?;
+        self.fetches_keys_again(&cluster).await?;
         self.reviews_end(&cluster).await?;
         self.applications_end(&cluster, applications).await?;
         Box::pin(self.rolls_out(Scan { cluster: &cluster, node: cluster.members()[0] })).await?;

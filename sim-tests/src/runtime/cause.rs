@@ -17,6 +17,14 @@ use crate::host::meter::Cost;
 thread_local! {
     /// The number of the event that caused the running code, plus one. 0 if there is none.
     static CURRENT: Cell<u64> = const { Cell::new(0) };
+    /// The number of the running task, and that of the newest one.
+    static TASK: Cell<u64> = const { Cell::new(0) };
+    static NEWEST_TASK: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The number of the running task. No other task of the run has it.
+pub fn task() -> u64 {
+    TASK.get()
 }
 
 /// The event that caused the running code.
@@ -48,6 +56,7 @@ pub fn aside<T>(work: impl FnOnce() -> T) -> T {
 /// A task that tracks its cause. It must be the outermost wrapper of every task of a run.
 pub struct Caused<F> {
     work: F,
+    number: u64,
     last: u64,
     slot: Arc<Slot>,
     waker: Waker,
@@ -78,7 +87,8 @@ impl<F> Caused<F> {
     /// Creates a task that the running code causes.
     pub fn new(work: F) -> Caused<F> {
         let slot = Arc::new(Slot::default());
-        Caused { work, last: CURRENT.get(), waker: Waker::from(slot.clone()), slot }
+        NEWEST_TASK.set(NEWEST_TASK.get() + 1);
+        Caused { work, number: NEWEST_TASK.get(), last: CURRENT.get(), waker: Waker::from(slot.clone()), slot }
     }
 }
 
@@ -92,8 +102,10 @@ impl<F: Future> Future for Caused<F> {
         this.slot.task.get_or_init(|| cx.waker().clone());
         let woken_by = this.slot.woken_by.swap(0, Ordering::Relaxed);
         let before = CURRENT.replace(if woken_by == 0 { this.last } else { woken_by });
+        let outer = TASK.replace(this.number);
         // SAFETY: see above.
         let polled = unsafe { Pin::new_unchecked(&mut this.work) }.poll(&mut Context::from_waker(&this.waker));
+        TASK.set(outer);
         this.last = CURRENT.replace(before);
         polled
     }

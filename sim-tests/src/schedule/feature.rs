@@ -11,7 +11,8 @@ use super::generate::pick;
 use super::{Application, Expect, Schedule, Share, What, When, Who, limits};
 use crate::seed::stream;
 use crate::workload::{
-    CONSUL_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
+    CONSUL_KINDS, ERASURE_KINDS, HOOK_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS,
+    SPRING_KINDS, TICKET_KINDS,
 };
 
 /// The first seed with 16 digits. The leading digit of such a seed forces features.
@@ -24,7 +25,8 @@ pub const LIVENESS_SEEDS: Range<u64> = 5 * LEADING_DIGIT..6 * LEADING_DIGIT;
 pub(super) const FLEET_SEEDS: Range<u64> = 6 * LEADING_DIGIT..7 * LEADING_DIGIT;
 
 /// A run never leaves out these kinds of a feature, because the others need them.
-const BASIC: [&str; 7] = ["propose", "approve", "publish", "setParents", "tree", "spring", "plan"];
+const BASIC: [&str; 10] =
+    ["erase", "skipMessage", "ticket", "propose", "approve", "publish", "setParents", "tree", "spring", "plan"];
 
 /// What a run can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
@@ -49,6 +51,14 @@ pub enum Feature {
     Rollouts,
     /// Rollouts to fleets, with the times of production
     Fleets,
+    /// The erasure of earlier values
+    Erasure,
+    /// Skipped and divided messages of hooks, new signing keys, and all responses of receivers, with reviews
+    Hooks,
+    /// Tokens of an identity provider
+    Tokens,
+    /// Tickets for watches
+    Tickets,
     /// Splits and moves
     Groups,
     /// Added, removed and replaced nodes
@@ -78,7 +88,8 @@ impl Feature {
         match self {
             Reviews | Parents | Secrets | Files | Theme => 45,
             Consul | Applications => 35,
-            Spring | Plans | Groups => 25,
+            Spring | Plans | Groups | Erasure | Tickets => 25,
+            Hooks | Tokens => 18,
             Members => 22,
             Rollouts => 18,
             Upgrade | Damage | Drill | Liveness => 8,
@@ -133,6 +144,7 @@ impl Feature {
         let workload = &schedule.workload;
         match self {
             Feature::Secrets => workload.shares.contains_key(&Share::Sealed),
+            Feature::Tokens => workload.shares.contains_key(&Share::Token),
             Feature::Files => workload.shares.contains_key(&Share::Format),
             Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
             Feature::Rollouts => workload.has_rollouts(),
@@ -174,6 +186,10 @@ impl Feature {
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
             Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
             Feature::Plans => (PLAN_KINDS, &[]),
+            Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
+            Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
+            Feature::Tokens => (&[], &[(Token, &[15, 40])]),
+            Feature::Tickets => (TICKET_KINDS, &[(Ticket, &[50, 90])]),
             _ => (&[], &[]),
         }
     }
@@ -197,6 +213,18 @@ impl Feature {
                 workload.first_parents = rng.random_bool(0.7);
                 limits::add_those_of_features(rng, &mut schedule.knobs.limits);
             }
+            // An entry needs several values.
+            Feature::Erasure => workload.keys = workload.keys.min(10),
+            Feature::Hooks => {
+                let failing = workload.shares[&Share::FailingReceiver];
+                if !workload.has_reviews() {
+                    Feature::Reviews.add_to(schedule, rng);
+                }
+                schedule.workload.shares.insert(Share::FailingReceiver, failing);
+                schedule.workload.mix.entry("setHook".to_owned()).or_insert(2 * scale);
+                schedule.workload.mix.insert("hook".to_owned(), 3 * scale);
+            }
+            Feature::Tickets => drop(workload.mix.insert("watch".to_owned(), 5 * scale)),
             Feature::Files => drop(workload.mix.insert("file".to_owned(), 6 * scale)),
             Feature::Consul => workload.applications.extend([Application::Consul; 2]),
             Feature::Applications => workload.applications.extend([Application::Live, Application::Feed]),

@@ -144,6 +144,12 @@ pub enum Share {
     Required,
     /// While a node checks a policy, parents or a draft, another client sets a value that most schemas refuse.
     Race,
+    /// A hook has a receiver with a limit on sizes and with unusual responses, or the format of Slack.
+    PickyReceiver,
+    /// It has a token of the identity provider.
+    Token,
+    /// A watch has a ticket.
+    Ticket,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.

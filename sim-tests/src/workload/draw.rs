@@ -10,7 +10,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
 
-use super::{Memory, PLAN, Session, kind_named};
+use super::credentials::TICKET;
+use super::{Memory, PLAN, Session, WATCH, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -58,7 +59,7 @@ impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
         self.prefer_reviewed_key();
-        let is_usual = !["consulSet", "consulDelete", "spring", PLAN].contains(&kind);
+        let is_usual = !["consulSet", "consulDelete", "spring", "ticket", PLAN].contains(&kind);
         if is_usual {
             self.stretch_name();
         }
@@ -67,6 +68,7 @@ impl Draw<'_> {
         if !is_usual {
             return drawn;
         }
+        let drawn = if kind == WATCH { self.with_ticket(drawn) } else { drawn };
         let drawn = self.with_review_options(drawn);
         let mut drawn = self.with_environment_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
@@ -102,8 +104,10 @@ impl Draw<'_> {
         if plain.path.starts_with(CONSUL) {
             return plain.with("x-consul-token", &drawn.secret);
         }
-        plain = plain.with_key(&drawn.secret, self.one_in(2));
-        if plain.path.starts_with("/spring/") {
+        if !drawn.secret.is_empty() {
+            plain = plain.with_key(&drawn.secret, self.one_in(2));
+        }
+        if plain.path.starts_with("/spring/") || plain.path == TICKET {
             return plain;
         }
         if let Some(key) = &drawn.idempotency_key {
@@ -192,6 +196,9 @@ impl Draw<'_> {
 
     /// Mostly one that covers the namespace. It may have ended.
     fn secret(&mut self) -> String {
+        if self.has_option(Share::Token) {
+            return self.token();
+        }
         let (all, any) = (&self.memory.secrets, self.one_in(5));
         let newest = all.iter().rev().filter(|(_, prefix)| any || is_within(&self.name.0, prefix)).take(RECENT);
         match Vec::from_iter(newest).choose(self.rng) {

@@ -144,7 +144,10 @@ pub const PLAN_KINDS: &[Kind] = &[(PLAN, 3, |d| {
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
-    all.into_iter().flatten().find(|kind| kind.0 == name)
+    all.into_iter()
+        .chain([super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS])
+        .flatten()
+        .find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {

@@ -32,6 +32,9 @@ pub struct Memory {
     pub reviewers: Vec<String>,
     /// The one that has changed last is the last.
     pub changes: Vec<KnownChange>,
+    /// The name of a hook, and the revision of a message that has failed.
+    pub failing: Vec<(String, String)>,
+    pub tickets: Vec<String>,
 }
 
 /// A change request, as the newest response has shown it.
@@ -94,6 +97,10 @@ impl Memory {
                 self.add_revision((namespace, text(&row["key"])), revision);
             }
             self.times.extend(WallTime::parse(&text(&row["updatedAt"])));
+        }
+        self.tickets.extend(body["ticket"].as_str().map(str::to_owned));
+        for hook in [body].into_iter().chain(told.items()).filter(|hook| hook["responses"][0]["delivered"] == false) {
+            self.failing.push((text(&hook["name"]), text(&hook["responses"][0]["revision"])));
         }
         let vectors = [&body["next"], &body["revision"]].into_iter().filter_map(Value::as_str);
         self.positions.extend(vectors.filter(|vector| vector.contains(',')).map(str::to_owned));

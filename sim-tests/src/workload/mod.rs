@@ -3,8 +3,11 @@
 //! Each seed leaves out a random part of them, and has others very often. This is swarm testing (Groce and others,
 //! 2012): some bugs need many requests of one kind, and others need that one kind is absent.
 
+mod credentials;
 mod draw;
 mod environments;
+mod erasure;
+mod hooks;
 mod kinds;
 mod memory;
 mod protocols;
@@ -13,8 +16,11 @@ mod rollouts;
 #[cfg(test)]
 mod tests;
 
+pub use credentials::TICKET_KINDS;
 pub use draw::{Draw, Drawn, key_name};
 pub use environments::{PARENT_KINDS, SECRET_KINDS};
+pub use erasure::ERASURE_KINDS;
+pub use hooks::HOOK_KINDS;
 pub use kinds::{KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};

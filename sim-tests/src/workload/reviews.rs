@@ -90,9 +90,11 @@ impl Draw<'_> {
     /// Adds the options of a direct write, or lets a reviewer make a step.
     pub(super) fn with_review_options(&mut self, mut drawn: Drawn) -> Drawn {
         let is_of = |resource| drawn.plain.path.split(['/', '?']).nth(3) == Some(resource);
-        let is_of_resource = is_of("policies") || is_of("hooks") || drawn.plain.path.starts_with("/api/v1/changes/");
+        let is_of_hook = is_of("hooks");
+        let is_of_resource = is_of("policies") || is_of_hook || drawn.plain.path.starts_with("/api/v1/changes/");
         if drawn.plain.method != Method::GET && (is_of("config") || is_of("txn")) {
             let (is_dry_run, overrides) = (self.has_option(Share::DryRun), self.has_option(Share::Override));
+            let overrides = overrides && !drawn.plain.path.ends_with("/erase");
             drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
         } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
@@ -102,7 +104,8 @@ impl Draw<'_> {
         {
             drawn.plain = drawn.plain.asking("override", self.one_in(2).then_some(self.id));
         }
-        let is_write = drawn.plain.method != Method::GET && !drawn.plain.path.ends_with("/test");
+        let is_action = is_of_hook && drawn.plain.method == Method::POST;
+        let is_write = drawn.plain.method != Method::GET && !is_action;
         if is_of_resource && is_write && self.has_option(Share::Teams) {
             let known = self.memory.changes.iter().find(|it| drawn.plain.path.contains(&it.id));
             let tag = known.map_or("*".to_owned(), |it| format!("\"{}\"", it.revision));
@@ -229,10 +232,6 @@ impl Draw<'_> {
         (0..self.pick(&[0, 1, 1, 2])).map(|_| (self.pick(&patterns), self.pick(&schemas))).collect()
     }
 
-    fn hook(&mut self) -> String {
-        format!("/api/v1/hooks/hook{}", self.pick(&[0, 1, 2]))
-    }
-
     /// A hook mostly keeps its filter: it is owed only the events that all its filters let pass.
     fn set_hook(&mut self) -> Plain {
         let (path, is_usual) = (self.hook(), !self.one_in(10));
@@ -249,6 +248,6 @@ impl Draw<'_> {
         if self.has_option(Share::Teams) {
             body["effective"] = (!self.one_in(8)).into();
         }
-        Plain::put(&path, body)
+        Plain::put(&path, self.with_receiver(name, body))
     }
 }

@@ -27,12 +27,7 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
     ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
-    (
-        "a drill erases with crashes; the black-box tests have a receiver that refuses messages and checks signatures",
-        &["/api/v1/config/{namespace}/{key}/erase", "/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"],
-    ),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
-    ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
     ("a check after the faults reads the reports of the nodes", &["/api/v1/debug"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),
     (
@@ -49,7 +44,6 @@ const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
     ("required", "it only adds the read of a namespace, which is drawn"),
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
-    ("ticket", "a check after the faults uses tickets"),
     ("duplicates", "only imports use it"),
     ("dryRun of POST /api/v1/changes", "only the checks of plans use it; clients draw the dry runs of entries"),
     ("dryRun of PUT /api/v1/namespaces/{namespace}", "the same"),
@@ -69,10 +63,16 @@ fn openapi_document() -> Value {
 
 /// The requests of many workloads, by a client that knows a version, a time and a change request.
 fn drawn() -> Vec<Plain> {
+    // Tokens depend on the time.
+    Runtime::new().block_on(async { draw_all() })
+}
+
+fn draw_all() -> Vec<Plain> {
     let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &mut Memory::default(), Vec::new());
     let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
     memory.times.push(WallTime(1_000));
+    memory.tickets.push("1.ticket".to_owned());
     let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
     for workload in &Vec::from_iter((0..350).map(|seed| generate(seed).workload)) {
         for kind in workload.mix.keys().filter(|kind| *kind != PLAN).flat_map(|kind| [kind; 8]) {

@@ -246,6 +246,13 @@ impl Disk {
         files.filter(|(_, file)| has(file.lock().expect("no panic under this lock").durable())).map(|it| it.0).collect()
     }
 
+    /// The path and the synced bytes of each file.
+    pub fn durable_files(&self) -> Vec<(String, Vec<u8>)> {
+        let bytes = |it: &Content| it.get(0..it.len()).map(|all| all.to_vec()).unwrap_or_default();
+        let files = self.lock().names.files.clone().into_iter();
+        files.map(|(path, file)| (path, bytes(file.lock().expect("no panic under this lock").durable()))).collect()
+    }
+
     /// The size of all files and stores.
     pub fn used(&self) -> u64 {
         self.lock().used()

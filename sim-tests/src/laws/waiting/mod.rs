@@ -105,6 +105,19 @@ impl Abilities {
         Ok(judged)
     }
 
+    /// Whether a node could ask another one, or itself, during all of a time. Neither has restarted.
+    pub fn could_ask(&self, node: u64, other: u64, during: std::ops::Range<Duration>) -> bool {
+        let since = if node == other { during.start } else { during.start.saturating_sub(RECONNECT) };
+        let works = |node| self.replicas.of(node, GroupId::MAIN, during.end).is_some_and(|it| it.began() <= since);
+        let are_voters = |at| {
+            let leader = self.replicas.leader(GroupId::MAIN, at);
+            leader.is_some_and(|(.., it)| it.voters.contains(&node) && it.voters.contains(&other))
+        };
+        let is_linked = !self.disturbed.between(node, other, &(since..during.end));
+        let knows_it = node == other || (is_linked && are_voters(since) && are_voters(during.end));
+        during.end <= self.calm_from && works(node) && works(other) && knows_it
+    }
+
     /// `None` if the node may have lacked something until it responded.
     fn judge(&self, wait: Wait, needs: &Needs) -> Result<Option<&'static str>, String> {
         let has_led = needs.proposed.is_some_and(|entry| {

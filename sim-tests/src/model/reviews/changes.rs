@@ -169,6 +169,9 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
                 item[member]["value"] = Value::Null;
             }
         }
+        if is_apart {
+            item["erased"] = any();
+        }
         if is_open(change) {
             let all = reached(change, &name(item), state, cut);
             show_reach(item, all, caller);

@@ -1,8 +1,22 @@
-//! Hooks as rows, and the messages that their receivers must get.
+//! Hooks as rows, and the messages that their receivers must get. Source: the guide on hooks.
 //!
 //! Each write of a hook has a URL of its own. So the URL of a message tells the settings with which it was sent.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | here | the writes, the lives of hooks, and their filters |
+//! | `bodies.rs` | the body of a message, in both formats |
+//! | `signatures.rs` | its headers, and the keys that must have signed it |
+//! | `order.rs` | which events must arrive, and in which order |
+//! | `attempts.rs` | what follows a response: the next message, a pause, or parts |
+//! | `reports.rs` | `position`, `lag` and `responses`, and which message can be skipped |
 
-use std::collections::{BTreeMap, BTreeSet};
+mod attempts;
+mod bodies;
+mod order;
+mod reports;
+mod signatures;
+
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
@@ -13,9 +27,7 @@ use crate::history::Exchange;
 use crate::host::receivers::{HOST, Message};
 use crate::lookup::Lookup;
 use crate::model::access::Caller;
-use crate::model::audit::Audit;
-use crate::model::environments::is_secret;
-use crate::model::pattern::{any, brief, optional};
+use crate::model::pattern::{any, some_text};
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, text};
 use crate::model::writes::Writing;
@@ -28,6 +40,12 @@ pub fn manages(caller: &Caller, hook: &Value) -> bool {
 fn describe(hook: &Value) -> Value {
     let effective = if hook["effective"] == true { ", effective: true" } else { "" };
     format!("host: {HOST}, values: {}{effective}", hook["values"]).into()
+}
+
+/// The last word of the detail of an event: the skipped revision, or the end of the old signing key.
+fn subject(change: &Change) -> &str {
+    let detail = change.notes.iter().find(|(member, _)| *member == "detail").map_or("", |(_, detail)| text(detail));
+    detail.rsplit(' ').next().unwrap_or_default()
 }
 
 impl Writing<'_> {
@@ -44,58 +62,128 @@ impl Writing<'_> {
         row["effective"] = is_effective.filter(|is| *is).into();
         let detail = describe(&row);
         (row["name"], row["updatedAt"], row["updatedBy"]) = (json!(name), self.stamp.time(), json!(self.stamp.actor));
+        // They depend on the messages, so `reports.rs` checks them.
         (row["paused"], row["position"], row["lag"], row["responses"]) = (false.into(), any(), any(), any());
         self.state.change(self.stamp, "hook.set", text(&hook["namespace"]), id.clone(), Some(row));
         self.state.note(first, "detail", detail);
         let set = Expected { status, ..Expected::ok(self.state.latest(&id).cloned().into()) };
-        Ok(if status == 201 { set.with("secret", any()) } else { set })
+        Ok(if status == 201 { set.with("secret", some_text()) } else { set })
     }
 
     pub(in crate::model) fn delete_hook(&mut self, name: &str) -> Result<Expected, Expected> {
         let (id, first) = (Id::Hook(name.to_owned()), self.state.changes.len());
-        let hook =
-            self.state.latest(&id).filter(|it| manages(self.caller, it)).cloned().ok_or_else(Expected::absent)?;
+        let hook = self.managed_hook(name)?;
         self.meets(&id, &self.condition)?;
         let deleted = self.remove("hook.delete", text(&hook["namespace"]), id);
         self.state.note(first, "detail", describe(&hook));
         deleted
+    }
+
+    /// The audit log tells whether a message has failed, and which one. `reports.rs` checks that.
+    pub(in crate::model) fn skip_message(&mut self, name: &str, named: Option<LogId>) -> Result<Expected, Expected> {
+        let hook = self.managed_hook(name)?;
+        let Some(event) = self.events.first() else { return Err(Expected::problem(412, "precondition-failed")) };
+        let detail = named.map_or_else(|| event["detail"].clone(), |named| format!("revision: {named}").into());
+        self.record_hook("hook.skip", &hook, detail);
+        Ok(Expected::ok(hook))
+    }
+
+    pub(in crate::model) fn rotate_hook(&mut self, name: &str, keep_old: Duration) -> Result<Expected, Expected> {
+        let mut hook = self.managed_hook(name)?;
+        hook["revision"] = self.stamp.at.to_string().into();
+        self.state.rewrite(&Id::Hook(name.to_owned()), self.stamp.at, hook.clone());
+        let detail = format!("the old secret signs until {}", self.stamp.time.after(keep_old));
+        self.record_hook("hook.rotate", &hook, detail.into());
+        Ok(Expected::ok(hook).with("secret", some_text()))
+    }
+
+    fn managed_hook(&self, name: &str) -> Result<Value, Expected> {
+        let hook = self.state.latest(&Id::Hook(name.to_owned()));
+        hook.filter(|hook| manages(self.caller, hook)).cloned().ok_or_else(Expected::absent)
+    }
+
+    /// Adds an event that changes no setting.
+    fn record_hook(&mut self, action: &'static str, hook: &Value, detail: Value) {
+        let first = self.state.changes.len();
+        let id = Id::Event(Some(text(&hook["name"]).to_owned()));
+        self.state.change(self.stamp, action, text(&hook["namespace"]), id, None);
+        self.state.note(first, "detail", detail);
     }
 }
 
 /// A hook from its creation to its deletion.
 struct Life<'a> {
     creation: &'a Change,
-    /// Its rows.
-    settings: Vec<&'a Value>,
+    /// The changes with its rows.
+    settings: Vec<&'a Change>,
+    rotations: Vec<&'a Change>,
+    skips: Vec<&'a Change>,
     deletion: Option<&'a Change>,
 }
 
-/// When the node received a request, and when it acknowledged it.
-type Times<'a> = Lookup<&'a str, (Duration, Option<Duration>)>;
+/// The exchanges of a run by their IDs.
+type Requests<'a> = Lookup<&'a str, &'a Exchange>;
+
+impl Life<'_> {
+    fn rows(&self) -> impl Iterator<Item = &Value> {
+        self.settings.iter().filter_map(|change| change.after.as_deref())
+    }
+
+    /// The row that has a URL.
+    fn row(&self, url: &str) -> Option<&Value> {
+        self.rows().find(|hook| hook["url"] == url)
+    }
+
+    /// Clients never change the format of a hook.
+    fn is_for_slack(&self) -> bool {
+        self.rows().any(|hook| hook["format"] == "slack")
+    }
+
+    fn skipped(&self) -> impl Iterator<Item = (LogId, &Change)> {
+        self.skips.iter().map(|skip| (subject(skip).parse().unwrap_or_default(), *skip))
+    }
+
+    /// Whether a message is the one about its deletion.
+    fn ends_with(&self, message: &Message) -> bool {
+        self.deletion.is_some_and(|end| end.stamp.at == message.revision() || bodies::names(message, 0, end))
+    }
+
+    /// A leader that has an event of group 0 also has the settings before it.
+    fn check_is_current(&self, message: &Message) -> Result<(), String> {
+        let later = self.settings.iter().skip_while(|it| it.after.iter().all(|hook| hook["url"] != message.url)).nth(1);
+        match later.filter(|later| is_after(message, later)) {
+            Some(later) => Err(format!("{message} has the settings from before {}", later.stamp.at)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Whether the sender of a message had applied a change of group 0.
+fn is_after(message: &Message, change: &Change) -> bool {
+    message.revision().group() == GroupId::MAIN && message.revision() >= change.stamp.at
+}
 
 impl Model {
     /// Checks all messages of a run, in the order of their arrival. The hooks have had time to deliver everything.
     pub fn judge_messages(&mut self, messages: &[Message], exchanges: &[Exchange]) -> Result<(), String> {
-        let acknowledged = |it: &Exchange| Some(it.response.as_ref().filter(|it| it.1.status().is_success())?.0);
-        let times: Times<'_> = exchanges.iter().map(|it| (it.id.as_str(), (it.began, acknowledged(it)))).collect();
+        let requests: Requests<'_> = exchanges.iter().map(|it| (it.id.as_str(), it)).collect();
+        let reports = reports::all(exchanges);
         let mut judged = 0;
         let mut variables = std::mem::take(&mut self.learned.variables);
         for life in self.lives() {
-            let hook_of = |message: &Message| life.settings.iter().copied().find(|hook| hook["url"] == message.url);
-            let own = Vec::from_iter(messages.iter().filter_map(|message| Some((message, hook_of(message)?))));
-            judged += own.len();
-            let own = Vec::from_iter(own.into_iter().filter(|(message, _)| message.body["type"] != "hook.test"));
             let failed = |what| format!("{}, created at {}: {what}", life.creation.id, life.creation.stamp.at);
-            for (message, hook) in &own {
-                let expected = self.message(hook, message.revision(), &message.body).map_err(failed)?;
-                variables.check(format_args!("{message}"), &expected, &message.body).map_err(failed)?;
-            }
+            let mut own = Vec::from_iter(messages.iter().filter(|message| life.row(&message.url).is_some()));
+            judged += own.len();
+            own.iter().try_for_each(|message| life.check_is_current(message)).map_err(failed)?;
+            signatures::check(&life, &own, &requests).map_err(failed)?;
+            self.check_bodies(&life, &own, &mut variables).map_err(failed)?;
+            own.retain(|message| !bodies::is_test(message));
             // The message of its end does not wait for the others.
-            let earlier = own
-                .into_iter()
-                .map(|it| it.0)
-                .filter(|it| life.deletion.is_none_or(|end| end.stamp.at != it.revision()));
-            self.check_order(&life, &Vec::from_iter(earlier), &times).map_err(failed)?;
+            let (last, earlier): (Vec<_>, Vec<_>) = own.into_iter().partition(|message| life.ends_with(message));
+            attempts::check(&earlier).and(attempts::check_last(&last)).map_err(failed)?;
+            let arrivals = self.check_order(&life, &earlier, &requests).map_err(failed)?;
+            self.check_reports(&life, &earlier, &arrivals, &reports).map_err(failed)?;
+            reports::check_refused_skips(&life, &reports, exchanges).map_err(failed)?;
         }
         self.learned.variables = variables;
         if judged == messages.len() { Ok(()) } else { Err("a message has gone to a URL that no hook had".to_owned()) }
@@ -116,98 +204,20 @@ impl Model {
 
     fn lives(&self) -> Vec<Life<'_>> {
         let mut lives: Vec<Life<'_>> = Vec::new();
-        for change in self.state.changes.iter().filter(|change| matches!(change.id, Id::Hook(_))) {
-            if change.before.is_none() {
-                lives.push(Life { creation: change, settings: Vec::new(), deletion: None });
+        for change in self.state.changes.iter().filter(|change| change.action.starts_with("hook.")) {
+            if change.action == "hook.set" && change.before.is_none() {
+                let (settings, rotations, skips) = Default::default();
+                lives.push(Life { creation: change, settings, rotations, skips, deletion: None });
             }
-            let life = lives.iter_mut().rfind(|life| life.creation.id == change.id).expect("it was created");
-            life.settings.extend(change.after.as_deref());
-            life.deletion = change.after.is_none().then_some(change);
+            let id = Id::Hook(change.id.to_string());
+            let life = lives.iter_mut().rfind(|life| life.creation.id == id).expect("it was created");
+            match change.action {
+                "hook.set" => life.settings.push(change),
+                "hook.rotate" => life.rotations.push(change),
+                "hook.skip" => life.skips.push(change),
+                _ => life.deletion = Some(change),
+            }
         }
         lives
-    }
-
-    /// The body of the message about a revision. Values may be left out, as in the audit log.
-    fn message(&self, hook: &Value, at: LogId, sent: &Value) -> Result<Value, String> {
-        let (changes, audit) =
-            (&self.state.changes, Audit { state: &self.state, logs: &self.logs, version: None, own_floor: 0 });
-        let first = changes.partition_point(|it| (it.stamp.at.group(), it.stamp.at.index) < (at.group(), at.index));
-        let numbers = (first..changes.len()).take_while(|number| changes[*number].stamp.at == at);
-        let is_sent =
-            |number| items(&sent["data"]["events"]).iter().any(|it| it["id"] == format!("{at}:{}", number - first));
-        let events = Vec::from_iter(
-            numbers.filter(|number| self.wants(hook, &changes[*number]).unwrap_or_else(|| is_sent(*number))).map(
-                |number| {
-                    let mut event = audit.event(number);
-                    for (member, row) in [("oldValue", &changes[number].before), ("newValue", &changes[number].after)] {
-                        match row.as_ref().filter(|row| !is_secret(row)).and_then(|row| row["value"].as_str()) {
-                            _ if hook["values"] == false => event[member] = Value::Null,
-                            Some(value) => event[member] = optional(value),
-                            None => {}
-                        }
-                    }
-                    event
-                },
-            ),
-        );
-        let mut own = events
-            .iter()
-            .filter(|it| !["policy.override", "change.reason", "change.approval-void"].contains(&text(&it["action"])));
-        let main = own
-            .clone()
-            .rfind(|event| text(&event["action"]).starts_with("change."))
-            .or(own.next_back())
-            .or(events.last());
-        let main = main.ok_or_else(|| format!("it gets {at}, which has no event for {}", brief(hook)))?;
-        let data = json!({ "revision": at.to_string(), "events": events, "valuesTrimmed": (hook["values"] == true).then(any) });
-        Ok(json!({ "type": main["action"], "timestamp": main["timestamp"], "data": data }))
-    }
-
-    /// The changes whose events a hook must get, whichever of its settings a leader has used.
-    fn owed<'a>(&'a self, life: &Life<'_>, messages: &[&Message], times: &Times<'_>) -> Vec<&'a Change> {
-        let created = &life.creation.stamp;
-        let (since, mut begun) = (times[created.request.as_str()].1, BTreeSet::new());
-        let sent = BTreeSet::from_iter(messages.iter().map(|message| message.revision()));
-        // Only real time orders its creation and the writes of other groups. After a message, it skips nothing.
-        let is_after_creation = |change: &&Change| {
-            let (at, asked) = (change.stamp.at, times.get(change.stamp.request.as_str()).map(|times| times.0));
-            let index = if at.group() == GroupId::MAIN { at.index.0 } else { self.logs.birth(at.group()) };
-            if index >= created.at.index.0 || sent.contains(&at) || since.is_some_and(|since| asked > Some(since)) {
-                begun.insert(at.group());
-            }
-            begun.contains(&at.group())
-        };
-        let later = self.state.changes.iter().filter(is_after_creation);
-        later.filter(|change| life.settings.iter().all(|hook| self.wants(hook, change) == Some(true))).collect()
-    }
-
-    fn check_order(&self, life: &Life<'_>, messages: &[&Message], times: &Times<'_>) -> Result<(), String> {
-        let (mut owed, asked) = (self.owed(life, messages, times), times[life.creation.stamp.request.as_str()].0);
-        let (mut ids, mut revisions) = (BTreeMap::new(), BTreeMap::new());
-        for message in messages {
-            let (at, group) = (message.revision(), message.revision().group());
-            if *ids.entry(at).or_insert(&message.id) != &message.id || *revisions.entry(&message.id).or_insert(at) != at
-            {
-                return Err(format!("{message} must have the webhook-id of its revision, and of no other"));
-            }
-            let events = items(&message.body["data"]["events"]);
-            let acknowledged = times.get(text(&events[0]["requestId"])).and_then(|times| times.1);
-            if acknowledged.is_some_and(|acknowledged| acknowledged < asked) {
-                return Err(format!("{message} is about a write from before the hook"));
-            }
-            let is_before = |change: &&&Change| match self.logs.index_in(group, change.stamp.at) {
-                Some(index) if change.stamp.at.group() == group => index < at.index.0,
-                Some(_) => events.iter().any(|event| event["namespace"] == change.namespace),
-                None => false,
-            };
-            if let Some(Change { stamp, action, namespace, .. }) = owed.iter().find(is_before) {
-                return Err(format!("{message} arrives before {} was accepted, {action} in {namespace:?}", stamp.at));
-            }
-            owed.retain(|change| !message.is_accepted || change.stamp.at != at);
-        }
-        match owed.first().filter(|_| life.deletion.is_none()) {
-            Some(change) => Err(format!("it never gets {}, {}", change.stamp.at, change.action)),
-            None => Ok(()),
-        }
     }
 }

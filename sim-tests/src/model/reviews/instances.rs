@@ -9,6 +9,7 @@ use super::reads::rows_of;
 use super::rollouts::{fate, is_rolling};
 use super::{changes, items};
 use crate::model::Expected;
+use crate::model::erasure::has_erased;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
 use crate::model::request::Read;
@@ -45,7 +46,10 @@ impl State {
             }
             entries.extend(own);
         }
-        let applies = changes::moved(change, self, cut).is_empty() && entries != self.selected(sources, prefix, cut);
+        let is_erased = has_erased(changes::ops(change).iter().flat_map(|(_, content)| content));
+        let applies = !is_erased
+            && changes::moved(change, self, cut).is_empty()
+            && entries != self.selected(sources, prefix, cut);
         applies.then(|| (rollout.clone(), entries))
     }
 }

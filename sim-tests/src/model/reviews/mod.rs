@@ -10,11 +10,11 @@
 //! | `canaries.rs` | the shares of its stages, and what its canaries have proved |
 //! | `required.rs` | the stages that policies require, their overrides, and repairs |
 //! | `violations.rs` | the checks of current values against schemas |
-//! | `hooks.rs` | hooks as rows, and the messages that their receivers must get |
+//! | `hooks.rs`, `hooks/` | hooks as rows, and the messages that their receivers must get |
 //! | `reads.rs` | the responses that no log entry decides |
 
 mod canaries;
-mod changes;
+pub(super) mod changes;
 mod edits;
 mod heirs;
 mod hooks;
@@ -42,6 +42,6 @@ fn matches(pattern: &str, text: &str) -> bool {
 }
 
 /// The items of an array. Any other value has none.
-fn items(value: &serde_json::Value) -> &[serde_json::Value] {
+pub(super) fn items(value: &serde_json::Value) -> &[serde_json::Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::required::is_weaker;
 use super::{items, matches};
 use crate::model::Expected;
+use crate::model::erasure::has_erased;
 use crate::model::logs::Checked;
 use crate::model::pattern::{any, some_text};
 use crate::model::request::{Content, Name, Role, Write, is_within};
@@ -137,6 +138,7 @@ impl Writing<'_> {
             Write::Txn { ops, .. } => self.obeys_rules(ops, None)?,
             Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
                 match self.content_at(&Id::Entry(name.clone()), *to) {
+                    Ok(_) if self.erased_revision(name, *to).is_some() => {}
                     Ok(content) => self.obeys_rules(&[(name.clone(), content)], Some(*to))?,
                     Err(refusal) if refusal.status == Expected::REFUSED => return Err(Expected::unsure()),
                     _ => {}
@@ -157,6 +159,9 @@ impl Writing<'_> {
 
     /// `source` is the revision of the row that the values are from, if the request does not contain them.
     pub(super) fn obeys_schemas(&self, values: &[(&Name, &Content)], source: Option<LogId>) -> Result<(), Expected> {
+        if has_erased(values.iter().map(|(_, content)| *content)) {
+            return Err(Expected::problem(409, "change-conflict"));
+        }
         let mut current = Checked { policies: BTreeMap::new(), source, heirs: None };
         for ((namespace, key), content) in values {
             for (prefix, policy) in self.checking(namespace, key) {

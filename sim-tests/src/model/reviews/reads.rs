@@ -151,6 +151,7 @@ impl Model {
                 let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
                 status == 404 || hooks.any(|hook| hooks::manages(caller, hook))
             }
+            (Write::Erase(_), 409) => self.is_refused_for_split(told),
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
             (Write::RotateKeyring, 409) => {
                 told.slug() == "secret-conflict" && self.secrets.refusals(&exchange.request).is_empty()

@@ -152,7 +152,8 @@ impl Writing<'_> {
         };
         let row = written(name, content, latest.after.as_deref().unwrap_or(&Value::Null), Value::Null, "");
         let is_same = ["value", "type", "labels", "secret"].iter().all(|it| row[it] == previous[it]);
-        Ok(is_same && row["secret"].is_null() && self.is_above_floor(latest.stamp.at)?)
+        let is_kept = self.state.erasure_of(previous).is_none();
+        Ok(is_same && is_kept && row["secret"].is_null() && self.is_above_floor(latest.stamp.at)?)
     }
 
     pub(super) fn revert_needs_stages(&self, change: &Value) -> bool {

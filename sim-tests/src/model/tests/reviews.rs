@@ -90,13 +90,18 @@ fn a_hook_gets_each_revision_after_it_has_accepted_the_one_before() {
     let run = Run::new().sends(hook, 8).sends(set("c"), 9).sends(set("d"), 10);
     let judge = |messages: &[(u64, &str, bool)]| {
         let mut model = run.model();
-        let messages = Vec::from_iter(messages.iter().map(|&(index, id, is_accepted)| {
-            let audit = audit::Audit { state: &model.state, logs: &model.logs, version: None, own_floor: 0 };
+        let messages = Vec::from_iter(messages.iter().zip(0..).map(|(&(index, id, is_accepted), task)| {
+            let applied = &Applied::default();
+            let audit = audit::Audit { state: &model.state, logs: &model.logs, version: None, own_floor: 0, applied };
             let mut event = audit.event(model.state.changes.iter().position(|it| it.stamp.at == at(index)).unwrap());
             (event["oldValue"], event["newValue"]) = (Value::Null, Value::Null);
             let data = json!({ "revision": at(index).to_string(), "events": [event] });
             let body = json!({ "type": "config.set", "timestamp": time(at(index)), "data": data });
-            Message { node: 1, at: Duration::ZERO, url: URL.to_owned(), id: id.to_owned(), body, is_accepted }
+            let mut message = Message { task, url: URL.to_owned(), id: id.to_owned(), body, ..Message::default() };
+            for (name, value) in [("content-type", "application/json"), ("webhook-timestamp", "1")] {
+                message.headers.insert(name, value.parse().unwrap());
+            }
+            Message { method: axum::http::Method::POST, at: Duration::from_secs(3_600), is_accepted, ..message }
         }));
         model.judge_messages(&messages, &run.exchanges)
     };

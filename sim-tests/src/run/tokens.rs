@@ -1,0 +1,36 @@
+//! The end of the outages of the identity provider.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::{Course, Stopped};
+use crate::clients::Plain;
+use crate::cluster::Cluster;
+use crate::host::issuer;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::{served, tokens};
+use crate::runtime::{elapsed, sleep};
+
+const PLACE: Place = FIRST_CLIENT + 957;
+const PAUSE: Duration = Duration::from_secs(1);
+
+impl Course {
+    /// A node that has failed to fetch the keys hands over its leadership. A token with a new key makes it fetch again.
+    pub(super) async fn fetches_keys_again(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        let give_up_at = elapsed() + served::WITHIN;
+        let lacking = || cluster.members().into_iter().filter(|node| cluster.world().issuer.has_failed(*node));
+        while let Some(first) = lacking().next() {
+            if elapsed() > give_up_at {
+                self.laws.judge(elapsed(), tokens::NAME, Err(format!("node {first} does not fetch the keys again")));
+                return Err(Stopped::Violation);
+            }
+            let key = issuer::signing_key(elapsed()) + 2;
+            for node in lacking() {
+                Plain::get("/api/v1/me").send(cluster, PLACE, node, &issuer::token(key, key, &json!({}))).await;
+            }
+            sleep(PAUSE).await;
+        }
+        self.stop_if_violated()
+    }
+}
