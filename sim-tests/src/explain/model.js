@@ -254,11 +254,15 @@ Model.handlers = {
   },
   violation(e, lane, get, t) {
     const about = this.about(e, get("about") || [], get("detail"), get("expected"), get("seen"));
+    // The text of a wrong response ends with its causes: headings, each with lines that are indented further.
+    const [seen, ...causes] = (get("seen") || "").split(/\n {2}(?=(?:the rules|related|the writes) [\w ]*:\n)/);
+    const sections = causes.map((text) => text.split(/\n +/))
+      .map(([heading, ...lines]) => ({ heading: heading.slice(0, -1), lines }));
     this.violations.push({
       // A wrong response is found only at the end of the run.
-      happened: get("atUs") / 1e6 || t, writes: get("writes") || [], own: get("about") || [],
+      happened: get("atUs") / 1e6 || t, sections, own: get("about") || [],
       e, t, law: get("law"), isConsequence: get("consequence") === true, about,
-      expected: get("expected"), seen: get("seen"), detail: get("detail"),
+      expected: get("expected"), seen, detail: get("detail"),
     });
     about.forEach((n) => this.alsoCausedBy(e, n));
   },

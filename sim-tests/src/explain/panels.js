@@ -218,10 +218,11 @@ class Panels {
     const digits = Math.min(1e-3, Math.max((to - from) / 10, 1e-6));
     return steps.map((step) => {
       if (step.isGap) return this.gap(step);
-      const isMissing = step.kind === "missing";
+      // These steps have no event of their own.
+      const sign = { missing: "!", fact: "·" }[step.kind];
       return element("li", { class: `${step.kind}${step.isFailure ? " bad" : ""}`, "data-event": step.e },
-        element("span", { class: "badge" }, isMissing ? "!" : String(number(step))),
-        isMissing ? element("div", {}, step.text) : this.line(step.e, step.text, digits));
+        element("span", { class: "badge" }, sign ?? String(number(step))),
+        sign ? element("div", {}, step.text) : this.line(step.e, step.text, digits));
     });
   }
 

@@ -15,6 +15,9 @@ const EARLIER_MAX = 40;
 const LAST_MAX = 8;
 const LAST_TEXT_MAX = 180;
 
+/** The heading of the requests that have shared something with the one whose response is wrong. */
+const RELATED = "related requests";
+
 /** Kinds that change the course of a run. */
 const TURNS = new Set(["fault", "stop", "boot", "pause", "resume", "fatal", "ask", "told", "lost", "held", "operator"]);
 
@@ -50,16 +53,9 @@ class Story {
   }
 
   partsOf(violation) {
-    const writes = violation.writes.filter((e) => !violation.own.includes(e));
-    if (writes.length) {
-      // The model has a line for each, with its revision and its effect.
-      const lines = violation.seen.split("\n").map((line) => line.trim());
-      const steps = writes.map((e) => {
-        const text = lines.filter((line) => line.endsWith(`(${this.events.get(e, "op")})`)).join("; ");
-        return text ? { ...this.step(e), text } : this.step(e);
-      });
-      const first = { target: writes.at(-1), title: "The writes that it depends on", steps };
-      return [first, ...this.partsOf({ ...violation, about: violation.own, writes: [] })];
+    if (violation.sections.length) {
+      const causes = violation.sections.map((section) => this.section(section, violation));
+      return [...causes, ...this.partsOf({ ...violation, about: violation.own, sections: [] })];
     }
     const about = new Set(violation.about);
     const requests = [...this.model.asked.values()].filter(({ e, told }) => about.has(e) || about.has(told));
@@ -72,6 +68,18 @@ class Story {
     const texts = [violation.seen, violation.detail].join(" ");
     const named = [...texts.matchAll(/\bnodes? (\d+)/g)].map(([, number]) => "n" + number);
     return [...new Set(named)].slice(0, WAYS_MAX).map((name) => this.lastOn(name, violation.e));
+  }
+
+  /** What the model says about the causes of a wrong response. The way of a related request is folded. */
+  section({ heading, lines }, violation) {
+    const steps = lines.flatMap((text) => {
+      const operation = this.model.asked.get(/\(([^()]+)\)$/.exec(text)?.[1]);
+      if (!operation) return [{ e: violation.e, events: [], t: violation.happened, text, kind: "fact" }];
+      const step = { ...this.step(operation.e), text };
+      if (heading !== RELATED) return [step];
+      return [step, { isGap: true, steps: this.steps(this.requests.way(operation)), events: [], text: "Its way" }];
+    });
+    return { title: heading[0].toUpperCase() + heading.slice(1), steps };
   }
 
   /**

@@ -10,13 +10,13 @@ use confman::model::Registry;
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
-use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts};
+use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts, story};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
 use crate::history::{Answered, Exchange, History};
 use crate::host::receivers::Message;
-use crate::model::{self, Audited, Logs, Model, Polls, Request, Restored};
+use crate::model::{self, Audited, Logs, Model, Polls, Restored};
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 
@@ -56,12 +56,13 @@ impl Laws {
     pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) {
         let (exchanges, not_executed) = history.end();
         let mut violations: Vec<(_, _, _)> = Vec::new();
-        let mut note = |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
-            let new = judged.err().filter(|_| violations.iter().all(|(other, ..)| *other != law));
-            violations.extend(new.map(|what| {
-                (law, Broken::by(exchange, what), exchange.map(|it| (it.request.clone(), it.operation.clone())))
-            }));
-        };
+        let mut note =
+            |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
+                let new = judged.err().filter(|_| violations.iter().all(|(other, ..)| *other != law));
+                violations.extend(new.map(|what| {
+                    (law, Broken::by(exchange, what), exchange.map(|it| (it.request.clone(), it.id.clone())))
+                }));
+            };
         let entries = ending
             .heads
             .iter()
@@ -119,31 +120,10 @@ impl Laws {
         }
         for (law, Broken { at, what, about }, of) in violations {
             let mut violation = Violation { law, at: at.unwrap_or_else(elapsed), what, causes: Vec::new() };
-            let writes = model.as_ref().zip(of).map(|(model, of)| add_causes(&mut violation, model, of, &exchanges));
-            self.lock().record(violation, &about, &writes.unwrap_or_default());
+            if let Some((model, (request, id))) = model.as_ref().zip(of) {
+                story::add(&mut violation, model, &request, &id, &exchanges);
+            }
+            self.lock().record(violation, &about);
         }
     }
-}
-
-/// Adds the writes on which the request of an operation depends. Returns the events of those that the text names.
-fn add_causes(
-    violation: &mut Violation,
-    model: &Model,
-    (request, own): (Request, String),
-    all: &[Exchange],
-) -> Vec<u64> {
-    let (mut events, mut heading) = (Vec::new(), "\n  the writes that it depends on:");
-    for cause in model.causes(&request, violation.at, &violation.what) {
-        let exchange = all.iter().find(|exchange| exchange.id == cause.request);
-        violation.causes.extend(exchange.map(|it| it.operation.clone()));
-        if let Some(line) = cause.line {
-            violation.what += &format!("{}\n    {line}", std::mem::take(&mut heading));
-            events.extend(exchange.and_then(|it| it.events.first()));
-        }
-    }
-    violation.causes.push(own);
-    // The request of a rival belongs to the same operation of the schedule.
-    violation.causes.iter_mut().for_each(|id| id.retain(|c| c != '+'));
-    events.dedup();
-    events
 }

@@ -48,6 +48,7 @@ pub mod sizes;
 pub mod state;
 pub mod stopped;
 pub mod storage;
+mod story;
 pub mod strangers;
 pub mod tickets;
 pub mod timers;
@@ -200,11 +201,10 @@ impl Inner {
     /// Records a violation. The events `about` of the trace show it.
     fn note(&mut self, at: Duration, checked: Result<(), (&'static str, String)>, about: &[u64]) {
         let Err((law, what)) = checked else { return };
-        self.record(Violation { law, at, what, causes: Vec::new() }, about, &[]);
+        self.record(Violation { law, at, what, causes: Vec::new() }, about);
     }
 
-    /// `writes` are the requests in its story, as events.
-    fn record(&mut self, violation: Violation, about: &[u64], writes: &[u64]) {
+    fn record(&mut self, violation: Violation, about: &[u64]) {
         let Violation { law, at, ref what, .. } = violation;
         if self.violations.iter().any(|violation| violation.law == law) {
             return;
@@ -214,11 +214,10 @@ impl Inner {
             ("about", Member::Events(about)),
             ("expected", Member::Text(expected::expected(law))),
             ("seen", Member::Text(what)),
-            ("writes", Member::Events(writes)),
             ("atUs", Member::Number(at.as_micros() as u64)),
             ("consequence", Member::Flag(true)),
         ];
-        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..6] };
+        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..5] };
         self.trace.of_run("violation", told, format_args!(""));
         self.violations.push(violation);
     }

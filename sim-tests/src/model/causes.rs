@@ -1,22 +1,29 @@
-//! The writes on which a response depends. Shrinking begins with them, and they tell the story of a violation.
+//! What a response depends on: the [rules] in force, other [requests], and writes. Shrinking begins with them, and they
+//! tell the story of a violation.
+
+mod requests;
+mod rules;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman::base::LogId;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Model;
-use super::pattern::brief;
-use super::request::{Credential, Op, Read, Request, Write, is_within};
+use super::access::grants_of;
+use super::logs::Does;
+use super::pattern::{brief, shorten};
+use super::request::{Op, Read, Request, Role, Write, is_within};
 use super::state::{Change, Cut, Id, text};
+use crate::history::Exchange;
 
 /// The story has at most this many writes, and two of one row unless the request has only that one.
 const TOLD_MAX: usize = 8;
 
 /// See the module.
 pub struct Cause<'a> {
-    /// The ID of its request.
+    /// The ID of its request. Empty if no client has asked for it.
     pub request: &'a str,
     /// One line, if it belongs into the story.
     pub line: Option<String>,
@@ -26,17 +33,71 @@ fn parents(row: Option<&Value>) -> impl Iterator<Item = &str> {
     row.and_then(|row| row["parents"].as_array()).into_iter().flatten().map(text)
 }
 
+/// The change request that an operation is about.
+fn change_request_of(op: &Op) -> Option<Id> {
+    match op {
+        Op::Write(Write::Step(id, _)) | Op::Read(Read::Resource(Id::Change(id)) | Read::Canaries(id)) => {
+            Some(Id::Change(id.clone()))
+        }
+        _ => None,
+    }
+}
+
+/// The namespace and the key of each entry that a change request changes.
+fn entries_of(change: Option<&Value>) -> impl Iterator<Item = (&str, &str)> {
+    let diff = change.and_then(|change| change["diff"].as_array()).into_iter().flatten();
+    diff.map(|item| (text(&item["namespace"]), text(&item["key"])))
+}
+
 impl Model {
-    /// The causes of a response at this time, oldest first. The story prefers what the `report` of the violation names.
-    pub fn causes(&self, request: &Request, at: Duration, report: &str) -> Vec<Cause<'_>> {
+    /// The causes of a response at this time, under their headings. `own` is its exchange, if it has one, and `report`
+    /// the text of the violation.
+    pub fn story<'a>(
+        &'a self,
+        request: &Request,
+        own: Option<&Exchange>,
+        all: &'a [Exchange],
+        at: Duration,
+        report: &str,
+    ) -> [(&'static str, Vec<Cause<'a>>); 3] {
+        let rules = self.rules(request, own, at, report);
+        let requests = own.map(|own| self.related_requests(own, all, report)).unwrap_or_default();
+        let mut writes = self.writes(request, at, report);
+        for write in &mut writes {
+            write.line.take_if(|line| rules.iter().flat_map(|rule| &rule.line).any(|rule| rule.starts_with(&*line)));
+        }
+        [("the rules in force", rules), ("related requests", requests), ("the writes that it depends on", writes)]
+    }
+
+    /// The changes that may have happened by a time, oldest first.
+    fn earlier_changes(&self, at: Duration) -> Vec<&Change> {
         let shown = Cut::from_iter(self.shown.before(None, at + Duration::from_nanos(1)));
         let is_earlier = |it: &&Change| shown.has(it.stamp.at) || !it.stamp.asked.is_zero() && it.stamp.asked <= at;
-        let mut all = Vec::from_iter(self.state.by_time.iter().map(|n| &self.state.changes[*n]).filter(is_earlier));
+        self.state.by_time.iter().map(|n| &self.state.changes[*n]).filter(is_earlier).collect()
+    }
+
+    /// The first log entry with this request.
+    fn log_entry_of(&self, request: &str) -> Option<LogId> {
+        let mut entries = self.logs.entries.values().flatten();
+        entries.find(|(_, logged)| matches!(&logged.does, Does::Request(id) if id == request)).map(|(at, _)| *at)
+    }
+
+    /// The namespaces that a request names, and those that any draft of its change request changes.
+    fn named_namespaces<'a>(&'a self, request: &'a Request) -> BTreeSet<&'a str> {
+        let mut all = BTreeSet::from_iter(request.op.namespaces());
+        for change in change_request_of(&request.op).iter().flat_map(|id| self.state.changes(id)) {
+            all.extend(entries_of(change.after.as_deref()).map(|(namespace, _)| namespace));
+        }
+        all
+    }
+
+    /// The writes on which a response depends, oldest first. The story prefers what the `report` names.
+    fn writes(&self, request: &Request, at: Duration, report: &str) -> Vec<Cause<'_>> {
+        let mut all = self.earlier_changes(at);
         let (op, namespaces) = (&request.op, self.namespaces_of(request, &all));
         let mut keys = Vec::from_iter(op.names().into_iter().map(|(_, key)| key.as_str()));
-        if let Op::Write(Write::Step(id, _)) | Op::Read(Read::Resource(Id::Change(id))) = op {
-            let diff = self.state.latest(&Id::Change(id.clone())).and_then(|change| change["diff"].as_array());
-            keys.extend(diff.into_iter().flatten().map(|item| text(&item["key"])));
+        if let Some(id) = change_request_of(op) {
+            keys.extend(entries_of(self.state.latest(&id)).map(|(_, key)| key));
         }
         let is_wide = op.is_write() || op.spans_groups();
         let difference = report.lines().next().unwrap_or_default();
@@ -51,8 +112,7 @@ impl Model {
                 namespaces.iter().any(|it| is_within(it, path))
             }
             (Id::Change(id), Op::Write(Write::Step(own, _)) | Op::Read(Read::Resource(Id::Change(own)))) => id == own,
-            (Id::Key(_), _) if request.credential != Credential::Admin => true,
-            (Id::Group(_), _) => true,
+            (Id::Key(_), Op::Write(Write::Step(..))) => change.after.is_none(),
             _ => op.namespaces().is_empty() && !matches!(op, Op::Read(Read::Tree(_)) | Op::Write(Write::Step(..))),
         });
 
@@ -78,13 +138,14 @@ impl Model {
         Vec::from_iter(
             all.iter()
                 .enumerate()
-                .map(|(n, it)| Cause { request: &it.stamp.request, line: told.contains(&n).then(|| line(it)) }),
+                .map(|(n, it)| Cause { request: &it.stamp.request, line: told.contains(&n).then(|| describe(it)) }),
         )
     }
 
     /// The namespaces of a request, with all that were ever their ancestors. A write also depends on their descendants.
     fn namespaces_of<'a>(&'a self, request: &'a Request, changes: &[&'a Change]) -> BTreeSet<&'a str> {
         let (op, known) = (&request.op, self.state.namespaces());
+        let named = self.named_namespaces(request);
         let mut all: BTreeSet<&str> = match op {
             Op::Read(Read::Tree(tree)) => {
                 known.filter(|it| it.starts_with(&tree.name) || is_within(&tree.name, it)).collect()
@@ -93,8 +154,8 @@ impl Model {
             | Op::Write(Write::SetQuota { path: top, .. } | Write::SetPolicy { path: top, .. }) => {
                 known.filter(|it| is_within(it, top)).chain([&**top]).collect()
             }
-            _ if op.namespaces().is_empty() => known.collect(),
-            _ => op.namespaces().into_iter().collect(),
+            _ if named.is_empty() => known.collect(),
+            _ => named,
         };
         let links = changes.iter().flat_map(|it| parents(it.after.as_deref()).map(|parent| (&*it.namespace, parent)));
         let links = BTreeSet::from_iter(links.filter(|_| request.is_effective || op.is_write() || op.spans_groups()));
@@ -107,19 +168,37 @@ impl Model {
     }
 }
 
-fn line(Change { stamp, action, id, before, after, .. }: &Change) -> String {
+/// A change in one line: its revision, its action, and what it has set.
+fn describe(Change { stamp, action, id, before, after, .. }: &Change) -> String {
     let [was, is] = [before, after].map(|row| Vec::from_iter(parents(row.as_deref())).join(", "));
     let detail = match (id, after.as_deref()) {
         _ if was != is => format!(", parents [{was}] -> [{is}]"),
         (Id::Entry(_), Some(row)) => {
             format!(" = {:.30}{}", brief(&row["value"]), if row["secret"] == true { " (secret)" } else { "" })
         }
-        (Id::Policy(_), Some(row)) => format!(", {} approvals, schemas {}", row["approvals"], row["schemas"]),
+        (Id::Quota(_), Some(row)) => members(row, &["maxEntries", "maxBytes"]),
+        (Id::Policy(_), Some(row)) => {
+            members(row, &["approvals", "selfApproval", "schemas", "required", "rollout", "rolloutRequired"])
+        }
+        (Id::Key(_), Some(row)) => {
+            let grant =
+                |(role, on): (Role, &str)| format!("{} on {}", role.name(), if on.is_empty() { "all" } else { on });
+            format!(": {}{}", Vec::from_iter(grants_of(row).map(grant)).join(", "), members(row, &["expiresAt"]))
+        }
+        (Id::Change(_), Some(row)) => {
+            let approvals = row["approvals"].as_array().map_or(0, Vec::len);
+            let entries = entries_of(Some(row)).map(|(namespace, key)| format!("{namespace}/-/{key}"));
+            let entries = shorten(&Vec::from_iter(entries).join(", "));
+            format!(": {}, with {approvals} approvals, for {entries}", text(&row["state"]))
+        }
         _ => String::new(),
     };
-    format!(
-        "{} {action} {id}{detail} ({})",
-        stamp.at,
-        if stamp.request.is_empty() { "the leader" } else { &stamp.request }
-    )
+    format!("{} {action} {id}{detail}", stamp.at)
+}
+
+/// Those of these members of a row that say something, after a colon.
+fn members(row: &Value, names: &[&str]) -> String {
+    let is_set = |name: &&&str| ![Value::Null, json!(false), json!({})].contains(&row[**name]);
+    let set = Vec::from_iter(names.iter().filter(is_set).map(|name| format!("{name} {}", brief(&row[*name]))));
+    if set.is_empty() { String::new() } else { format!(": {}", set.join(", ")) }
 }

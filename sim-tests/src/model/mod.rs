@@ -18,7 +18,7 @@
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
-//! | `causes.rs` | the writes on which a response depends |
+//! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;

@@ -1,4 +1,5 @@
 mod applications;
+mod causes;
 mod environments;
 mod needs;
 mod reviews;

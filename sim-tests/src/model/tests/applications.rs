@@ -13,15 +13,3 @@ fn an_application_holds_states_in_their_order() {
     assert!(judge(&[(5, "c")]).unwrap_err().contains("never was"));
     assert!(judge(&[(1, "b")]).is_err(), "nobody has written that yet");
 }
-
-#[test]
-fn the_causes_of_a_read_are_the_earlier_writes_of_its_entry() {
-    let model = Run::new().judged().unwrap();
-    let told = |path, at| {
-        let read = parse(&Plain::get(path).to_http(path, ADMIN_KEY)).unwrap();
-        Vec::from_iter(model.causes(&read, Duration::from_secs(at), "").into_iter().filter_map(|cause| cause.line))
-    };
-    assert_eq!(told(ENTRY, 1), [r#"1:5 config.set n/-/k = "a" (r0)"#]);
-    assert_eq!(told(ENTRY, 9).len(), 2);
-    assert!(told("/api/v1/config/other/k", 9).is_empty());
-}

@@ -179,9 +179,19 @@ fn a_run_in_which_all_laws_held_and_one_that_was_stopped_have_their_pages() {
 }
 
 #[test]
-fn the_story_of_a_wrong_response_begins_with_its_writes() {
-    let trace = two_bugs().replace(r#""law":"two laws""#, r#""law":"two laws","writes":[3]"#);
-    let Some(seen) = look("writes", &trace) else { return };
-    let steps = seen["stepTexts"].as_str().unwrap();
-    assert!(steps.contains("The writes that it depends on") && !steps.contains("Request c1-4"), "{steps}");
+fn the_story_of_a_wrong_response_begins_with_its_causes() {
+    let causes = [
+        r"\n  the rules in force:\n    1:3 removes the history",
+        r"\n  related requests:\n    the same idempotency key (c1-1)",
+        r"\n  the writes that it depends on:\n    1:4 config.set a/-/k (c1-2)",
+    ];
+    let trace = two_bugs().replace("term: 1 })", &format!("term: 1 }}){}", causes.concat()));
+    let Some(seen) = look("causes", &trace) else { return };
+    let mut steps = seen["stepTexts"].as_str().unwrap();
+    assert!(!steps.contains("Request c1-4") && !seen["law"].as_str().unwrap().contains("in force"), "{seen}");
+    for text in
+        ["The rules in force", "1:3 removes", "Related requests", "(c1-1)", "Its way", "The writes", "1:4 config"]
+    {
+        steps = steps.split_once(text).unwrap_or_else(|| panic!("{text}: {steps}")).1;
+    }
 }
