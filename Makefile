@@ -16,6 +16,11 @@ sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
 ORIGIN = $(if $(SCHEDULE),--schedule $(SCHEDULE),--seed $(SEED))
+# The goal reaches the program through the environment, so that neither make nor the shell expands a part of it.
+override GOAL := $(value GOAL)
+export GOAL
+SOUGHT = $(if $(GOAL),--goal="$$GOAL")
+SEARCHED = $(if $(SCHEDULE),--schedule $(SCHEDULE),--corpus sim-tests/corpus.jsonl)
 ifeq ($(PROFILE),sim)
 SIM_BUILD = scripts/cargo sim build -p sim-tests --example sim
 SIM = target/sim/release/examples/sim
@@ -75,9 +80,9 @@ profile: ## Where a leader under load spends its time, as a flame graph: make pr
 	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
 	@scripts/profile --binary target/profile/full/confman $(ARGS)
 
-sim: ## One simulated run: make sim SEED=42, or SCHEDULE=FILE; more with ARGS="--logs --all-laws --trace FILE"
+sim: ## One simulated run: make sim SEED=42, or SCHEDULE=FILE [GOAL='text']; more with ARGS="--logs --all-laws --trace FILE"
 	@$(SIM_BUILD)
-	@$(SIM) run $(ORIGIN) $(ARGS)
+	@$(SIM) run $(ORIGIN) $(SOUGHT) $(ARGS)
 
 sim-twin: ## One seed in two processes, traces compared byte for byte: make sim-twin SEED=42
 	@$(SIM_BUILD)
@@ -87,17 +92,17 @@ sim-swarm: ## Many seeds, a process each, on all cores: make sim-swarm SEEDS=200
 	@$(SIM_BUILD)
 	@$(SIM) swarm --seeds $(SEEDS) $(ARGS)
 
-sim-search: ## Keep and vary the schedules that reach something new: make sim-search [TIME=10m or RUNS=500] [SEED=42]
+sim-search: ## Keep and vary the schedules that reach something new: make sim-search [TIME=10m or RUNS=500] [SEED=42] [SCHEDULE=FILE] [GOAL='text']
 	@$(SIM_BUILD)
-	@$(SIM) search --corpus sim-tests/corpus.jsonl --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
+	@$(SIM) search $(SEARCHED) $(SOUGHT) --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
 
 sim-corpus: ## Make the corpus of make test again, with a search from nothing: make sim-corpus [RUNS=2000]
 	@$(SIM_BUILD)
 	@$(SIM) search --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
 
-sim-shrink: ## The smallest schedule that still breaks the same law: make sim-shrink SEED=42, or SCHEDULE=FILE
+sim-shrink: ## The smallest schedule that still breaks the same law, or reaches a goal: make sim-shrink SEED=42, or SCHEDULE=FILE [GOAL='text']
 	@$(SIM_BUILD)
-	@$(SIM) shrink $(ORIGIN) $(ARGS)
+	@$(SIM) shrink $(ORIGIN) $(SOUGHT) $(ARGS)
 
 sim-explain: ## A run as a page to be read in a browser: make sim-explain SEED=42, or SCHEDULE=FILE
 	@$(SIM_BUILD)

@@ -9,11 +9,13 @@
 
 #![cfg(madsim)]
 
+pub mod archive;
 pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod coverage;
 pub mod explain;
+pub mod goal;
 pub mod history;
 pub mod host;
 pub mod laws;

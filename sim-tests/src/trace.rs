@@ -16,6 +16,7 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::coverage::Point;
+use crate::goal::{Detector, Goal, Symptom};
 use crate::host::meter::Cost;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::{cause, elapsed};
@@ -77,6 +78,7 @@ struct Inner {
     warm: BTreeMap<Point, u64>,
     outcomes: BTreeSet<u64>,
     last_of_node: BTreeMap<u64, u64>,
+    detector: Option<Detector>,
 }
 
 /// The hash of all events before the event number `events`.
@@ -138,6 +140,10 @@ impl Trace {
             let is_for_client = matches!(event.members, [(_, Member::Place(FIRST_CLIENT..)), ..]);
             Cost::of_event(event.kind).filter(|_| !is_for_client).inspect(|cost| cost.add(1));
         }
+        if let Some(detector) = &mut inner.detector {
+            let node = if let Actor::Node { node, .. } = event.actor { Some(node) } else { None };
+            detector.see_event(number, at, node, event.kind, event.detail);
+        }
         if inner.written.contains(&number)
             && let Some(file) = &mut inner.file
             && let Err(error) = file.write_all(inner.line.as_bytes())
@@ -147,6 +153,23 @@ impl Trace {
         drop(guard);
         cause::follow(number);
         number
+    }
+
+    /// Looks for a goal from now on. Not part of the hash.
+    pub fn look_for(&self, goal: Goal) {
+        self.lock().detector = Some(Detector::new(goal));
+    }
+
+    /// A client has got a response with this body from a node, in the event `told`.
+    pub fn note_response(&self, told: u64, node: u64, request_id: &str, body: &[u8]) {
+        if let Some(detector) = &mut self.lock().detector {
+            detector.see_response(told, elapsed(), node, request_id, body);
+        }
+    }
+
+    /// The first event that shows the goal.
+    pub fn symptom(&self) -> Option<Symptom> {
+        self.lock().detector.as_ref()?.symptom().cloned()
     }
 
     /// The latest event of a node.

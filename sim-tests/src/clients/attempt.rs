@@ -103,6 +103,9 @@ impl<'a> Attempt<'a> {
             detail: format_args!("{detail}"),
         };
         let told = self.cluster.world().trace.record(told);
+        if let Some(Reply::Answer(response)) = reply {
+            self.cluster.world().trace.note_response(told, self.node, &self.id, response.body());
+        }
         self.number.into_iter().for_each(|number| self.cluster.history().add_event(number, told));
     }
 }

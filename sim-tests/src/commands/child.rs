@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::origin::Origin;
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::goal::Goal;
 use crate::schedule::Schedule;
 
 /// The additional time that a process has to stop after its limit, before it is killed.
@@ -25,11 +26,21 @@ pub struct Apart<'a> {
     pub all_laws: bool,
     pub checkpoints: bool,
     pub coverage: bool,
+    pub goal: Option<&'a Goal>,
 }
 
 impl<'a> Apart<'a> {
     pub fn new(origin: &'a Origin, limit: Duration) -> Apart<'a> {
-        Apart { origin, trace: None, listed: None, limit, all_laws: false, checkpoints: false, coverage: false }
+        Apart {
+            origin,
+            trace: None,
+            listed: None,
+            limit,
+            all_laws: false,
+            checkpoints: false,
+            coverage: false,
+            goal: None,
+        }
     }
 
     /// Runs the process, and returns its result. Kills it if neither the run nor its watchdog stops it.
@@ -59,6 +70,9 @@ impl<'a> Apart<'a> {
         }
         if let Some(path) = self.listed {
             command.arg("--listed").arg("--save-schedule").arg(path);
+        }
+        if let Some(goal) = self.goal {
+            command.arg(format!("--goal={}", goal.text()));
         }
         if self.all_laws {
             command.arg("--all-laws");

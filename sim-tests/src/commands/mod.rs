@@ -3,6 +3,7 @@
 
 mod child;
 mod explain;
+mod goal;
 mod origin;
 mod run;
 mod schedule;
@@ -25,6 +26,13 @@ Exit codes:
   1  a law was violated
   2  the simulator itself failed
   3  nothing can be concluded: nothing was tried that could have failed, or a run did not end";
+
+/// The same for the commands that take `--goal`.
+fn exit_codes_with_goal() -> String {
+    format!(
+        "{EXIT_CODES}\nWith --goal, it is 0 if the goal was reached, whatever else happened. Otherwise 3 replaces 0."
+    )
+}
 
 /// Run simulated clusters with faults, reproducibly from seeds.
 #[derive(Parser)]

@@ -9,10 +9,11 @@ use std::time::Duration;
 
 use tracing::level_filters::LevelFilter;
 
+use super::goal::Sought;
 use super::origin::Origin;
 use super::schedule::commit;
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
-use super::{EXIT_CODES, failed};
+use super::{exit_codes_with_goal, failed};
 use crate::laws::AfterViolation;
 use crate::logs::record_logs;
 use crate::nodes::RealNodes;
@@ -26,12 +27,14 @@ const LAST_WORDS: Duration = Duration::from_secs(5);
 /// Run one seed, or one schedule file.
 ///
 /// Prints a summary. After a violation, it also prints the law, the simulated time, the observed state, and the
-/// command that repeats the run.
+/// command that repeats the run. With a goal, the run continues after a violation, which often precedes the symptom.
 #[derive(clap::Args)]
-#[command(after_help = EXIT_CODES)]
+#[command(after_help = exit_codes_with_goal())]
 pub struct Arguments {
     #[command(flatten)]
     origin: Origin,
+    #[command(flatten)]
+    sought: Sought,
     /// Write all events to this file, as JSON lines.
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
@@ -88,10 +91,14 @@ impl Arguments {
                 Err(error) => return failed(&format!("{}: {error}", path.display())),
             },
         };
+        if let Some(goal) = &self.sought.goal {
+            trace.look_for(goal.clone());
+        }
         record_logs(self.logs);
         let (seed, repeat) = (schedule.seed, self.origin.make("sim"));
         let over = self.watch(seed, &trace);
-        let after = if self.all_laws { AfterViolation::GoOn } else { AfterViolation::Stop };
+        let goes_on = self.all_laws || self.sought.goal.is_some();
+        let after = if goes_on { AfterViolation::GoOn } else { AfterViolation::Stop };
         let (kept, quiet) = (trace.clone(), self.logs.is_none());
         let ran = catch_unwind(AssertUnwindSafe(move || run(schedule, Arc::new(RealNodes), trace, after, quiet)));
         if over.swap(true, Ordering::SeqCst) {
@@ -112,10 +119,15 @@ impl Arguments {
             }
             Err(panic) => {
                 let why = format!("seed {seed}: the simulator panicked: {}", words(&*panic));
+                let summary = Summary::without_report(seed, HARNESS_FAILED, &why, &repeat);
+                let summary = Summary { symptom: kept.symptom(), ..summary };
                 if self.json {
-                    println!("{}", Summary::without_report(seed, HARNESS_FAILED, &why, &repeat).print());
+                    println!("{}", summary.print());
+                } else if let Some(symptom) = &summary.symptom {
+                    println!("{symptom}");
                 }
-                failed(&format!("{why}\n  repeat: {repeat}"))
+                let code = failed(&format!("{why}\n  repeat: {repeat}"));
+                if summary.symptom.is_some() { ExitCode::SUCCESS } else { code }
             }
         }
     }
@@ -127,6 +139,7 @@ impl Arguments {
     }
 
     fn tell(&self, report: &Report, repeat: &str) -> ExitCode {
+        let symptom = report.trace.symptom();
         if self.json {
             let coverage = if self.coverage { report.coverage() } else { Vec::new() };
             let mut summary = Summary { coverage, ..Summary::of(report, repeat) };
@@ -142,8 +155,13 @@ impl Arguments {
             for violation in report.violations.iter().skip(1) {
                 println!("also VIOLATED: {}\n  at {}: {}", violation.law, moment(violation.at), violation.what);
             }
+            if let Some(symptom) = &symptom {
+                println!("{symptom}\n  shrink: {}", self.sought.add_to(self.origin.make("sim-shrink")));
+            } else if let Some(goal) = &self.sought.goal {
+                println!("{}", goal.missed());
+            }
         }
-        report.verdict.exit_code()
+        self.sought.exit_code(symptom.is_some(), report.verdict.code()).into()
     }
 
     /// Starts a watchdog on real time, for runs that make no progress in virtual time. The first thread that sets the
@@ -167,13 +185,15 @@ impl Arguments {
             if let (Some(path), Ok(())) = (file, trace.finish()) {
                 why += &format!("; its trace: {}", path.display());
             }
-            let summary = Summary { events, ..Summary::without_report(seed, DID_NOT_END, &why, &repeat) };
+            let summary = Summary::without_report(seed, DID_NOT_END, &why, &repeat);
+            let summary = Summary { events, symptom: trace.symptom(), ..summary };
             if json {
                 println!("{}", summary.print());
             } else {
                 eprintln!("inconclusive, {}", summary.conclusion);
+                summary.symptom.iter().for_each(|symptom| println!("{symptom}"));
             }
-            std::process::exit(3);
+            std::process::exit(if summary.symptom.is_some() { 0 } else { 3 });
         });
         over
     }

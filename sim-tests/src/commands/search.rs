@@ -7,10 +7,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use super::child::{Apart, with_file};
+use super::goal::Sought;
 use super::origin::{Forced, Origin};
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 use super::swarm::progress::{Progress, span};
-use super::{EXIT_CODES, failed};
+use super::{exit_codes_with_goal, failed};
+use crate::goal::Symptom;
 use crate::schedule::Schedule;
 use crate::search::{Pool, Reached, Search};
 
@@ -19,9 +21,10 @@ const PRINTED_EACH: u64 = 3;
 
 /// Keep each schedule that reaches something new, and vary and join those.
 ///
-/// The result depends only on the build, the corpus, --with, the seed and the number of runs.
+/// The result depends only on the build, the corpus or the schedule, --with, the seed and the number of runs. With a
+/// goal, the search ends at the first run that reaches it.
 #[derive(clap::Args)]
-#[command(after_help = EXIT_CODES)]
+#[command(after_help = exit_codes_with_goal())]
 pub struct Arguments {
     /// The seed of the search.
     #[arg(long, default_value_t = 1)]
@@ -37,13 +40,18 @@ pub struct Arguments {
     /// Begin with these schedules, one on each line.
     #[arg(long, value_name = "FILE")]
     corpus: Option<PathBuf>,
+    /// Run only this schedule and its variations. They keep its nodes, groups, settings and features.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["corpus", "with"])]
+    schedule: Option<PathBuf>,
+    #[command(flatten)]
+    sought: Sought,
     /// At the end, write the schedules that reach the most to this file.
     #[arg(long, value_name = "FILE")]
     write_corpus: Option<PathBuf>,
     /// The maximum number of those schedules. The default suits `make test`.
     #[arg(long, value_name = "N", default_value_t = 150)]
     corpus_size: usize,
-    /// Write the schedule of each failure to this folder.
+    /// Write the schedule of each failure, and that which reaches the goal, to this folder.
     #[arg(long, value_name = "DIR", default_value = "target/sim-search")]
     failures: PathBuf,
     /// Stop at the first run that violates a law.
@@ -83,20 +91,28 @@ impl Arguments {
         let used = || self.time_budget.map_or(0.0, |budget| began.elapsed().div_duration_f64(budget));
         let run = |schedule: &Schedule| {
             let summary = (used() < 1.0 && !is_over.load(Ordering::Relaxed)).then(|| self.run_one(schedule))?;
-            is_over.fetch_or(self.until_violated && summary.law.is_some(), Ordering::Relaxed);
+            let is_last = summary.symptom.is_some() || self.until_violated && summary.law.is_some();
+            is_over.fetch_or(is_last, Ordering::Relaxed);
             Some(summary)
         };
         let (progress, mut failures, mut cpu_s) = (Progress::new(), BTreeMap::<String, u64>::new(), 0.0);
-        let search = Search { seed: self.seed, forced: &self.forced.with, corpus, runs, jobs };
+        let original = self.schedule.as_ref().and(corpus.first());
+        let search = Search { seed: self.seed, forced: &self.forced.with, corpus, original, runs, jobs };
+        let mut found = None;
         let pool = search.run(run, |schedule, mut summary, pool| {
             cpu_s += summary.cpu_s;
-            if let Some(broken) = summary.broken() {
+            if let Some(symptom) = &summary.symptom {
+                found.get_or_insert_with(|| self.keep_symptom(pool.runs(), schedule, &summary, symptom));
+            } else if let Some(broken) = summary.broken() {
                 let (count, told) = (failures.entry(broken).or_default(), self.keep(pool.runs(), schedule, &summary));
                 *count += 1;
                 if *count <= PRINTED_EACH || told.is_err() {
                     progress.say(format_args!("{}", told.unwrap_or_else(|why| format!("not kept: {why}"))));
                 }
-                summary.coverage.clear();
+                // A symptom is often a few steps beyond a violation.
+                if self.sought.goal.is_none() {
+                    summary.coverage.clear();
+                }
             }
             let share = used().max(pool.runs() as f64 / runs as f64).min(1.0);
             progress.show(share, format_args!("{}, {} failed", sizes(pool), failures.values().sum::<u64>()));
@@ -106,11 +122,12 @@ impl Arguments {
         let (done, has_no_branches) = (pool.runs(), matches!(pool.size(), [(1..), 0, _]));
         println!("{}, in {} and {cpu_s:.1} s of processor time", sizes(&pool), span(began.elapsed()));
         let again = format!("--seed {} --runs {}", self.seed, done.saturating_sub(corpus.len()));
-        let of_corpus = self.corpus.iter().map(|path| format!("--corpus {}", path.display()));
-        println!(
-            "  again with {}",
-            Vec::from_iter([again].into_iter().chain(self.forced.argument()).chain(of_corpus)).join(" ")
-        );
+        let mut options = vec![again];
+        options.extend(self.forced.argument());
+        options.extend(self.corpus.iter().map(|path| format!("--corpus {}", path.display())));
+        options.extend(self.schedule.iter().map(|path| format!("--schedule {}", path.display())));
+        options.extend(self.sought.argument());
+        println!("  again with {}", options.join(" "));
         if has_no_branches {
             println!("  this build counts no branches: see scripts/branches");
         }
@@ -126,13 +143,22 @@ impl Arguments {
             [HARNESS_FAILED, DID_NOT_END].iter().position(|it| it == broken).map_or(1, |n| n as u8 + 2)
         };
         let is_incomplete = done == 0 || self.runs.is_some() && done < runs;
-        if is_incomplete && failures.is_empty() {
+        let found = found.transpose()?;
+        if let Some(report) = &found {
+            println!("{report}");
+        } else if let Some(goal) = &self.sought.goal {
+            println!("{}", goal.missed());
+        } else if is_incomplete && failures.is_empty() {
             println!("  inconclusive: there was no run, or the time was up before the last one");
         }
-        Ok(failures.keys().map(code).min().unwrap_or(if is_incomplete { 3 } else { 0 }))
+        let code = failures.keys().map(code).min().unwrap_or(if is_incomplete { 3 } else { 0 });
+        Ok(self.sought.exit_code(found.is_some(), code))
     }
 
     fn read_corpus(&self) -> Result<Vec<Schedule>, String> {
+        if let Some(path) = &self.schedule {
+            return Ok(vec![Schedule::read(path)?]);
+        }
         let Some(path) = &self.corpus else { return Ok(Vec::new()) };
         let (text, mut corpus) = (std::fs::read_to_string(path).map_err(in_file(path))?, Vec::new());
         for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
@@ -145,8 +171,9 @@ impl Arguments {
     }
 
     fn run_one(&self, schedule: &Schedule) -> Summary {
-        let run =
-            |origin: &Origin| Apart { coverage: true, ..Apart::new(origin, Duration::from_secs(self.limit_s)) }.run();
+        let goal = self.sought.goal.as_ref();
+        let limit = Duration::from_secs(self.limit_s);
+        let run = |origin: &Origin| Apart { coverage: true, goal, ..Apart::new(origin, limit) }.run();
         with_file(schedule, run)
             .unwrap_or_else(|error| Summary::without_report(0, HARNESS_FAILED, &error.to_string(), ""))
     }
@@ -154,11 +181,32 @@ impl Arguments {
     /// Writes the schedule and the report of a failure. Returns the report.
     fn keep(&self, number: usize, schedule: &Schedule, summary: &Summary) -> Result<String, String> {
         let path = self.failures.join(format!("search-{}-{number}.json", self.seed));
-        let (origin, told) =
-            (Origin::of_file(&path), summary.conclusion.split("\n  repeat: ").next().unwrap_or_default());
+        let origin = Origin::of_file(&path);
+        let told = summary.finding();
         let report = format!("run {number}: {told}\n  repeat: {}\n{}", origin.make("sim"), origin.next_steps());
-        let written = std::fs::write(&path, schedule.print())
-            .and(std::fs::write(path.with_extension("txt"), format!("{report}\n")));
-        written.map(|()| report).map_err(in_file(&path))
+        write(&path, schedule, report)
     }
+
+    /// The same for the run that has reached the goal.
+    fn keep_symptom(
+        &self,
+        number: usize,
+        schedule: &Schedule,
+        summary: &Summary,
+        symptom: &Symptom,
+    ) -> Result<String, String> {
+        let path = self.failures.join(format!("goal-{}-{number}.json", self.seed));
+        let make = |target| self.sought.add_to(Origin::of_file(&path).make(target));
+        let told = summary.finding();
+        let report =
+            format!("run {number}: {told}\n{symptom}\n  repeat: {}\n  shrink: {}", make("sim"), make("sim-shrink"));
+        write(&path, schedule, report)
+    }
+}
+
+/// Writes a schedule, and its report beside it. Returns the report.
+fn write(path: &Path, schedule: &Schedule, report: String) -> Result<String, String> {
+    std::fs::write(path, schedule.print()).map_err(in_file(path))?;
+    std::fs::write(path.with_extension("txt"), format!("{report}\n")).map_err(in_file(path))?;
+    Ok(report)
 }

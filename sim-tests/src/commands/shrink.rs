@@ -4,9 +4,12 @@ use std::time::{Duration, Instant};
 
 use super::child::{Apart, with_file};
 use super::failed;
+use super::goal::Sought;
 use super::origin::Origin;
 use super::schedule::commit;
+use super::summary::Summary;
 use super::swarm::progress::{Progress, span};
+use crate::goal::Goal;
 use crate::schedule::Schedule;
 use crate::shrink::{Failure, Limits, Shrunk, Size, Trial, report, shrink};
 
@@ -14,9 +17,9 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  the smallest schedule that was found is written
   2  the simulator itself failed
-  3  there is nothing to shrink: all laws hold";
+  3  there is nothing to shrink: all laws hold, or with --goal the run does not reach it";
 
-/// Find the smallest schedule that violates the same law.
+/// Find the smallest schedule that violates the same law, or that reaches a goal.
 ///
 /// Removes time, faults, clients, nodes and operations, and simplifies the rest, as long as the same law is violated.
 /// Each candidate runs in its own process, with several scheduler seeds. Seeds with a failure of the simulator, and
@@ -26,6 +29,8 @@ Exit codes:
 pub struct Arguments {
     #[command(flatten)]
     origin: Origin,
+    #[command(flatten)]
+    sought: Sought,
     /// Write the schedule to this file. Default: a file in target/sim-shrunk/
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -54,37 +59,33 @@ impl Arguments {
     fn shrink(&self) -> Result<ExitCode, String> {
         let (from, began) = (self.origin.read()?, Instant::now());
         let limit = Duration::from_secs(self.limit_s);
-        let first = Apart::new(&self.origin, limit).run();
-        println!("{}: {}", self.origin.name(), first.conclusion);
-        let Some(broken) = first.broken() else {
+        let goal = self.sought.goal.as_ref();
+        let first = Apart { goal, ..Apart::new(&self.origin, limit) }.run();
+        println!("{}: {}", self.origin.name(), outcome(&first, goal));
+        let trials = Trials { goal, broken: first.broken(), limit };
+        if !trials.accepts(&first) {
             println!("nothing to shrink");
             return Ok(ExitCode::from(3));
-        };
+        }
         let out = self.out.clone().unwrap_or_else(|| default_out(&self.origin));
         if let Some(folder) = out.parent().filter(|folder| !folder.as_os_str().is_empty()) {
             std::fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))?;
         }
-        let trials = Trials { broken: &broken, limit };
-        let violated_s = first.law.as_ref().and_then(|law| first.laws.get(law));
-        let failure = violated_s.map(|s| Failure {
-            at_ms: ((s - first.began_s) * 1_000.0) as u64,
-            fired: first.fired.clone(),
-            causes: first.causes.clone(),
-        });
+        let failure = failure_of(&first);
         let shrunk = self.search(from.clone(), failure.as_ref(), &trials, began);
 
         let small = Schedule { commit: commit(), ..shrunk.schedule.clone() };
         std::fs::write(&out, small.print()).map_err(|error| format!("{}: {error}", out.display()))?;
         let result = Origin::of_file(&out);
-        let last = Apart::new(&result, limit).run();
+        let last = trials.apart(&result).run();
         let why = if shrunk.minimal { "nothing more can be taken away" } else { "time was up" };
         println!("\n{} runs in {}; {why}", shrunk.trials, span(began.elapsed()));
         println!("  from  {}\n  to    {}", Size::of(&from), Size::of(&small));
         report(&from, &small).iter().for_each(|line| println!("  {line}"));
-        println!("\n{}: {}\n  explain: {}", result.name(), last.conclusion, result.make("sim-explain"));
-        if last.broken().as_ref() != Some(&broken) {
+        println!("\n{}: {}\n  explain: {}", result.name(), outcome(&last, goal), result.make("sim-explain"));
+        if !trials.accepts(&last) {
             return Err(
-                "what is written does not break the law again: the run is not a function of its schedule".to_owned()
+                "the written schedule does not fail again: the run is not a function of its schedule".to_owned()
             );
         }
         Ok(ExitCode::SUCCESS)
@@ -107,6 +108,24 @@ impl Arguments {
     }
 }
 
+/// The conclusion of a run, and what became of its goal.
+fn outcome(summary: &Summary, goal: Option<&Goal>) -> String {
+    match (&summary.symptom, goal) {
+        (Some(symptom), _) => format!("{}\n{symptom}", summary.conclusion),
+        (None, Some(goal)) => format!("{}\n{}", summary.conclusion, goal.missed()),
+        (None, None) => summary.conclusion.clone(),
+    }
+}
+
+/// The symptom of a run, or else its first violation.
+fn failure_of(summary: &Summary) -> Option<Failure> {
+    let (at_s, causes) = match &summary.symptom {
+        Some(symptom) => (symptom.at.as_secs_f64(), Vec::from_iter(symptom.operation.clone())),
+        None => (*summary.laws.get(summary.law.as_ref()?)?, summary.causes.clone()),
+    };
+    Some(Failure { at_ms: ((at_s - summary.began_s) * 1_000.0) as u64, fired: summary.fired.clone(), causes })
+}
+
 fn default_out(origin: &Origin) -> PathBuf {
     let name = match (&origin.schedule, origin.seed) {
         (Some(path), _) => path.file_stem().unwrap_or_default().to_string_lossy().into_owned(),
@@ -117,19 +136,35 @@ fn default_out(origin: &Origin) -> PathBuf {
 
 /// Runs each schedule in its own process.
 struct Trials<'a> {
-    broken: &'a str,
+    goal: Option<&'a Goal>,
+    /// What the first run has broken. It counts only without a goal.
+    broken: Option<String>,
     limit: Duration,
+}
+
+impl Trials<'_> {
+    fn apart<'a>(&'a self, origin: &'a Origin) -> Apart<'a> {
+        Apart { goal: self.goal, ..Apart::new(origin, self.limit) }
+    }
+
+    /// Whether a run still shows what is being shrunk.
+    fn accepts(&self, summary: &Summary) -> bool {
+        match self.goal {
+            Some(_) => summary.symptom.is_some(),
+            None => self.broken.is_some() && summary.broken() == self.broken,
+        }
+    }
 }
 
 impl Trial for Trials<'_> {
     fn breaks(&self, schedule: &Schedule) -> bool {
-        let summary = with_file(schedule, |origin| Apart::new(origin, self.limit).run());
-        summary.is_ok_and(|summary| summary.broken().as_deref() == Some(self.broken))
+        let summary = with_file(schedule, |origin| self.apart(origin).run());
+        summary.is_ok_and(|summary| self.accepts(&summary))
     }
 
     fn listed(&self, schedule: &Schedule) -> Option<Schedule> {
         let path = tempfile::NamedTempFile::new().ok()?.into_temp_path();
-        with_file(schedule, |origin| Apart { listed: Some(&path), ..Apart::new(origin, self.limit) }.run()).ok()?;
+        with_file(schedule, |origin| Apart { listed: Some(&path), ..self.apart(origin) }.run()).ok()?;
         let listed = Schedule::read(&path).ok()?;
         // Keep the commit, so that schedules with the same content are equal.
         Some(Schedule { commit: schedule.commit.clone(), ..listed })
@@ -139,7 +174,6 @@ impl Trial for Trials<'_> {
 #[cfg(test)]
 mod tests {
     use super::super::origin::Forced;
-    use super::super::summary::Summary;
     use super::*;
 
     #[test]

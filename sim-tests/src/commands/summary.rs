@@ -5,6 +5,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::sites::{self, Site};
+use crate::goal::Symptom;
 use crate::host::meter::Cost;
 pub use crate::run::HARNESS_FAILED;
 use crate::run::Report;
@@ -33,6 +34,9 @@ pub struct Summary {
     pub fired: BTreeSet<u64>,
     /// See [`Violation::causes`](crate::laws::Violation::causes).
     pub causes: Vec<String>,
+    /// Only with `--goal`, if it was reached.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptom: Option<Symptom>,
     /// The names of its features, and of its splits and moves.
     pub features: BTreeSet<String>,
     /// A measure of its processor time that is the same in each process.
@@ -93,6 +97,7 @@ impl Summary {
             began_s: report.played.began.as_secs_f64(),
             fired: report.played.faults.clone(),
             causes: report.violations.first().map(|violation| violation.causes.clone()).unwrap_or_default(),
+            symptom: report.trace.symptom(),
             features: features
                 .map(|feature| feature.name())
                 .chain(steps.map(|step| step.change.name().to_owned()))
@@ -130,6 +135,11 @@ impl Summary {
             "holds" | "inconclusive" => None,
             verdict => Some(self.law.clone().unwrap_or_else(|| verdict.to_owned())),
         }
+    }
+
+    /// The conclusion without the command that repeats the run.
+    pub fn finding(&self) -> &str {
+        self.conclusion.split("\n  repeat: ").next().unwrap_or_default()
     }
 
     pub fn print(&self) -> String {

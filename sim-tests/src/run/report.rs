@@ -1,7 +1,6 @@
 use std::collections::BTreeSet;
 use std::fmt;
 use std::mem::discriminant;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use super::Played;
@@ -44,10 +43,6 @@ impl Verdict {
             Verdict::HarnessFailed(_) => 2,
             Verdict::Inconclusive(_) => 3,
         }
-    }
-
-    pub fn exit_code(&self) -> ExitCode {
-        ExitCode::from(self.code())
     }
 }
 

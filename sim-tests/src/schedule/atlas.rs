@@ -38,13 +38,16 @@ use crate::workload::kind_named;
 const DISTURBED_MS_MAX: u64 = 300_000;
 
 /// The maximum number of machines.
-const MACHINES_MAX: u64 = 12;
+pub const MACHINES_MAX: u64 = 12;
+
+/// The maximum number of initial voters.
+pub const VOTERS_MAX: u64 = 9;
 
 /// Checks a schedule. Fails if it is inconsistent, or contains faults that no correct system tolerates.
 pub fn check(schedule: &Schedule) -> Result<(), String> {
     let Schedule { nodes, disturbed_ms, disk, .. } = schedule;
-    if !(1..=9).contains(nodes) {
-        return Err(format!("{nodes} nodes, where 1 to 9 can be"));
+    if !(1..=VOTERS_MAX).contains(nodes) {
+        return Err(format!("{nodes} nodes, where 1 to {VOTERS_MAX} can be"));
     }
     if schedule.machines() > MACHINES_MAX {
         return Err(format!("{} spares, where {MACHINES_MAX} machines are the most", schedule.spares));

@@ -1,4 +1,4 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -29,7 +29,11 @@ pub fn generate(seed: u64) -> Schedule {
 /// The same with at least these features. Each part has its own random stream, so that changing one does not affect the
 /// others.
 pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
-    let features = Feature::of_seed(seed, forced);
+    generate_only(seed, &Feature::of_seed(seed, forced))
+}
+
+/// The same with exactly these features, which must not exclude each other.
+pub fn generate_only(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
     let has = |feature| features.contains(&feature);
     let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
@@ -124,7 +128,7 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
     if has_groups {
         super::groups::add(&mut schedule, is_long);
     }
-    for feature in &features {
+    for feature in features {
         feature.add_to(&mut schedule, &mut stream(seed, &format!("schedule/{feature:?}")));
     }
     if !is_long {

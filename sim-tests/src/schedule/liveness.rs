@@ -19,7 +19,7 @@ use crate::seed::stream;
 const DEFAULT_ROUND_TRIP_MS_MAX: u64 = 200;
 
 /// The shortest configuration of a node.
-const CONFIGURATION: &str = r#"
+pub const SHORTEST_CONFIGURATION: &str = r#"
 cluster = "c"
 node = 1
 dataDir = "d"
@@ -192,7 +192,7 @@ impl Schedule {
     /// Applies [`Liveness::defaults`].
     pub fn with_defaults(mut self) -> Schedule {
         if self.liveness.as_ref().is_some_and(|plan| plan.defaults) {
-            let config = confman::config::parse(Path::new("node.toml"), CONFIGURATION, &|_| Ok(String::new()));
+            let config = confman::config::parse(Path::new("node.toml"), SHORTEST_CONFIGURATION, &|_| Ok(String::new()));
             let (config, ms) = (config.expect("the configuration is valid"), |time: Duration| time.as_millis() as u64);
             self.knobs = Knobs {
                 heartbeat_ms: ms(config.raft.heartbeat),

@@ -38,13 +38,13 @@ pub use drill::DrillKind;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
 pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
-pub use generate::{generate, generate_with};
+pub use generate::{generate, generate_only, generate_with};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
-pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
+pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, SHORTEST_CONFIGURATION, Trouble, Way};
 pub use point::Point;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
-pub use vary::vary;
+pub use vary::{vary, vary_in_cluster};
 pub use workload::{Application, FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 
 use crate::host::files::DiskSettings;
@@ -201,6 +201,12 @@ impl Schedule {
 
     fn check(&self) -> Result<(), String> {
         atlas::check(self).and(drill::check(self)).and(fleets::check(self))
+    }
+
+    /// Limits the workload of a schedule that was put together elsewhere to what a run may cost, and checks it.
+    pub fn fit(&mut self) -> Result<(), String> {
+        generate::fit(self);
+        self.check()
     }
 
     fn add_fault(&mut self, when: When, for_ms: u64, who: Who, what: What) {

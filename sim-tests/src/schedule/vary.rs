@@ -1,15 +1,21 @@
 //! Variations of a schedule, for the search.
 
+use std::collections::BTreeSet;
+
 use clap::ValueEnum;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedMutRandom, IteratorRandom};
 
-use super::generate::{fit, pick};
+use super::generate::{fit, generate_only, pick};
 use super::{Fault, Feature, Schedule, When, check, dense, draw};
 
 /// Including the steps of operators. More would make a long disaster of it.
 const FAULTS_MAX: usize = 10;
+/// Many changes would alter the cluster, and are dropped. So many are tried.
+const ATTEMPTS_MAX: usize = 20;
+/// A shrunk schedule may leave no time for another fault.
+const DISTURBED_MS_MIN: u64 = 100;
 
 /// A valid schedule that differs from `parent` in one to three things. Some of them are parts of `other`.
 pub fn vary(parent: &Schedule, other: &Schedule, rng: &mut StdRng) -> Schedule {
@@ -27,6 +33,42 @@ pub fn vary(parent: &Schedule, other: &Schedule, rng: &mut StdRng) -> Schedule {
         varied.seed = rng.random::<u32>().into();
     }
     varied
+}
+
+/// A valid schedule with the nodes, groups, settings, features and checks of `parent`. It has another seed, and differs
+/// in up to three faults or parts of the workload, the network and the disks.
+pub fn vary_in_cluster(parent: &Schedule, rng: &mut StdRng) -> Schedule {
+    let mut varied = Schedule { seed: rng.random::<u32>().into(), ..parent.clone() };
+    if parent.liveness.is_some() {
+        return varied;
+    }
+    let features = features_of(parent);
+    let mut other = generate_only(rng.random::<u32>().into(), &features);
+    if parent.groups.is_some() {
+        // The splits name these namespaces.
+        other.workload.namespaces = parent.workload.namespaces;
+    }
+    let mut wanted = rng.random_range(1..=3);
+    for _ in 0..ATTEMPTS_MAX {
+        let mut next = Schedule { disturbed_ms: varied.disturbed_ms.max(DISTURBED_MS_MIN), ..varied.clone() };
+        change(&mut next, &other, rng);
+        fit(&mut next);
+        next.knobs = parent.knobs.clone();
+        next.checks = parent.checks.clone();
+        let has_room = next.faults.len() <= FAULTS_MAX.max(parent.faults.len());
+        if next != varied && has_room && features_of(&next) == features && next.check().is_ok() {
+            varied = next;
+            wanted -= 1;
+        }
+        if wanted == 0 {
+            break;
+        }
+    }
+    varied
+}
+
+fn features_of(schedule: &Schedule) -> BTreeSet<Feature> {
+    Feature::value_variants().iter().copied().filter(|feature| feature.is_in(schedule)).collect()
 }
 
 fn change(schedule: &mut Schedule, other: &Schedule, rng: &mut StdRng) {

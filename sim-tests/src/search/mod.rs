@@ -13,12 +13,12 @@ use std::sync::{Mutex, mpsc};
 pub use pool::Pool;
 use rand::RngExt;
 
-use crate::schedule::{Feature, Schedule, generate_with, vary};
+use crate::schedule::{Feature, Schedule, generate_with, vary, vary_in_cluster};
 use crate::seed::stream;
 
 /// Also the most runs at once.
 const LAG: usize = 32;
-/// The percentage of the runs that come from a new seed.
+/// The percentage of the runs that come from a new seed, or directly from the original.
 const FRESH_PERCENT: u32 = 30;
 
 /// What a run has reached.
@@ -34,6 +34,8 @@ pub struct Search<'a> {
     pub forced: &'a [Feature],
     /// The first runs.
     pub corpus: &'a [Schedule],
+    /// If there is one, all other runs are its variations, with the same cluster.
+    pub original: Option<&'a Schedule>,
     /// Including those of the corpus.
     pub runs: usize,
     pub jobs: usize,
@@ -75,9 +77,16 @@ impl Search<'_> {
 
     fn draw(&self, number: usize, pool: &Pool) -> Schedule {
         let rng = &mut stream(self.seed, &format!("search/{number}"));
-        let varied = match (self.corpus.get(number), pool.choose(rng), pool.choose(rng)) {
-            (Some(first), ..) => return first.clone(),
-            (_, Some(parent), Some(other)) if !rng.random_ratio(FRESH_PERCENT, 100) => Some(vary(parent, other, rng)),
+        if let Some(first) = self.corpus.get(number) {
+            return first.clone();
+        }
+        if let Some(original) = self.original {
+            let is_fresh = rng.random_ratio(FRESH_PERCENT, 100);
+            let kept = if is_fresh { None } else { pool.choose(rng) };
+            return vary_in_cluster(kept.unwrap_or(original), rng);
+        }
+        let varied = match (pool.choose(rng), pool.choose(rng)) {
+            (Some(parent), Some(other)) if !rng.random_ratio(FRESH_PERCENT, 100) => Some(vary(parent, other, rng)),
             _ => None,
         };
         let varied = varied.filter(|varied| self.forced.iter().all(|feature| feature.is_in(varied)));

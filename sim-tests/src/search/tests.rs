@@ -1,9 +1,12 @@
+use clap::ValueEnum;
+
 use super::*;
 use crate::coverage::Sort;
+use crate::schedule::generate_only;
 
 /// A product whose rarest branches need many faults in a dense run. Returns all runs, and the pool.
 fn search(jobs: usize, forced: &[Feature]) -> (Vec<Schedule>, Pool) {
-    let (search, mut all) = (Search { seed: 1, forced, corpus: &[], runs: 400, jobs }, Vec::new());
+    let (search, mut all) = (Search { seed: 1, forced, corpus: &[], original: None, runs: 400, jobs }, Vec::new());
     let pool = search.run(
         |it| Some(faults(it)),
         |schedule, faults, _| {
@@ -43,5 +46,32 @@ fn its_runs_are_valid_have_the_forced_feature_and_do_not_depend_on_the_jobs() {
     for schedule in all {
         assert!(Feature::Consul.is_in(&schedule));
         assert_eq!(Schedule::parse(&schedule.print()), Ok(schedule));
+    }
+}
+
+#[test]
+fn variations_of_an_original_keep_its_cluster_and_its_features() {
+    let features = |schedule: &Schedule| Vec::from_iter(Feature::value_variants().iter().map(|it| it.is_in(schedule)));
+    let single = Schedule { nodes: 1, disturbed_ms: 1, ..generate_only(4, &[].into()) };
+    let single = Schedule { faults: Vec::new(), ..single };
+    let forced = [Feature::Groups, Feature::Long, Feature::Members, Feature::Upgrade, Feature::Liveness];
+    for original in forced.map(|feature| generate_with(3, &[feature])).into_iter().chain([single]) {
+        let search = Search { seed: 1, forced: &[], corpus: &[], original: Some(&original), runs: 60, jobs: 1 };
+        let mut has_other_faults = false;
+        let mut has_other_requests = false;
+        search.run(
+            |_| Some(()),
+            |it, (), pool| {
+                assert_eq!(Schedule::parse(&it.print()).as_ref(), Ok(it));
+                assert_eq!((it.nodes, it.spares), (original.nodes, original.spares));
+                assert_eq!((&it.knobs, &it.checks), (&original.knobs, &original.checks));
+                assert_eq!(it.groups, original.groups);
+                assert_eq!(features(it), features(&original));
+                has_other_faults |= it.faults != original.faults;
+                has_other_requests |= it.workload.mix != original.workload.mix;
+                Reached { coverage: vec![pool.runs() as u64], work: 1 }
+            },
+        );
+        assert_eq!(has_other_faults && has_other_requests, original.liveness.is_none(), "{}", original.print());
     }
 }

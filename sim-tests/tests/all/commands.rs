@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 /// Runs the command. Its output must contain these texts.
 #[track_caller]
-fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
+pub fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
     let output = sim(arguments);
     let text = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}: {text}");
@@ -20,7 +20,7 @@ fn expect(arguments: &[&str], code: i32, printed: &[&str]) -> String {
 }
 
 /// A second of operations without faults.
-fn short() -> Schedule {
+pub fn short() -> Schedule {
     Schedule { nodes: 1, ..crate::faults::ordinary(4) }
 }
 
@@ -31,7 +31,7 @@ fn without_leader() -> Schedule {
     schedule
 }
 
-fn file(folder: &TempDir, name: &str, schedule: &Schedule) -> String {
+pub fn file(folder: &TempDir, name: &str, schedule: &Schedule) -> String {
     let path = folder.path().join(name);
     std::fs::write(&path, schedule.print()).unwrap();
     text(&path)

@@ -4,7 +4,9 @@
 mod commands;
 mod explain;
 mod faults;
+mod goal;
 mod host;
+mod like;
 mod points;
 mod program;
 #[path = "../../../tests/support/skip.rs"]
