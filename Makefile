@@ -15,7 +15,7 @@ sim-corpus: RUNS ?= 2000
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
-ORIGIN = $(if $(SCHEDULE),--schedule $(SCHEDULE),--seed $(SEED))
+ORIGIN = $(if $(SCHEDULE),--schedule $(SCHEDULE),--seed $(SEED)$(if $(SCENE), --scene $(SCENE)))
 ifeq ($(PROFILE),sim)
 SIM_BUILD = scripts/cargo sim build -p sim-tests --example sim
 SIM = target/sim/release/examples/sim
@@ -75,7 +75,7 @@ profile: ## Where a leader under load spends its time, as a flame graph: make pr
 	CARGO_TARGET_DIR=target/profile RUSTFLAGS="-C force-frame-pointers=yes" cargo build --profile full --locked
 	@scripts/profile --binary target/profile/full/confman $(ARGS)
 
-sim: ## One simulated run: make sim SEED=42, or SCHEDULE=FILE; more with ARGS="--logs --all-laws --trace FILE"
+sim: ## One simulated run: make sim SEED=42, SCHEDULE=FILE or SCENE=NAME; more with ARGS="--logs --all-laws --trace FILE"
 	@$(SIM_BUILD)
 	@$(SIM) run $(ORIGIN) $(ARGS)
 

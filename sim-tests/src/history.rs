@@ -63,6 +63,10 @@ impl History {
         History { inner: Arc::default(), laws }
     }
 
+    pub fn laws(&self) -> &Laws {
+        &self.laws
+    }
+
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().expect("no panic under this lock")
     }

@@ -8,6 +8,7 @@ use confman::wire::ValueType;
 use super::library_host::client_host;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::Place;
+use crate::laws::sessions;
 use crate::runtime::elapsed;
 
 /// The timeout of an operation. The client waits half of it for a node that does not respond.
@@ -44,4 +45,13 @@ impl Regular {
         self.0.get(ENTRY.0, ENTRY.1).await?;
         Ok(elapsed() - began)
     }
+}
+
+/// Continues a session that has seen a version which is lost.
+pub async fn outlives(cluster: &Cluster, place: Place, nodes: &[u64], lost: LogId) -> Result<(), String> {
+    let client = Regular::new(cluster, place, cluster.schedule().seed, nodes);
+    client.has_seen(lost);
+    // This read may fail.
+    let _first = client.reads().await;
+    sessions::check(client.reads().await.err().map(|error| error.to_string()))
 }

@@ -80,8 +80,8 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     sent.received(serving_actor, client);
     let (request, number) = attempt.arrives();
     // A dense run does not wait for the end of abandoned polls.
-    let notices = cluster.schedule().checks.is_some()
-        && (request.method().is_safe() || request.uri().path().contains("/instances/"));
+    let notices =
+        cluster.schedule().is_dense && (request.method().is_safe() || request.uri().path().contains("/instances/"));
     let (answer, answered) = oneshot::channel();
     let (server, cluster) = (process.clone(), cluster.clone());
     let serving = process.tasks().spawn(Caused::new(async move {

@@ -1,5 +1,6 @@
 //! The nodes of a run. Only this module starts and stops the code of the nodes.
 
+pub mod leaders;
 mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -279,6 +280,10 @@ impl Cluster {
 
     pub fn schedule(&self) -> &Schedule {
         &self.0.schedule
+    }
+
+    pub fn factory(&self) -> Arc<dyn NodeFactory> {
+        self.0.factory.clone()
     }
 
     pub fn history(&self) -> &History {

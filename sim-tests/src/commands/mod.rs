@@ -5,6 +5,7 @@ mod child;
 mod explain;
 mod origin;
 mod run;
+mod scenes;
 mod schedule;
 mod search;
 mod shrink;
@@ -44,6 +45,8 @@ enum Command {
     /// Write a page that shows a run in the browser.
     Explain(Explain),
     Schedule(schedule::Arguments),
+    /// List the scripted scenes: the name of each, when a run plays it, and its law.
+    Scenes,
 }
 
 /// Runs the command of the command line.
@@ -59,6 +62,7 @@ pub fn main() -> ExitCode {
         Command::Shrink(arguments) => arguments.run(),
         Command::Explain(explain) => explain.write(),
         Command::Schedule(arguments) => arguments.run(),
+        Command::Scenes => scenes::list(),
     }
 }
 

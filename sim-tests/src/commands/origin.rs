@@ -1,7 +1,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use crate::schedule::{Feature, Schedule, generate_with};
+use crate::schedule::{Feature, Scene, Schedule, generate_scene, generate_with};
 
 /// The source of a schedule: either a seed or a file.
 #[derive(Clone, Debug, PartialEq, clap::Args)]
@@ -10,7 +10,7 @@ pub struct Origin {
     #[arg(long, required_unless_present = "schedule")]
     pub seed: Option<u64>,
     /// Use this schedule file.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "with"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["seed", "with", "scene"])]
     pub schedule: Option<PathBuf>,
     #[command(flatten)]
     pub forced: Forced,
@@ -22,6 +22,9 @@ pub struct Forced {
     /// Add this feature to those that a seed draws. Can be repeated
     #[arg(long, value_name = "FEATURE", value_delimiter = ',')]
     pub with: Vec<Feature>,
+    /// Play only this scene, on three nodes without faults. `sim scenes` lists them
+    #[arg(long, value_name = "NAME", conflicts_with = "with", hide_possible_values = true)]
+    pub scene: Option<Scene>,
 }
 
 impl Forced {
@@ -43,6 +46,9 @@ impl Forced {
     }
 
     pub fn argument(&self) -> Option<String> {
+        if let Some(scene) = self.scene {
+            return Some(format!("--scene={}", scene.name()));
+        }
         let names = Vec::from_iter(self.with.iter().map(|feature| feature.name()));
         (!names.is_empty()).then(|| format!("--with={}", names.join(",")))
     }
@@ -56,6 +62,7 @@ impl Origin {
     /// Generates or reads the schedule.
     pub fn read(&self) -> Result<Schedule, String> {
         match (self.seed, &self.schedule) {
+            (Some(seed), None) if let Some(scene) = self.forced.scene => Ok(generate_scene(seed, scene)),
             (Some(seed), None) => self.forced.check(seed).map(|()| generate_with(seed, &self.forced.with)),
             (None, Some(path)) => Schedule::read(path),
             _ => Err("either a seed or a schedule".to_owned()),

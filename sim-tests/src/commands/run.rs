@@ -102,7 +102,13 @@ impl Arguments {
             return failed(&format!("seed {seed}: writing the trace: {error}"));
         }
         match ran {
-            Ok(report) => {
+            Ok(mut report) => {
+                if let Some(scene) = self.origin.forced.scene.filter(|scene| !report.scenes.contains(scene))
+                    && report.verdict == Verdict::Holds
+                {
+                    report.verdict =
+                        Verdict::Inconclusive(format!("this seed does not suit the scene {}", scene.name()));
+                }
                 if self.listed
                     && let Err(why) = self.save(&report.listed())
                 {

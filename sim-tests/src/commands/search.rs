@@ -73,6 +73,9 @@ impl Arguments {
 
     fn search(&self) -> Result<u8, String> {
         self.forced.check(0)?;
+        if self.forced.scene.is_some() {
+            return Err("a search does not play one scene alone: give --scene to run or swarm".to_owned());
+        }
         if let Some(path) = &self.write_corpus {
             std::fs::File::options().append(true).create(true).open(path).map_err(in_file(path))?;
         }

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use super::{Course, Stopped};
 use crate::cluster::Cluster;
 use crate::laws::addresses;
+use crate::probes::eventually;
 
 impl Course {
     /// Waits until every member knows the addresses of all members.
     pub(super) async fn knows_all_addresses(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        self.eventually(addresses::NAME, || check(cluster)).await
+        eventually(&self.laws, addresses::NAME, || check(cluster)).await
     }
 }
 

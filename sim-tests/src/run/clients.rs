@@ -36,8 +36,7 @@ impl Course {
         let clients = (1..=workload.clients).map(|number| spawn(Client::new(number, team.clone()).works())).collect();
         let (watcher, has_groups) =
             (|number| Watcher::new(number, team.clone(), start), self.schedule.groups.is_some());
-        let count =
-            workload.watchers + if has_groups && self.schedule.checks.is_none() { WATCHERS_OF_GROUPS } else { 0 };
+        let count = workload.watchers + if has_groups && !self.schedule.is_dense { WATCHERS_OF_GROUPS } else { 0 };
         let mut watchers = Vec::from_iter((1..=count).map(|number| spawn(watcher(number).watches())));
         // One more reads everything in the end, across all splits.
         watchers.extend(has_groups.then(|| spawn(std::future::ready(watcher(0)))));

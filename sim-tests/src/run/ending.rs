@@ -3,25 +3,20 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::LogId;
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
 
-use super::leaders::{head, newest_registry};
-use super::operator::Backup;
 use super::{Course, Stopped};
-use crate::clients::{Plain, Scan};
+use crate::clients::{Backup, Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::waiting::Abilities;
 use crate::laws::{Ending, audit, damage, plain_text, served};
-use crate::model::Audited;
+use crate::probes::{ending_of, judge_rows, revision};
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::Check;
-use crate::world::Stop;
+use crate::scenes::When;
+use crate::schedule::Scene;
 
-/// The outage that keeps all nodes down in the power loss. Faults are numbered from 1.
-const BLACKOUT: u64 = 0;
 const PLACE: Place = FIRST_CLIENT + 971;
 
 impl Course {
@@ -39,8 +34,9 @@ impl Course {
         self.scans_all(cluster).await?;
         let restored = self.looks_at_restored(cluster, restored).await?;
 
-        if self.is_due(Check::Blackout, true) {
-            self.survives_a_blackout(cluster).await?;
+        if self.schedule.scenes.contains(&Scene::Blackout) {
+            self.scenes.play(When::Blackout, cluster).await?;
+            self.recovers_from_blackout(cluster).await?;
         } else {
             self.hooks_catch_up(cluster).await?;
         }
@@ -48,7 +44,7 @@ impl Course {
         let events =
             self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
         self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
-        self.judge_rows(cluster)?;
+        judge_rows(cluster, &self.laws)?;
         for (process, _) in cluster.observe() {
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
         }
@@ -64,31 +60,13 @@ impl Course {
         self.stop_if_violated().map(|()| events)
     }
 
-    async fn survives_a_blackout(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        self.phase("blackout");
-        for node in cluster.world().nodes() {
-            cluster.begin_outage(node, BLACKOUT);
-            cluster.stop(node, Stop::PowerLoss);
-        }
-        sleep(Duration::from_millis(100)).await;
-        for node in cluster.world().nodes() {
-            cluster.end_outage(node, BLACKOUT);
-        }
-        self.serves(cluster, &BTreeSet::new()).await?;
+    async fn recovers_from_blackout(&self, cluster: &Cluster) -> Result<(), Stopped> {
         if self.schedule.groups.is_some() {
             self.settles(cluster).await?;
         }
         self.converges(cluster, &BTreeSet::new()).await?;
         self.hooks_catch_up(cluster).await?;
         self.scans_all(cluster).await
-    }
-
-    /// What a node must serve.
-    pub(super) fn served<T>(&self, read: Result<T, String>) -> Result<T, Stopped> {
-        read.map_err(|what| {
-            self.laws.judge(elapsed(), served::NAME, Err(what));
-            Stopped::Violation
-        })
     }
 
     async fn scans_all(&self, cluster: &Cluster) -> Result<(), Stopped> {
@@ -137,16 +115,4 @@ impl Course {
         self.laws.judge(elapsed(), audit::NAME, audit::check_all(scan.node, &verified, events.len()));
         Ok(events)
     }
-}
-
-/// What the model needs of a cluster at rest with this audit log.
-pub(super) fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
-    let (registry, mut audited) = (newest_registry(cluster), Audited::new());
-    let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
-    events.iter().for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
-    Ending { registry, heads, audited, messages: cluster.world().inbox.messages(), ..Ending::default() }
-}
-
-fn revision(event: &Value) -> Option<LogId> {
-    event["revision"].as_str()?.parse().ok()
 }

@@ -2,38 +2,21 @@
 
 mod addresses;
 mod applications;
-mod calm;
-mod checks;
 mod clients;
-mod clocks;
-mod disks;
-mod drills;
 mod ending;
 mod faults;
 mod fleets;
 mod groups;
-mod handover;
-mod later;
-mod leaders;
 mod liveness;
 mod notice;
 mod observer;
-mod operator;
-mod outage;
-mod power;
-mod quorum;
 mod report;
 mod reports;
 mod restored;
 mod retention;
-mod returns;
 mod reviews;
-mod rollouts;
-mod secrets;
 mod settle;
 mod start;
-mod storage;
-mod trials;
 mod undisturbed;
 mod upgrade;
 
@@ -43,30 +26,30 @@ use std::time::{Duration, Instant};
 
 use faults::Faults;
 pub use faults::Played;
-use leaders::{groups_survive, newest_registry, replicas};
 use madsim::runtime::Runtime;
-use madsim::task::{JoinError, JoinHandle};
+use madsim::task::JoinHandle;
 use observer::Observer;
-use rand::RngExt;
-use rand::rngs::StdRng;
 pub use report::{HARNESS_FAILED, Report, Verdict};
 
-use crate::clients::{IndexReader, Scan, check_reports, probe, verify_audits};
+use crate::clients::{IndexReader, Scan, check_reports, verify_audits};
+use crate::cluster::leaders::{self, groups_survive};
 use crate::cluster::{Cluster, NodeFactory};
 use crate::history::History;
 use crate::host::net::Losses;
 use crate::laws::timers::Timeline;
 use crate::laws::waiting::Abilities;
-use crate::laws::{AfterViolation, Laws, durable, rows, served, votes::VoteTap};
-use crate::runtime::cause::Caused;
+use crate::laws::{AfterViolation, Laws, durable, served, votes::VoteTap};
+use crate::probes::{self, Stopped, power};
+use crate::runtime::cause::{Caused, spawn};
 use crate::runtime::{elapsed, remember_panics, sleep};
-use crate::schedule::{Check, Expect, Operation, Schedule, limits};
+use crate::scenes::{self, Scenes, When};
+use crate::schedule::{Expect, Operation, Schedule, limits};
 use crate::seed::stream;
 use crate::trace::{FORMAT, Member, Trace};
 use crate::world::{Stop, World};
 
 /// The limit of a run, in virtual time.
-const LONGEST_RUN: Duration = Duration::from_secs(600).saturating_add(drills::PATIENCE);
+const LONGEST_RUN: Duration = Duration::from_secs(600).saturating_add(scenes::DRILL_PATIENCE);
 
 /// Runs a schedule. Only once per process: see the documentation of the crate.
 pub fn run(
@@ -90,6 +73,7 @@ pub fn run(
     let (history, issued) = (History::judged_by(laws.clone()), Arc::<Mutex<Vec<Operation>>>::default());
     let losses = Losses::new(schedule.lost.clone());
     let played = Arc::<Mutex<Played>>::default();
+    let scenes = Scenes::new(laws.clone());
     let course = Course {
         played: played.clone(),
         schedule: schedule.clone(),
@@ -98,7 +82,7 @@ pub fn run(
         issued: issued.clone(),
         losses: losses.clone(),
         trace: trace.clone(),
-        draws: Mutex::new(stream(schedule.seed, "checks")),
+        scenes: scenes.clone(),
         timeline: Arc::default(),
         abilities: Arc::default(),
     };
@@ -111,7 +95,8 @@ pub fn run(
     let violations = laws.violations();
     let (operations, lost) = (issued.lock().expect("no panic under this lock").clone(), losses.lost());
     let played = played.lock().expect("no panic under this lock").clone();
-    Report { schedule, played, verdict, violations, operations, lost, simulated, took: began.elapsed(), trace }
+    let scenes = scenes.played();
+    Report { schedule, played, scenes, verdict, violations, operations, lost, simulated, took: began.elapsed(), trace }
 }
 
 struct Course {
@@ -122,26 +107,9 @@ struct Course {
     issued: Arc<Mutex<Vec<Operation>>>,
     losses: Losses,
     trace: Trace,
-    /// For [`Course::sometimes`].
-    draws: Mutex<StdRng>,
+    scenes: Scenes,
     timeline: Arc<Mutex<Timeline>>,
     abilities: Arc<Mutex<Abilities>>,
-}
-
-/// A violation, which [`Laws`] has recorded, or a failure of the simulator.
-enum Stopped {
-    Violation,
-    Harness(String),
-}
-
-impl From<JoinError> for Stopped {
-    fn from(error: JoinError) -> Stopped {
-        Stopped::Harness(format!("a client: {error}"))
-    }
-}
-
-fn spawn<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
-    madsim::task::spawn(Caused::new(work))
 }
 
 impl Course {
@@ -186,7 +154,7 @@ impl Course {
         for node in &nodes {
             world.disk(*node).set_tap(Arc::new(durable::Tap::new(*node, self.laws.clone())));
         }
-        let cluster = Cluster::new(world, factory.clone(), schedule.clone(), self.history.clone());
+        let cluster = Cluster::new(world, factory, schedule.clone(), self.history.clone());
         let observer = Observer::new(cluster.clone(), self.laws.clone(), self.abilities.clone(), schedule.nodes);
         let observer = spawn(observer.run());
         let retention = retention::watch(&cluster, schedule.knobs.history, &self.laws);
@@ -230,10 +198,8 @@ impl Course {
         if schedule.expect == Expect::Holds {
             let rng = stream(schedule.seed, "client/audit");
             spawn(verify_audits(cluster.clone(), self.laws.clone(), rng, until));
-            if self.checks_all() {
-                let rng = stream(schedule.seed, "client/reports");
-                spawn(check_reports(cluster.clone(), self.laws.clone(), rng, until));
-            }
+            let rng = stream(schedule.seed, "client/reports");
+            spawn(check_reports(cluster.clone(), self.laws.clone(), rng, until));
         }
         if schedule.knobs.upgrade_after_ms.is_some() {
             spawn(upgrade::insist_on_labels(cluster.clone(), until));
@@ -243,7 +209,7 @@ impl Course {
         self.wait_until(until).await?;
 
         // In a long run with groups, the clients go on until the operator is done.
-        if splitting.is_none() || schedule.checks.is_some() {
+        if splitting.is_none() || schedule.is_dense {
             team.end();
         }
         self.phase("heal");
@@ -286,50 +252,34 @@ impl Course {
 
         self.checks_calmly(&cluster).await?;
         let events = self.ends(&cluster, faults.restored()).await?;
-        self.usually(Check::AtRest, self.checks_one_more_thing(&cluster, &events)).await?;
+        self.scenes.keep_events(events);
+        self.scenes.play(When::AtRest, &cluster).await?;
         [observer, retention].iter().chain(&clocks).for_each(JoinHandle::abort);
-        let has_storage = self.is_due(Check::Storage, self.checks_all());
-        for node in nodes.into_iter().filter(|_| has_storage || schedule.drill.is_some()) {
-            cluster.stop(node, Stop::Crash);
+        self.scenes.play(When::NoNode, &cluster).await?;
+        self.scenes.play(When::Drill, &cluster).await
+    }
+
+    /// Gives a change with stages to the fleets of the schedule, or else to a small steady one.
+    async fn rolls_out(&self, scan: Scan<'_>) -> Result<(), Stopped> {
+        match &self.schedule.fleets {
+            Some(fleets) => self.rolls_out_to_fleets(scan, fleets).await,
+            None => self.scenes.play_at(When::Rollout, scan.cluster, scan.node).await,
         }
-        if has_storage {
-            self.tries_the_storage(&cluster).await;
-        }
-        self.stop_if_violated()?;
-        self.passes_a_drill(factory).await;
-        self.stop_if_violated()
     }
 
     /// The checks between the end of the clients and the verdict of the model.
     async fn checks_calmly(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let (schedule, nobody) = (&self.schedule, &BTreeSet::new());
         self.phase("calm");
         cluster.world().net.report_resets();
         self.abilities.lock().expect("no panic under this lock").calm_from = elapsed();
-        self.sometimes(Check::Responses, self.answers_at_once(cluster)).await?;
-        self.sometimes(Check::Watches, self.hears_at_once(cluster)).await?;
-        self.usually(Check::Reports, self.reports_the_truth(cluster)).await?;
-        self.usually(Check::Sessions, self.keeps_small_promises(cluster)).await?;
-
-        self.sometimes(Check::ApiKeys, self.ends_secrets(cluster)).await?;
-        self.sometimes(Check::EmptyMember, self.takes_a_member_back(cluster)).await?;
-        self.sometimes(Check::Clocks, self.limits_wrong_clocks(cluster)).await?;
-        self.sometimes(Check::Handover, self.hands_the_leadership_over(cluster)).await?;
-        self.sometimes(Check::Quorum, self.keeps_its_quorum(cluster)).await?;
-        self.sometimes(Check::LostLeader, self.loses_its_leader(cluster)).await?;
-        self.serves(cluster, nobody).await?;
-        self.converges(cluster, nobody).await?;
-        self.sometimes(Check::Disks, self.needs_its_disks_only_sometimes(cluster)).await?;
-        self.usually(Check::Retention, self.limits_its_history(cluster)).await?;
-        self.converges(cluster, nobody).await?;
-        if self.is_due(Check::Trial, schedule.groups.is_none() || stream(schedule.seed, "trial/due").random_bool(0.4)) {
-            self.passes_a_trial(cluster).await?;
-        }
-        // A cluster is at rest only without leftovers.
-        if self.is_due(Check::Leftovers, true) || self.is_due(Check::AtRest, true) {
-            self.keeps_nothing_needless(cluster).await?;
-        }
-        Ok(())
+        self.reports_the_truth(cluster).await?;
+        self.scenes.play(When::Calm, cluster).await?;
+        self.serves(cluster, &BTreeSet::new()).await?;
+        self.converges(cluster, &BTreeSet::new()).await?;
+        self.limits_its_history(cluster).await?;
+        self.converges(cluster, &BTreeSet::new()).await?;
+        self.scenes.play(When::Trial, cluster).await?;
+        self.scenes.play(When::Idle, cluster).await
     }
 
     /// Restarts nodes with damaged disks. A start reads all files that it depends on, and so must detect the damage.
@@ -346,25 +296,7 @@ impl Course {
     }
 
     fn stop_if_violated(&self) -> Result<(), Stopped> {
-        if self.laws.stop_the_run() { Err(Stopped::Violation) } else { Ok(()) }
-    }
-
-    /// Whether the schedule names a check. If it has no list of checks, `is_drawn` decides.
-    fn is_due(&self, check: Check, is_drawn: bool) -> bool {
-        self.schedule.checks.as_ref().map_or(is_drawn, |checks| checks.contains(&check))
-    }
-
-    /// Runs a check that all long runs have.
-    async fn usually(&self, check: Check, work: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
-        if self.is_due(check, true) { work.await } else { Ok(()) }
-    }
-
-    /// Runs a check that half of the long runs have. Each group costs as much real time as a whole cluster, so a run
-    /// with groups has fewer of them.
-    async fn sometimes(&self, check: Check, work: impl Future<Output = Result<(), Stopped>>) -> Result<(), Stopped> {
-        let one_in = if self.schedule.groups.is_some() { 4 } else { 2 };
-        let is_drawn = self.draws.lock().expect("no panic under this lock").random_ratio(1, one_in);
-        if self.is_due(check, is_drawn) { work.await } else { Ok(()) }
+        probes::stop_if_violated(&self.laws)
     }
 
     async fn wait_until(&self, until: Duration) -> Result<(), Stopped> {
@@ -375,82 +307,16 @@ impl Course {
         self.stop_if_violated()
     }
 
-    /// Repeats a check until it holds. The law is violated if that takes longer than the recovery from faults may.
-    async fn eventually(&self, law: &'static str, check: impl Fn() -> Result<(), String>) -> Result<(), Stopped> {
-        let give_up_at = elapsed() + served::WITHIN;
-        while let Err(what) = check() {
-            if elapsed() > give_up_at {
-                self.laws.judge(elapsed(), law, Err(what));
-                break;
-            }
-            self.stop_if_violated()?;
-            sleep(Duration::from_millis(100)).await;
-        }
-        self.stop_if_violated()
-    }
-
-    /// Checks that every node serves requests within the time limit of the law. Excludes the nodes `without`, and
-    /// those that stopped because of damage.
     async fn serves(&self, cluster: &Cluster, without: &BTreeSet<u64>) -> Result<(), Stopped> {
-        let give_up_at = elapsed() + served::WITHIN;
-        for node in cluster.members().into_iter().filter(|node| !without.contains(node)) {
-            loop {
-                self.stop_if_violated()?;
-                if cluster.has_given_up(node) {
-                    break;
-                }
-                let Err(why) = probe(cluster, node).await else { break };
-                if elapsed() > give_up_at {
-                    let what = format!("node {node} does not: {why}");
-                    self.laws.judge(elapsed(), served::NAME, Err(what));
-                    return Err(Stopped::Violation);
-                }
-                sleep(Duration::from_millis(50)).await;
-            }
-        }
-        Ok(())
+        probes::serves(cluster, &self.laws, without).await
     }
 
-    /// Checks that all nodes have applied the same entries within the time limit of the law, with the same exceptions.
     async fn converges(&self, cluster: &Cluster, without: &BTreeSet<u64>) -> Result<(), Stopped> {
-        let give_up_at = elapsed() + served::WITHIN;
-        loop {
-            self.stop_if_violated()?;
-            let members: Vec<u64> = cluster.members().into_iter().filter(|node| !without.contains(node)).collect();
-            let mut seen = cluster.observe();
-            seen.retain(|(process, _)| members.contains(&process.node));
-            let applied: BTreeSet<_> = seen.iter().map(|(_, seen)| seen.applied).collect();
-            let lagging = lagging_group(cluster, &members);
-            if seen.len() == members.len() && applied.len() == 1 && lagging.is_none() {
-                return Ok(());
-            }
-            if elapsed() > give_up_at {
-                let each = seen
-                    .iter()
-                    .map(|(process, seen)| format!("node {}: {:?}", process.node, seen.applied))
-                    .chain(lagging);
-                let what = format!("the nodes do not converge: {}", each.collect::<Vec<_>>().join(", "));
-                self.laws.judge(elapsed(), served::NAME, Err(what));
-                return Err(Stopped::Violation);
-            }
-            sleep(Duration::from_millis(20)).await;
-        }
+        probes::converges(cluster, &self.laws, without).await
     }
 
-    fn judge_rows(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        for node in cluster.members() {
-            self.laws.judge(elapsed(), rows::NAME, reports::check_rows(cluster, node));
-        }
-        self.stop_if_violated()
+    /// Unwraps what a node must serve.
+    fn served<T>(&self, read: Result<T, String>) -> Result<T, Stopped> {
+        probes::must_serve(&self.laws, read)
     }
-}
-
-/// Describes a group other than group 0 whose replicas on these nodes have not all applied the same entries.
-fn lagging_group(cluster: &Cluster, nodes: &[u64]) -> Option<String> {
-    newest_registry(cluster).groups.iter().find_map(|(group, state)| {
-        let replicas = replicas(cluster, *group);
-        let voters = state.target.iter().filter(|node| nodes.contains(&node.0));
-        let applied = Vec::from_iter(voters.map(|node| replicas.get(&node.0).and_then(|report| report.applied)));
-        applied.iter().any(|it| it.is_none() || *it != applied[0]).then(|| format!("group {group}: {applied:?}"))
-    })
 }

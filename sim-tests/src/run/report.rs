@@ -8,7 +8,7 @@ use super::Played;
 use crate::coverage::{Point, Sort, branches, number_of, sites};
 use crate::host::net::Lost;
 use crate::laws::Violation;
-use crate::schedule::{Operation, Schedule, What, When};
+use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::trace::{Trace, moment, short};
 
 /// The result of a run.
@@ -56,6 +56,8 @@ impl Verdict {
 pub struct Report {
     pub schedule: Schedule,
     pub played: Played,
+    /// The scenes of the schedule for which the cluster was fit.
+    pub scenes: BTreeSet<Scene>,
     pub verdict: Verdict,
     /// The first violation of each law, in the order of detection.
     pub violations: Vec<Violation>,
@@ -94,12 +96,11 @@ impl Report {
         branches::reached().chain(BTreeSet::from_iter(aims.chain(names).chain(others).chain(self.checks()))).collect()
     }
 
-    /// Each check draws its own course, so it counts for two kinds of seeds.
+    /// Each scene draws its own course, so it counts for two kinds of seeds.
     fn checks(&self) -> impl Iterator<Item = u64> {
-        let Schedule { seed, drill, theme, checks, liveness, .. } = &self.schedule;
-        let mut all = vec![format!("{drill:?}"), format!("{theme:?}")];
-        all.extend(checks.iter().flatten().map(|check| format!("{check:?}")));
-        all.extend(self.trace.counts().into_keys().filter(|name| name.starts_with("trial")).map(str::to_owned));
+        let Schedule { seed, theme, liveness, .. } = &self.schedule;
+        let mut all = vec![format!("{theme:?}")];
+        all.extend(self.scenes.iter().map(|scene| scene.name()));
         let lasting = liveness.iter().flat_map(|plan| &plan.lasting);
         let of_liveness = lasting.map(|it| Sort::Check.number((discriminant(&it.what), it.seat == 1)));
         all.into_iter().map(move |name| Sort::Check.number((name, seed % 2))).chain(of_liveness)

@@ -1,4 +1,4 @@
-//! After the faults: what an operator sees of the cluster, and what is left on the disks.
+//! After the faults: what an operator sees of the cluster.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::{Course, Stopped};
 use crate::clients::Plain;
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::laws::{leftovers, renames, reports, rows};
+use crate::laws::reports;
 use crate::nodes::role_name;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Expect;
@@ -33,34 +33,6 @@ impl Course {
         }
         self.stop_if_violated()
     }
-
-    /// After all requests and trials.
-    pub(super) async fn keeps_nothing_needless(&self, cluster: &Cluster) -> Result<(), Stopped> {
-        let world = cluster.world();
-        let members = Vec::from_iter(cluster.members().into_iter().filter(|_| self.schedule.expect == Expect::Holds));
-        let kept = self.schedule.knobs.log_entries_kept;
-        let check_all = || members.iter().try_for_each(|node| check_leftovers(cluster, *node, kept));
-        self.eventually(leftovers::NAME, check_all).await?;
-        self.eventually(renames::NAME, || members.iter().try_for_each(|node| renames::check(*node, &world.disk(*node))))
-            .await
-    }
-}
-
-/// Checks a node without requests, if it runs. `kept` is its `raft.logEntriesKept`.
-pub(super) fn check_leftovers(cluster: &Cluster, node: u64, kept: u64) -> Result<(), String> {
-    let (world, Some((process, serving))) = (cluster.world(), cluster.node(node)) else { return Ok(()) };
-    let (stores, tasks) = (world.shelf(node).names(), process.running_tasks());
-    leftovers::check_replicas(&tasks, stores.len())
-        .and(leftovers::check_files(&[world.disk(node).paths(), stores].concat()))
-        .and(leftovers::check_log(&serving.observe(), kept))
-        .and(leftovers::check_memory(&reports::samples(&serving.metrics()), &tasks, world.nodes().len()))
-        .map_err(|what| format!("node {node}: {what}"))
-}
-
-/// Checks the rows of all replicas of a node, as far as they can be read.
-pub(super) fn check_rows(cluster: &Cluster, node: u64) -> Result<(), String> {
-    let of_group = |group| Some(rows::check(node, group, &cluster.node(node)?.1.rows(group)?));
-    newest_registry(cluster).ids().filter_map(of_group).collect()
 }
 
 /// Compares the reports of a node with the state of all nodes.

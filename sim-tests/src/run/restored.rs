@@ -2,56 +2,42 @@
 
 use std::time::Duration;
 
-use confman::base::{LogId, WallTime};
-use rand::RngExt;
+use confman::base::LogId;
+use serde_json::{Value, json};
 
-use super::calm::outlives;
 use super::leaders::newest_registry;
-use super::operator::{Backup, Operator};
-use super::reports::check_rows;
 use super::{Course, Stopped};
-use crate::clients::{Plain, Scan};
+use crate::clients::{Backup, Plain, Scan, outlives};
 use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
-use crate::laws::{expiry, restored, rows, served, sessions};
+use crate::laws::rollouts::QUIET;
+use crate::laws::{restored, rows, served, sessions};
 use crate::model::Restored;
+use crate::probes::check_rows;
+use crate::probes::restored::{insist, restart};
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::Check;
+use crate::scenes::When;
 use crate::schedule::NAMESPACES;
-use crate::seed::stream;
 use crate::world::{RESTORED, Stop};
 
 const PLACE: u64 = FIRST_CLIENT + 981;
-/// The share of the restored clusters that run for a day, because that takes a hundred restarts.
-const DAY_SHARE: f64 = 0.6;
-/// Less than the longest pause that counts in full for the age of an idempotency key.
-const LEAP_MS: i64 = 14 * 60_000;
-const LEAPS: u64 = 110;
 
 impl Course {
-    /// Checks a cluster that was restored during the faults, or with groups sometimes a new one. Returns its first
+    /// Checks a cluster that was restored during the faults, or by a scene. Returns its first
     /// state, for the model.
     pub(super) async fn looks_at_restored(
         &self,
         cluster: &Cluster,
         earlier: Option<(&Cluster, Backup)>,
     ) -> Result<Option<Restored>, Stopped> {
-        let (mut rng, has_groups) = (stream(self.schedule.seed, "restored"), self.schedule.groups.is_some());
-        let (onto, Backup { revision, is_one_moment }) = match earlier {
-            Some((onto, backup)) => (onto.clone(), backup),
-            None if has_groups
-                && cluster.world().incarnation(RESTORED) == 0
-                && self.is_due(Check::Restore, rng.random_bool(0.2)) =>
-            {
-                let (onto, members) = (cluster.another(), cluster.members());
-                let operator = Operator { cluster: cluster.clone(), laws: self.laws.clone(), patience: served::WITHIN };
-                let from = members[rng.random_range(0..members.len())];
-                let backup = operator.restore(&onto, from, elapsed() + served::WITHIN, 2, &mut rng).await;
-                (onto, self.served(backup.ok_or(format!("node {from} gives no backup")))?)
+        let restored = match earlier {
+            Some((onto, backup)) => Some((onto.clone(), backup)),
+            None => {
+                self.scenes.play(When::Backup, cluster).await?;
+                self.scenes.take_restored()
             }
-            None => return Ok(None),
         };
+        let Some((onto, Backup { revision, is_one_moment })) = restored else { return Ok(None) };
         self.phase("look at what was restored");
         let scan = Scan { cluster: &onto, node: RESTORED };
         let (entries, give_up_at) = (self.served(scan.state().await)?, elapsed() + served::WITHIN);
@@ -71,16 +57,37 @@ impl Course {
         let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
-        if !has_groups && self.is_due(Check::Expiry, rng.random_bool(DAY_SHARE)) {
-            self.trace.count("days until idempotency keys expired");
-            let expired = lets_a_day_pass(&onto).await;
-            self.laws.judge(elapsed(), expiry::NAME, expired);
-        }
+        self.scenes.play_at(When::Restored, &onto, RESTORED).await?;
         self.laws.judge(elapsed(), rows::NAME, check_rows(&onto, RESTORED));
         self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
         self.stop_if_violated()
             .map(|()| Some(Restored { revision, is_one_moment, floor, events, entries, changes, hooks }))
+    }
+
+    /// The canaries of a backup get no overlay from the restored cluster.
+    async fn gives_no_overlay(&self, scan: Scan<'_>, changes: &[Value]) -> Result<(), Stopped> {
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        for change in changes.iter().filter(|it| it["state"] == "draft" && it["lastProgress"].is_object()) {
+            for canary in
+                self.served(scan.items(&format!("/api/v1/changes/{}/instances", text(&change["id"]))).await)?
+            {
+                let path = format!("/api/v1/instances/{}/-?effective=true", text(&canary["namespace"]));
+                let poll = Plain::post(path, Some(json!({ "name": canary["name"], "process": "restored" })));
+                if let Some(told) = poll
+                    .send(scan.cluster, PLACE, scan.node, ADMIN_KEY)
+                    .await
+                    .filter(|it| it.body["rollout"].is_string())
+                {
+                    self.laws.judge(
+                        elapsed(),
+                        QUIET,
+                        Err(format!("after a restore, {} gets {}", canary["name"], told.body)),
+                    );
+                }
+            }
+        }
+        self.stop_if_violated()
     }
 
     /// Writes in each group, and reads with the versions of the old cluster.
@@ -102,7 +109,7 @@ impl Course {
         }
         if let Some(newest) = old.into_iter().max().filter(|newest| newest.index > revision.index) {
             // This client was running before the restore.
-            let read = outlives(onto, self.schedule.seed, &[RESTORED], newest).await;
+            let read = outlives(onto, PLACE, &[RESTORED], newest).await;
             self.laws.judge(elapsed(), sessions::NAME, read);
         }
         match restart(onto, Stop::PowerLoss, &read).await? {
@@ -110,47 +117,4 @@ impl Course {
             told => Err(format!("its write does not survive a power loss: {told:?}")),
         }
     }
-}
-
-/// Restarts the node, and repeats a request until the node serves it.
-async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<Answered, String> {
-    onto.stop(RESTORED, how);
-    onto.start(RESTORED);
-    sleep(Duration::from_millis(50)).await;
-    insist(onto, request).await
-}
-
-async fn insist(onto: &Cluster, request: &Plain) -> Result<Answered, String> {
-    let give_up_at = elapsed() + served::WITHIN;
-    while elapsed() < give_up_at {
-        if let Some(told) =
-            request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| !told.status.is_server_error())
-        {
-            return Ok(told);
-        }
-        sleep(Duration::from_millis(50)).await;
-    }
-    Err(format!("the restored node does not serve {}", request.path))
-}
-
-/// Repeats a write until its idempotency key has expired. Log time follows a leap of the clock only after a restart,
-/// which is cheap in a cluster of one node.
-async fn lets_a_day_pass(onto: &Cluster) -> Result<(), String> {
-    let write = Plain::put("/api/v1/config/restored/day", serde_json::json!({ "value": "" }));
-    let once = write.clone().with("idempotency-key", "day");
-    let time = |told: &Answered| {
-        told.body["updatedAt"].as_str().and_then(WallTime::parse).ok_or_else(|| format!("a write is told {told:?}"))
-    };
-    let first = restart(onto, Stop::Crash, &once).await?;
-    for leap in 1..=LEAPS {
-        onto.world().clock(RESTORED).step(leap, LEAP_MS);
-        let age = Duration::from_millis(time(&restart(onto, Stop::Crash, &write).await?)?.0 - time(&first)?.0);
-        let again = once.send(onto, PLACE, RESTORED, ADMIN_KEY).await.ok_or("a repeated write gets no response")?;
-        let is_new = (again.status, again.version, &again.body) != (first.status, first.version, &first.body);
-        expiry::check(age, is_new)?;
-        if is_new {
-            break;
-        }
-    }
-    Ok(())
 }

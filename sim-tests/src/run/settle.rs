@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use confman::base::NodeId;
 
-use super::operator::Operator;
 use super::{Course, Stopped};
+use crate::clients::Operator;
 use crate::cluster::{Cluster, Membership};
 use crate::laws::members::Asked;
 use crate::laws::{reports, served};

@@ -99,6 +99,11 @@ impl<F: Future> Future for Caused<F> {
     }
 }
 
+/// Starts a task of the simulator, whose first cause is the current event.
+pub fn spawn<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> madsim::task::JoinHandle<T> {
+    madsim::task::spawn(Caused::new(work))
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

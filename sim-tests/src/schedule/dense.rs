@@ -5,7 +5,7 @@ use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 
 use super::generate::pick;
-use super::{At, Fault, Point, Schedule, What, When, Where, Who, Whose, check, draw};
+use super::{At, Fault, Point, Schedule, What, When, Where, Who, Whose, draw};
 
 /// The name of all steps of operators in [`At::during`].
 pub const STEP: &str = "step";
@@ -24,7 +24,7 @@ pub(super) fn condense(schedule: &mut Schedule, rng: &mut StdRng) {
         (schedule.disturbed_ms, if rng.random_ratio(1, 6) { LINGERING_MS } else { *pick(rng, &lengths_ms) });
     schedule.move_times(|at_ms| at_ms * short_ms / long_ms * 3 / 4);
     schedule.disturbed_ms = short_ms;
-    schedule.checks = Some(check::draw(rng));
+    schedule.is_dense = true;
 
     let (workload, knobs) = (&mut schedule.workload, &mut schedule.knobs);
     workload.clients = workload.clients.max(4);

@@ -8,7 +8,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::generate::pick;
-use super::{Application, Expect, Schedule, Share, What, When, Who, limits};
+use super::{Application, Expect, Scene, Schedule, Share, What, When, Who, limits};
 use crate::seed::stream;
 use crate::workload::{
     CONSUL_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
@@ -142,8 +142,8 @@ impl Feature {
             Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
             Feature::Damage => schedule.expect != Expect::Holds,
             Feature::Theme => schedule.theme.is_some(),
-            Feature::Drill => schedule.drill.is_some(),
-            Feature::Long => schedule.checks.is_none() && schedule.liveness.is_none(),
+            Feature::Drill => schedule.scenes.iter().any(|scene| scene.is_drill()),
+            Feature::Long => !schedule.is_dense && schedule.liveness.is_none(),
             Feature::Liveness => schedule.liveness.is_some(),
             _ => self.requests().0.iter().any(|(kind, ..)| workload.mix.contains_key(*kind)),
         }
@@ -208,6 +208,7 @@ impl Feature {
                     Application::Feed,
                 ]);
                 workload.first_entries = workload.first_entries.max(30);
+                schedule.scenes.insert(Scene::SteadyFleet);
                 if !workload.has_reviews() {
                     Feature::Reviews.add_to(schedule, rng);
                 }

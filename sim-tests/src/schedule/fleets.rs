@@ -173,7 +173,7 @@ pub(super) fn instead_of(usual: Schedule) -> Schedule {
         disk: DiskSettings::default(),
         disturbed_ms: 100,
         faults: Vec::new(),
-        checks: Some(BTreeSet::new()),
+        is_dense: true,
         ..usual.listed(Vec::new())
     }
 }

@@ -1,12 +1,12 @@
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, Share, VERSION, What, When,
-    Where, Who, Whose, Workload, dense, draw, drill, limits, members, theme,
+    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Scene, Schedule, Share, VERSION, What,
+    When, Where, Who, Whose, Workload, dense, draw, limits, members, scene, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -29,7 +29,10 @@ pub fn generate(seed: u64) -> Schedule {
 /// The same with at least these features. Each part has its own random stream, so that changing one does not affect the
 /// others.
 pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
-    let features = Feature::of_seed(seed, forced);
+    with_features(seed, &Feature::of_seed(seed, forced))
+}
+
+pub(super) fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
     let has = |feature| features.contains(&feature);
     let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
@@ -95,14 +98,15 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
         fleets: has(Feature::Fleets).then(|| super::fleets::draw(seed, 2)),
         lost: None,
         expect,
-        checks: None,
-        drill: None,
+        is_dense: false,
+        scenes: BTreeSet::new(),
     };
     if super::feature::FLEET_SEEDS.contains(&seed) && features.len() == 1 {
         return super::fleets::instead_of(schedule);
     }
     if has(Feature::Liveness) {
         schedule.workload.shares.extend(has(Feature::Rollouts).then_some((Share::Rollout, 100)));
+        schedule.scenes.extend(has(Feature::Rollouts).then_some(Scene::SteadyFleet));
         return super::liveness::instead_of(schedule, has_groups);
     }
     let mut rng = stream(seed, "schedule/trimming");
@@ -124,14 +128,15 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
     if has_groups {
         super::groups::add(&mut schedule, is_long);
     }
-    for feature in &features {
+    for feature in features {
         feature.add_to(&mut schedule, &mut stream(seed, &format!("schedule/{feature:?}")));
     }
     if !is_long {
         dense::condense(&mut schedule, &mut stream(seed, "schedule/dense"));
     }
+    schedule.scenes = scene::draw(&schedule, &mut stream(seed, "schedule/scenes"));
     if has(Feature::Drill) {
-        drill::add(&mut schedule);
+        scene::add_drill(&mut schedule);
     }
     fit(&mut schedule);
     schedule
@@ -153,10 +158,10 @@ pub(super) fn fit(schedule: &mut Schedule) {
         // The model does not know the smaller limit of secrets.
         workload.value_bytes = workload.value_bytes.min(200_000);
     }
-    let operations_max = match (&schedule.checks, &schedule.groups) {
-        (Some(_), _) => DENSE_OPERATIONS_MAX,
-        (None, Some(_)) => OPERATIONS_MAX / 2,
-        (None, None) => OPERATIONS_MAX,
+    let operations_max = match (schedule.is_dense, &schedule.groups) {
+        (true, _) => DENSE_OPERATIONS_MAX,
+        (false, Some(_)) => OPERATIONS_MAX / 2,
+        (false, None) => OPERATIONS_MAX,
     };
     workload.limit(schedule.disturbed_ms, operations_max);
 }

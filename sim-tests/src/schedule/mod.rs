@@ -7,11 +7,10 @@
 //! disk, store, process and direction between two places has its own. So removing one element does not change the
 //! others.
 
+mod alone;
 pub mod atlas;
-mod check;
 mod dense;
 mod draw;
-mod drill;
 mod fault;
 mod feature;
 mod fleets;
@@ -21,20 +20,21 @@ pub mod limits;
 mod liveness;
 mod members;
 mod point;
+mod scene;
 #[cfg(test)]
 mod tests;
 mod theme;
 mod unusual;
 mod vary;
+mod version3;
 mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-pub use check::Check;
+pub use alone::generate_scene;
 pub use dense::STEP;
-pub use drill::DrillKind;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
 pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
@@ -42,6 +42,7 @@ pub use generate::{generate, generate_with};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
 pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
+pub use scene::Scene;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
 pub use vary::vary;
@@ -50,8 +51,8 @@ pub use workload::{Application, FAST_PAUSE_MS, NAMESPACES, Operation, Share, Wor
 use crate::host::files::DiskSettings;
 use crate::host::net::{Lost, NetSettings};
 
-/// The version of the schedule format that this code reads and writes.
-pub const VERSION: u32 = 3;
+/// The version of the schedule format that this code writes. It also reads version 3.
+pub const VERSION: u32 = 4;
 
 /// The plan of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -94,12 +95,12 @@ pub struct Schedule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,
     pub expect: Expect,
-    /// The checks after the faults. With `None`, as in a long run, about half of all are drawn.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub checks: Option<BTreeSet<Check>>,
-    /// What follows the run.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub drill: Option<DrillKind>,
+    /// Whether it is a dense run, whose clients pause less.
+    #[serde(default, rename = "dense")]
+    pub is_dense: bool,
+    /// The scripted scenes after the faults.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub scenes: BTreeSet<Scene>,
 }
 
 fn is_zero(count: &u64) -> bool {
@@ -144,6 +145,13 @@ pub struct Knobs {
     /// Low values for limits that only large loads reach. See `confman::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,
+}
+
+impl Knobs {
+    /// Whether a few small writes fill a segment of the log, and let a node remove it.
+    pub fn purges_often(&self) -> bool {
+        self.segment_bytes <= 16 << 10 && self.log_entries_kept <= 10
+    }
 }
 
 /// How much of the history is kept.
@@ -192,15 +200,16 @@ impl Schedule {
     pub fn parse(text: &str) -> Result<Schedule, String> {
         let not_one = |error: serde_json::Error| format!("not a schedule: {error}");
         let Version { version } = serde_json::from_str(text).map_err(not_one)?;
-        if version != VERSION {
-            return Err(format!("the schedule has version {version}, this simulator knows version {VERSION}"));
-        }
-        let schedule: Schedule = serde_json::from_str(text).map_err(not_one)?;
+        let schedule: Schedule = match version {
+            VERSION => serde_json::from_str(text).map_err(not_one)?,
+            3 => version3::parse(text).map_err(not_one)?,
+            _ => return Err(format!("the schedule has version {version}, this simulator knows version {VERSION}")),
+        };
         schedule.check().map(|()| schedule)
     }
 
     fn check(&self) -> Result<(), String> {
-        atlas::check(self).and(drill::check(self)).and(fleets::check(self))
+        atlas::check(self).and(scene::check(self)).and(fleets::check(self))
     }
 
     fn add_fault(&mut self, when: When, for_ms: u64, who: Who, what: What) {
@@ -222,7 +231,7 @@ impl Schedule {
 
     /// A pause of a client, which is shorter in a dense run.
     pub fn pause(&self, in_a_long_run_ms: u64) -> Duration {
-        Duration::from_millis(in_a_long_run_ms) / if self.checks.is_some() { 4 } else { 1 }
+        Duration::from_millis(in_a_long_run_ms) / if self.is_dense { 4 } else { 1 }
     }
 
     /// Whether it has no fault, and its operators' steps come one after the other.

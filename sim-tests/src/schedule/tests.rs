@@ -11,9 +11,9 @@ fn a_schedule_reads_back_what_it_prints_and_refuses_what_it_does_not_know() {
         assert_eq!(Schedule::parse(&schedule.print()), Ok(schedule));
     }
     let newer = Schedule { version: VERSION + 1, ..generate(1) };
-    assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 4"));
+    assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 5"));
     let older = r#"{"version": 1, "seed": 1, "unlike": "this one"}"#;
-    assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 3"));
+    assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 4"));
     let misspelt = generate_with(1, &[Feature::Damage]).print().replace("\"when\"", "\"forMillis\"");
     assert!(Schedule::parse(&misspelt).unwrap_err().contains("forMillis"));
 }

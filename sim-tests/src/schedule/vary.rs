@@ -6,7 +6,7 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedMutRandom, IteratorRandom};
 
 use super::generate::{fit, pick};
-use super::{Fault, Feature, Schedule, When, check, dense, draw};
+use super::{Fault, Feature, Schedule, When, dense, draw, scene};
 
 /// Including the steps of operators. More would make a long disaster of it.
 const FAULTS_MAX: usize = 10;
@@ -14,9 +14,9 @@ const FAULTS_MAX: usize = 10;
 /// A valid schedule that differs from `parent` in one to three things. Some of them are parts of `other`.
 pub fn vary(parent: &Schedule, other: &Schedule, rng: &mut StdRng) -> Schedule {
     let mut varied = parent.clone();
-    for _ in (0..rng.random_range(1..=3)).filter(|_| parent.checks.is_some()) {
+    for _ in (0..rng.random_range(1..=3)).filter(|_| parent.is_dense) {
         let mut next = varied.clone();
-        change(&mut next, if other.checks.is_some() { other } else { parent }, rng);
+        change(&mut next, if other.is_dense { other } else { parent }, rng);
         fit(&mut next);
         if next.check().is_ok() && next.faults.len() <= FAULTS_MAX.max(parent.faults.len()) {
             varied = next;
@@ -57,7 +57,10 @@ fn change(schedule: &mut Schedule, other: &Schedule, rng: &mut StdRng) {
         (6, _) => workload.mix.values_mut().filter(|_| rng.random_ratio(1, 5)).for_each(|it| *it = (*it * 5).min(500)),
         (7, _) => (knobs.limits, knobs.history) = (other.knobs.limits.clone(), other.knobs.history),
         (8, _) => (schedule.network, schedule.disk) = (other.network.clone(), other.disk.clone()),
-        (9, _) => schedule.checks = Some(check::draw(rng)),
+        (9, _) => {
+            schedule.scenes.retain(|scene| scene.is_drill());
+            schedule.scenes.extend(scene::draw(schedule, rng));
+        }
         (10 | 11, _) => match *pick(rng, Feature::value_variants()) {
             feature if feature.is_in(schedule) => {}
             feature => feature.add_to(schedule, rng),

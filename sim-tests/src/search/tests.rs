@@ -16,7 +16,7 @@ fn search(jobs: usize, forced: &[Feature]) -> (Vec<Schedule>, Pool) {
 
 fn faults(schedule: &Schedule) -> u64 {
     let faults = schedule.faults.iter().filter(|it| !it.what.is_of_operator() && it.what.damages().is_none());
-    if schedule.checks.is_some() { faults.count() as u64 } else { 0 }
+    if schedule.is_dense { faults.count() as u64 } else { 0 }
 }
 
 #[test]

@@ -13,7 +13,7 @@ const AFTER_VIOLATION_MS: u64 = 200;
 pub fn all(search: &mut Search<'_>, failure: Option<&Failure>) {
     if let Some(failure) = failure.filter(|failure| !failure.causes.is_empty()) {
         search.pass("the writes on which the response depends");
-        search.take_first(&simpler::fewer_checks(&search.best));
+        search.take_first(&simpler::fewer_scenes(&search.best));
         search.list_what_was_drawn();
         search.take_first(&causes::slices(&search.best, failure));
     }
@@ -21,8 +21,8 @@ pub fn all(search: &mut Search<'_>, failure: Option<&Failure>) {
         search.pass("what never happened, or came after the violation");
         search.take_first(&simpler::what_happened(&search.best, at_ms + AFTER_VIOLATION_MS, fired));
     }
-    search.pass("later checks, watchers and applications");
-    search.descend(simpler::fewer_checks);
+    search.pass("scenes, watchers and applications");
+    search.descend(simpler::fewer_scenes);
     search.descend(simpler::fewer_bystanders);
     search.pass("splits and moves");
     search.descend(simpler::fewer_group_steps);
@@ -66,8 +66,8 @@ fn round(search: &mut Search<'_>) {
     lost_messages(search);
     search.pass("idle time");
     search.descend(simpler::without_gaps);
-    search.pass("later checks, watchers and applications");
-    search.descend(simpler::fewer_checks);
+    search.pass("scenes, watchers and applications");
+    search.descend(simpler::fewer_scenes);
     search.descend(simpler::fewer_bystanders);
     search.pass("each fault");
     search.descend(simpler::simpler_faults);

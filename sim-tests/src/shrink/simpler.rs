@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule,
-    What, When, Where, Who, Workload,
+    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Scene,
+    Schedule, What, When, Where, Who, Workload,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -43,15 +43,15 @@ fn cut(schedule: &Schedule, disturbed_ms: u64) -> Schedule {
 }
 
 /// Removes what follows the faults, which makes all later trials cheaper: first all of it, then each part.
-pub fn fewer_checks(schedule: &Schedule) -> Vec<Schedule> {
-    let all = schedule.checks.iter().flatten().copied();
-    let each = all.clone().map(|gone| (Some(all.clone().filter(|it| *it != gone).collect()), schedule.drill));
-    let candidates = [(Some(BTreeSet::new()), None), (schedule.checks.clone(), None)].into_iter().chain(each);
-    candidates
-        .map(|(checks, drill)| Schedule { checks, drill, ..schedule.clone() })
-        .chain(fewer_fleets(schedule))
-        .filter(|it| it != schedule)
-        .collect()
+pub fn fewer_scenes(schedule: &Schedule) -> Vec<Schedule> {
+    let without = |gone: &Scene| {
+        let mut fewer = schedule.clone();
+        fewer.scenes.remove(gone);
+        fewer
+    };
+    let none = Schedule { is_dense: true, scenes: BTreeSet::new(), ..schedule.clone() };
+    let candidates = [none].into_iter().chain(schedule.scenes.iter().map(without));
+    candidates.chain(fewer_fleets(schedule)).filter(|it| it != schedule).collect()
 }
 
 /// Removes all fleets, or either half of them.

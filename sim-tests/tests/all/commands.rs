@@ -152,7 +152,7 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     expect(&run, 0, &["VIOLATED: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
     let small = kept(Path::new(&out));
     // Without the power loss at the end, it takes one cut to lose the first leader.
-    assert!(small.faults.len() == 1 && small.checks == Some([].into()) && small.nodes == 2, "{small:?}");
+    assert!(small.faults.len() == 1 && small.scenes.is_empty() && small.nodes == 2, "{small:?}");
     assert_eq!(small.knobs.election_timeout_ms, (150_000, 300_000));
     expect(&["run", "--schedule", &out], 1, &["VIOLATED: requests are served"]);
     let sound = file(&folder, "short.json", &short());

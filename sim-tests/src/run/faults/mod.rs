@@ -14,11 +14,11 @@ use std::time::Duration;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::AbortHandle;
 
+use crate::clients::{Backup, Operator};
 use crate::cluster::Cluster;
 use crate::coverage::FaultSpan;
 use crate::laws::Laws;
 use crate::laws::members::Asked;
-use crate::run::operator::{Backup, Operator};
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, sleep_until};
 use crate::schedule::{Fault, Schedule, When, Who};

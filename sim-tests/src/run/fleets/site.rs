@@ -12,9 +12,9 @@ use super::process::{self, Exit};
 use crate::cluster::Cluster;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::fleets::{NEVER, Process};
-use crate::run::rollouts::FLEET;
 use crate::run::spawn;
 use crate::runtime::{elapsed, sleep};
+use crate::scenes::FLEET;
 use crate::schedule::{Fleet, Incident};
 use crate::seed::stream;
 

@@ -17,17 +17,17 @@ use lasting::{Seats, Troubles};
 use probes::Probes;
 use requests::Requests;
 
-use super::ending::ending_of;
 use super::faults::Faults;
 use super::leaders::group_now;
-use super::rollouts::FLEET;
 use super::{Course, Stopped};
 use crate::clients::Scan;
 use crate::cluster::Cluster;
 use crate::host::net::{Disturbance, Effect};
 use crate::laws::liveness::blame::NAME as BLAMES;
 use crate::laws::liveness::{ONLY_SLOW, PIPELINED, RESTARTS, STILL_COUNTS, service};
+use crate::probes::ending_of;
 use crate::runtime::elapsed;
+use crate::scenes::FLEET;
 use crate::schedule::{Backlog, DiskTrial, Liveness, NAMESPACES};
 
 /// The clients that write a backlog.

@@ -1,0 +1,35 @@
+//! Requests to the one node of a restored cluster.
+
+use std::time::Duration;
+
+use crate::clients::Plain;
+use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::history::Answered;
+use crate::host::net::{FIRST_CLIENT, Place};
+use crate::laws::served;
+use crate::runtime::{elapsed, sleep};
+use crate::world::{RESTORED, Stop};
+
+const PLACE: Place = FIRST_CLIENT + 981;
+
+/// Restarts the node, and repeats a request until the node serves it.
+pub async fn restart(onto: &Cluster, how: Stop, request: &Plain) -> Result<Answered, String> {
+    onto.stop(RESTORED, how);
+    onto.start(RESTORED);
+    sleep(Duration::from_millis(50)).await;
+    insist(onto, request).await
+}
+
+/// Repeats a request until the node serves it.
+pub async fn insist(onto: &Cluster, request: &Plain) -> Result<Answered, String> {
+    let give_up_at = elapsed() + served::WITHIN;
+    while elapsed() < give_up_at {
+        if let Some(told) =
+            request.send(onto, PLACE, RESTORED, ADMIN_KEY).await.filter(|told| !told.status.is_server_error())
+        {
+            return Ok(told);
+        }
+        sleep(Duration::from_millis(50)).await;
+    }
+    Err(format!("the restored node does not serve {}", request.path))
+}
