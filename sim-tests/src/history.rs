@@ -204,7 +204,7 @@ impl Answered {
 }
 
 /// An invalid body becomes a text that the model expects nowhere.
-fn decompressed(mut body: &[u8]) -> Bytes {
+pub fn decompressed(mut body: &[u8]) -> Bytes {
     match std::io::read_to_string(GzDecoder::new(&mut body)) {
         Ok(text) if body.is_empty() => text.into(),
         read => json!(format!("invalid gzip: {:?}", read.err())).to_string().into(),

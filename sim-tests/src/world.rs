@@ -81,6 +81,8 @@ struct Machine {
     incarnations: u32,
     /// The faults that pause the process.
     paused_by: BTreeSet<u64>,
+    /// When a process was last paused or resumed.
+    paused_until: Option<Duration>,
     current: Option<Arc<Incarnation>>,
 }
 
@@ -128,6 +130,7 @@ impl World {
                 powered: true,
                 incarnations: 0,
                 paused_by: BTreeSet::new(),
+                paused_until: None,
                 current: None,
             };
             (*node, machine)
@@ -281,6 +284,7 @@ impl World {
     pub fn pause(&self, node: u64, cause: u64) {
         let paused = self.machine(node, |machine| {
             let process = machine.current.clone()?;
+            machine.paused_until = Some(elapsed());
             (machine.paused_by.insert(cause) && machine.paused_by.len() == 1).then_some(process)
         });
         if let Some(process) = paused {
@@ -293,6 +297,9 @@ impl World {
     pub fn resume(&self, node: u64, cause: u64) {
         let resumed = self.machine(node, |machine| {
             let process = machine.current.clone()?;
+            if machine.paused_by.contains(&cause) {
+                machine.paused_until = Some(elapsed());
+            }
             (machine.paused_by.remove(&cause) && machine.paused_by.is_empty()).then_some(process)
         });
         if let Some(process) = resumed {
@@ -304,6 +311,11 @@ impl World {
     /// Whether a fault has paused the process on a machine.
     pub fn is_paused(&self, node: u64) -> bool {
         self.machine(node, |machine| !machine.paused_by.is_empty())
+    }
+
+    /// When the last pause of a machine has ended, or the current one has begun. `None` if it has had none.
+    pub fn paused_until(&self, node: u64) -> Option<Duration> {
+        self.machine(node, |machine| machine.paused_until)
     }
 
     /// The process that runs on a machine.
@@ -426,7 +438,11 @@ impl Incarnation {
 
     /// The node puts these bytes into a place outside of its memory.
     pub fn exposes(&self, place: &str, bytes: &[u8]) {
-        if let (Err(what), Some(world)) = (plain_text::check(self.node, place, bytes), self.world.upgrade()) {
+        self.note_exposure(plain_text::check(self.node, place, bytes));
+    }
+
+    fn note_exposure(&self, checked: Result<(), String>) {
+        if let (Err(what), Some(world)) = (checked, self.world.upgrade()) {
             world.exposed.lock().expect("no panic under this lock").get_or_insert(what);
         }
     }
@@ -464,7 +480,7 @@ pub fn current_node() -> Option<(u64, u32)> {
 pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
-        process.exposes("a log line", what.as_bytes());
+        process.note_exposure(plain_text::check_report(process.node, "a log line", what.as_bytes()));
         if let Some(world) = process.world.upgrade() {
             world.lines.lock().expect("no panic under this lock").push(what.to_owned());
         }

@@ -27,7 +27,7 @@ pub(super) struct Attempt<'a> {
     id: String,
     text: String,
     /// Its first event, until it has ended.
-    asked: Option<u64>,
+    pub asked: Option<u64>,
     /// Its number in the history.
     number: Option<usize>,
 }

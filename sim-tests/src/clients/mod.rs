@@ -25,7 +25,7 @@ pub use operator::{Backup, Operator};
 pub use plain::{Plain, probe};
 pub use reader::IndexReader;
 pub use regular::{Regular, outlives};
-pub use reports::check_reports;
+pub use reports::{check_reports, scrape};
 pub use scan::Scan;
 pub use transport::{Reply, call};
 pub use watcher::Watcher;

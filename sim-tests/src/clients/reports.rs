@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 use tower::ServiceExt;
 
 use crate::cluster::{ADMIN_KEY, Cluster, Observation};
+use crate::laws::responses::causes;
 use crate::laws::{Laws, reports};
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep, within};
@@ -24,10 +25,19 @@ pub async fn check_reports(cluster: Cluster, laws: Laws, mut rng: StdRng, until:
         sleep(Duration::from_millis(rng.random_range(50..600))).await;
         let nodes = cluster.in_service();
         let node = nodes[rng.random_range(0..nodes.len())];
+        scrape(&cluster, &laws, node);
         if let Some(Some((known, report))) = within(PATIENCE, after_next_entry(&cluster, node)).await {
             cluster.world().trace.count("reports checked");
             laws.judge(elapsed(), reports::NAME, reports::check(node, &known, &report));
+            laws.judge(elapsed(), causes::ALARMS, causes::check_alarms(cluster.world(), cluster.schedule(), &report));
         }
+    }
+}
+
+/// Checks the metrics of a node, if it runs.
+pub fn scrape(cluster: &Cluster, laws: &Laws, node: u64) {
+    if let Some((process, serving)) = cluster.node(node) {
+        laws.scrape(&process, &serving.observe(), &serving.metrics());
     }
 }
 

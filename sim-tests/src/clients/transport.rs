@@ -13,6 +13,7 @@ use super::attempt::Attempt;
 use crate::cluster::{Cluster, SimNode};
 use crate::coverage::Point;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
+use crate::laws::responses::Served;
 use crate::laws::waiting::{Streamed, first_change};
 use crate::runtime::cause::{self, Caused};
 use crate::runtime::{Guarded, elapsed, sleep, within};
@@ -84,11 +85,17 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
         cluster.schedule().is_dense && (request.method().is_safe() || request.uri().path().contains("/instances/"));
     let (answer, answered) = oneshot::channel();
     let (server, cluster) = (process.clone(), cluster.clone());
+    let (began, event) = (elapsed(), attempt.asked);
     let serving = process.tasks().spawn(Caused::new(async move {
-        let handled = Guarded::new(respond(&*sim_node, request)).await;
+        let handled = Guarded::new(respond(&*sim_node, request.clone())).await;
         server.reach(schedule::Point::BeforeReply);
         match handled {
             Ok(response) if server.is_alive() => {
+                if let Some(response) = &response {
+                    let (world, schedule) = (cluster.world(), cluster.schedule());
+                    let served = Served { request: &request, response, began, process: &server, world, schedule };
+                    cluster.history().laws().response(&served, event);
+                }
                 if let Some((number, response)) = number.zip(response.as_ref()) {
                     cluster.history().respond(number, response);
                 }

@@ -27,14 +27,13 @@ use tokio::sync::oneshot;
 use crate::coverage::Point;
 use crate::history::History;
 use crate::host::net::FrameTap;
+pub use crate::laws::plain_text::ADMIN_KEY;
+use crate::laws::plain_text::PEER_PASSWORD;
 use crate::laws::votes::VoteTap;
 use crate::runtime::cause::{Caused, aside};
 use crate::runtime::{Guarded, Panicked, elapsed, within};
 use crate::schedule::{self, Schedule};
 use crate::world::{COPIES, Incarnation, RESTORED, Stop, World};
-
-/// The API key of the simulated clients.
-pub const ADMIN_KEY: &str = "simulated-admin-key";
 
 /// The beginning of the reason why a node does not start, if that is a panic.
 pub const PANICKED: &str = "panicked at its start";
@@ -475,7 +474,7 @@ impl Cluster {
             peer: PeerConfig {
                 listen: peer(node),
                 address: peer(node),
-                secret: Some(Secret("the nodes' simulated secret".to_owned())),
+                secret: Some(Secret(PEER_PASSWORD.to_owned())),
                 tls: None,
                 connects_with_tls: false,
             },

@@ -25,6 +25,8 @@ struct Inner {
     latest: WallTime,
     /// The largest sum of the offsets so far.
     steps_ms_max: i64,
+    /// The lowest one.
+    steps_ms_min: i64,
     /// The time that the clocks had gained while they were fast, at the last change of the drift.
     gained: Duration,
 }
@@ -57,6 +59,21 @@ impl ClockSkew {
         self.lock().gained_until(elapsed())
     }
 
+    /// By how much drifts can have changed a time that this machine has measured.
+    pub fn largest_drift(&self) -> Duration {
+        let inner = self.lock();
+        let gained = inner.gained_until(elapsed());
+        let lost = (elapsed() + gained).saturating_sub(inner.local(elapsed()));
+        gained + lost
+    }
+
+    /// The same with the offsets of its wall clock.
+    pub fn largest_error(&self) -> Duration {
+        let drift = self.largest_drift();
+        let inner = self.lock();
+        drift + Duration::from_millis(inner.steps_ms_max.abs_diff(inner.steps_ms_min))
+    }
+
     /// Adds an offset to the wall clock, until [`mend`](Self::mend) is called with the same cause.
     pub fn step(&self, cause: u64, ms: i64) {
         self.lock().change_steps(|steps| _ = steps.insert(cause, ms));
@@ -84,6 +101,7 @@ impl Inner {
     fn change_steps(&mut self, change: impl FnOnce(&mut BTreeMap<u64, i64>)) {
         change(&mut self.steps_ms);
         self.steps_ms_max = self.steps_ms_max.max(self.steps_ms.values().sum());
+        self.steps_ms_min = self.steps_ms_min.min(self.steps_ms.values().sum());
     }
 
     fn gained_until(&self, now: Duration) -> Duration {

@@ -1,8 +1,8 @@
 use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
-    handover, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum,
-    read_index, renames, reports, rest, restored, rollouts, rows, secrets, served, sessions, sizes, state, stopped,
-    storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
+    handover, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress, prompt,
+    quorum, read_index, recovered, renames, reports, responses, rest, restored, rollouts, rows, secrets, served,
+    sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -38,6 +38,15 @@ pub fn expected(law: &'static str) -> &'static str {
         linearizable::NAME => "The operations on an entry have an order that explains all responses, in real time.",
         links::NAME => "A node stops using a connection on which it gets no responses.",
         members::NAME => "The members of the cluster are those that operators have requested.",
+        metrics::NAME => "The metrics of a node show its state, count its refusals, and no counter goes back.",
+        recovered::NAME => "After the faults, each voter can become the leader, and then serves requests.",
+        responses::form::NAME => "A response has the headers, and an error the form, that the manual describes.",
+        responses::privacy::NAME => {
+            "A response with a secret forbids caching. A report has no value and no credential."
+        }
+        responses::causes::REFUSALS => "A request is refused only for a cause that has occurred.",
+        responses::causes::ALARMS => "An alarm names only a cause that has occurred, and the node that had it.",
+        responses::times::NAME => "A poll without news lasts for its wait, and a read gives up at its timeout.",
         mistakes::NAME => "A change of the members that cannot work is refused with its reason, and has no effect.",
         plain_text::NAME => "A secret is encrypted before a node sends, stores or logs it.",
         progress::NAME => "The term, the committed index and the applied index of a process never go back.",

@@ -26,6 +26,7 @@ pub mod linearizable;
 pub mod links;
 pub mod liveness;
 pub mod members;
+pub mod metrics;
 pub mod mistakes;
 pub mod plain_text;
 pub mod progress;
@@ -33,9 +34,11 @@ pub mod prompt;
 pub mod quorum;
 pub mod read_index;
 pub mod ready;
+pub mod recovered;
 pub mod recovery;
 pub mod renames;
 pub mod reports;
+pub mod responses;
 pub mod rest;
 pub mod restored;
 pub mod retention;
@@ -111,6 +114,9 @@ struct Inner {
     replicas: groups::Replicas,
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
     questions: waiting::Questions,
+    acknowledgments: responses::age::Acknowledgments,
+    refusals: metrics::Refusals,
+    scrapes: metrics::Scrapes,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
     after: AfterViolation,

@@ -7,6 +7,7 @@ mod ending;
 mod faults;
 mod fleets;
 mod groups;
+mod leadership;
 mod liveness;
 mod notice;
 mod observer;
@@ -279,6 +280,8 @@ impl Course {
         self.limits_its_history(cluster).await?;
         self.converges(cluster, &BTreeSet::new()).await?;
         self.scenes.play(When::Trial, cluster).await?;
+        self.lets_each_voter_lead(cluster).await?;
+        self.converges(cluster, &BTreeSet::new()).await?;
         self.scenes.play(When::Idle, cluster).await
     }
 

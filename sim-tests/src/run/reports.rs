@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::leaders::{newest_registry, replicas, who_leads};
 use super::{Course, Stopped};
-use crate::clients::Plain;
+use crate::clients::{Plain, scrape};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::reports;
@@ -22,6 +22,7 @@ const TRUE_WITHIN: Duration = Duration::from_secs(20);
 impl Course {
     pub(super) async fn reports_the_truth(&self, cluster: &Cluster) -> Result<(), Stopped> {
         for node in cluster.members().into_iter().filter(|_| self.schedule.expect == Expect::Holds) {
+            scrape(cluster, &self.laws, node);
             let give_up_at = elapsed() + TRUE_WITHIN;
             while let Err(what) = compare(cluster, node).await {
                 if elapsed() > give_up_at {

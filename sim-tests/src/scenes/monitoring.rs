@@ -75,14 +75,10 @@ async fn has_true_metrics(stage: &Stage) -> Result<(), String> {
 
 fn metrics_of(stage: &Stage, node: u64) -> Option<Value> {
     let (serving, registry) = (stage.cluster.node(node)?.1, newest_registry(&stage.cluster));
-    let seen = serving.observe();
-    let [committed, applied] = [seen.committed?, seen.applied?].map(|id| id.index.0 + 1);
     let history = registry.ids().filter_map(|group| Some(serving.history(group, u64::MAX)?.bytes)).sum::<u64>();
     let mut metrics = json!({
-        "confman_starting": 0, "confman_ready": 1, "confman_storage_full": 0, "confman_history_bytes": history,
+        "confman_ready": 1, "confman_storage_full": 0, "confman_history_bytes": history,
         "confman_watchers": u64::from(node == stage.follower), "confman_raft_has_leader": 1,
-        "confman_raft_is_leader": u64::from(seen.leads), "confman_raft_committed_entries": committed,
-        "confman_raft_applied_entries": applied, "confman_raft_apply_lag_entries": committed.saturating_sub(applied),
     });
     for kind in ["state-hash-mismatch", "state-damaged", "api-keys-differ", "history-differs", "not-a-member"] {
         metrics[format!("confman_alarms{{kind=\"{kind}\"}}")] = 0.into();

@@ -16,7 +16,7 @@ use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model;
 use crate::runtime::cause::Caused;
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::sleep;
 
 /// Longer than most runs keep their history.
 const PAUSE: Duration = Duration::from_secs(8);

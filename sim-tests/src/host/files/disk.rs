@@ -37,6 +37,7 @@ struct Inner {
     /// Changes of names since the last sync of their folder, in order.
     unsynced: Vec<NameChange>,
     wrongs: Wrongs,
+    past_faults: Vec<DiskFault>,
     /// Incarnations that received an error.
     hurt: BTreeSet<u32>,
     damages: Vec<Damage>,
@@ -166,6 +167,7 @@ impl Disk {
             durable: Names::default(),
             unsynced: Vec::new(),
             wrongs: Wrongs::default(),
+            past_faults: Vec::new(),
             hurt: BTreeSet::new(),
             damages: Vec::new(),
             store_bytes: 0,
@@ -186,6 +188,12 @@ impl Disk {
         let mut inner = self.lock();
         let used = inner.used();
         inner.wrongs.begin(cause, fault, used);
+        inner.past_faults.push(fault);
+    }
+
+    /// All faults that have begun.
+    pub fn past_faults(&self) -> Vec<DiskFault> {
+        self.lock().past_faults.clone()
     }
 
     /// Ends the faults of this cause. Damaged data stays damaged.

@@ -231,6 +231,7 @@ impl Laws {
 
     /// A client was told that its write took effect at this revision.
     pub fn acknowledged(&self, revision: LogId) {
+        self.lock().acknowledgments.add(revision);
         self.judge_durable(|durable| durable.of(revision.group()).acknowledged(revision));
     }
 }

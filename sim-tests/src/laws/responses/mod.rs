@@ -1,0 +1,108 @@
+//! The laws that each response of each node must obey, whoever has asked and whatever the model knows of the request.
+
+pub mod age;
+pub mod causes;
+pub mod form;
+pub mod privacy;
+#[cfg(test)]
+mod tests;
+pub mod times;
+
+use std::time::Duration;
+
+use axum::http::{HeaderMap, Method, Request, Response};
+use bytes::Bytes;
+use serde_json::Value;
+
+use super::Laws;
+use crate::runtime::elapsed;
+use crate::schedule::Schedule;
+use crate::world::{Incarnation, World};
+
+/// A response that a node has just completed.
+pub struct Served<'a> {
+    pub request: &'a Request<Bytes>,
+    pub response: &'a Response<Bytes>,
+    /// When the node received the request.
+    pub began: Duration,
+    pub process: &'a Incarnation,
+    pub world: &'a World,
+    pub schedule: &'a Schedule,
+}
+
+impl Served<'_> {
+    fn path(&self) -> &str {
+        self.request.uri().path()
+    }
+
+    fn status(&self) -> u16 {
+        self.response.status().as_u16()
+    }
+
+    fn is_read(&self) -> bool {
+        [Method::GET, Method::HEAD].contains(self.request.method())
+    }
+
+    /// Whether it belongs to Confman's own API, and not to that of Consul or Spring.
+    fn is_rest(&self) -> bool {
+        ["/api/", "/health", "/metrics"].iter().any(|start| self.path().starts_with(start))
+    }
+
+    fn parameter(&self, name: &str) -> Option<&str> {
+        let mut pairs = self.request.uri().query()?.split('&');
+        pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+    }
+
+    /// A header of the request.
+    fn asks(&self, name: &str) -> Option<&str> {
+        text(self.request.headers(), name)
+    }
+
+    /// A header of the response.
+    fn header(&self, name: &str) -> Option<&str> {
+        text(self.response.headers(), name)
+    }
+
+    /// The body of a problem. `Null` for any other response.
+    fn problem(&self) -> Value {
+        match self.header("content-type") {
+            Some("application/problem+json") => serde_json::from_slice(self.response.body()).unwrap_or_default(),
+            _ => Value::Null,
+        }
+    }
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// The last segment of the type of a problem. Empty for anything else.
+fn slug(problem: &Value) -> &str {
+    problem["type"].as_str().and_then(|kind| kind.strip_prefix("https://confman/errors/")).unwrap_or_default()
+}
+
+impl Laws {
+    /// Checks a response. `event` is its request in the trace.
+    pub fn response(&self, served: &Served<'_>, event: Option<u64>) {
+        let problem = served.problem();
+        let mut inner = self.lock();
+        inner.refusals.add(served.process, slug(&problem));
+        let checked = [
+            (form::NAME, form::check(served, &problem)),
+            (privacy::NAME, privacy::check(served)),
+            (causes::REFUSALS, causes::check_refusal(served, slug(&problem))),
+            (causes::ALARMS, causes::check_response(served)),
+            (times::NAME, times::check(served, slug(&problem))),
+            (age::NAME, inner.acknowledgments.check(served)),
+        ];
+        for (law, checked) in checked {
+            let explain = |what| {
+                let Served { request, response, process, .. } = served;
+                let body = crate::model::shorten(&String::from_utf8_lossy(response.body()));
+                let asked = format!("{} {}", request.method(), request.uri());
+                (law, format!("{what}\n  {asked}\n  node {} responds: {} {body}", process.node, served.status()))
+            };
+            inner.note(elapsed(), checked.map_err(explain), event.as_slice());
+        }
+    }
+}
