@@ -10,7 +10,7 @@ use confman::wire::Group;
 use super::{Archive, Report, features, settings};
 use crate::host::net::NetSettings;
 use crate::schedule::atlas::{MACHINES_MAX, VOTERS_MAX};
-use crate::schedule::{Feature, GroupChange, GroupPlan, GroupStep, NAMESPACES, Schedule, generate_only};
+use crate::schedule::{Feature, GroupChange, GroupPlan, GroupStep, NAMESPACES, Schedule, with_features};
 use crate::workload::KINDS;
 
 /// The seed of all that an archive does not say.
@@ -56,10 +56,10 @@ impl Likeness {
         }
         let (mut features, lacks) = features::in_use(archive);
         features.extend(with);
-        let mut schedule = generate_only(SEED, &features);
+        let mut schedule = with_features(SEED, &features);
         schedule.faults.clear();
-        // The checks after the faults cause symptoms on purpose.
-        schedule.checks = Some(BTreeSet::new());
+        // Scenes cause symptoms on purpose.
+        schedule.scenes.clear();
         schedule.network = NetSettings::default();
         // A seed leaves out some kinds of requests.
         schedule.workload.mix.extend(KINDS.iter().map(|(kind, weight, _)| ((*kind).to_owned(), *weight)));

@@ -6,6 +6,7 @@ mod explain;
 mod goal;
 mod origin;
 mod run;
+mod scenes;
 mod schedule;
 mod search;
 mod shrink;
@@ -52,6 +53,8 @@ enum Command {
     /// Write a page that shows a run in the browser.
     Explain(Explain),
     Schedule(schedule::Arguments),
+    /// List the scripted scenes: the name of each, when a run plays it, and its law.
+    Scenes,
 }
 
 /// Runs the command of the command line.
@@ -67,6 +70,7 @@ pub fn main() -> ExitCode {
         Command::Shrink(arguments) => arguments.run(),
         Command::Explain(explain) => explain.write(),
         Command::Schedule(arguments) => arguments.run(),
+        Command::Scenes => scenes::list(),
     }
 }
 

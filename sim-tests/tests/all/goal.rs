@@ -8,9 +8,9 @@ use tempfile::TempDir;
 use crate::commands::{expect, file, short};
 use crate::program::text;
 
-/// One node and a few sets, without the checks after the faults.
+/// One node and a few sets, without scenes.
 fn cheap() -> Schedule {
-    Schedule { checks: Some([].into()), disturbed_ms: 600, ..short() }
+    Schedule { is_dense: true, scenes: [].into(), disturbed_ms: 600, ..short() }
 }
 
 #[test]

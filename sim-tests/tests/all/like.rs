@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use confman::wire::debug::{DebugEvent, DebugReplica, DebugReport};
 use serde_json::{Value, json};
 use sim_tests::schedule::{Feature, GroupChange, Schedule};
 use tempfile::TempDir;
@@ -107,8 +108,9 @@ fn irregular_cluster() -> Vec<(&'static str, Value)> {
     let member = |node: u64| json!({ "node": node, "address": "", "url": "", "storage": "", "voter": node != 9, "reachable": true, "groups": [] });
     let group = |group: u32, prefixes: &[&str], slots: &str, voters: [u64; 3]| json!({ "group": group, "state": "active", "prefixes": prefixes, "slots": slots, "voters": voters, "learners": [], "down": [] });
     let groups = [group(0, &[], "", [2, 5, 7]), group(1, &[], "0-40", [2, 5, 7]), group(2, &["shop"], "", [9, 2, 5])];
-    let event = |kind: &str, time: &str| json!({ "kind": kind, "time": time, "fields": {} });
-    let report = |heartbeat: &str, events: &[Value]| {
+    let event =
+        |kind: &str, time: &str| DebugEvent { kind: kind.to_owned(), time: time.to_owned(), ..Default::default() };
+    let report = |heartbeat: &str, events: &[DebugEvent]| {
         let settings = json!({
             "raft.heartbeat": heartbeat, "raft.electionTimeoutMin": "1s", "raft.electionTimeoutMax": "2s",
             "raft.appendEntriesMax": 7, "raft.logEntriesKept": 9, "storage.segmentBytes": "64KiB",
@@ -116,7 +118,19 @@ fn irregular_cluster() -> Vec<(&'static str, Value)> {
             "history.maxBytes": "4KiB", "requests.followerWrites": "forward", "requests.writeTimeout": "9s",
             "requests.readTimeout": "5s",
         });
-        json!({ "settings": settings, "replicas": [{ "group": 0, "features": ["secrets", "novel"] }], "events": events })
+        let features = Some(["secrets", "novel"].map(str::to_owned).into());
+        let replica =
+            DebugReplica { group: 0, level: 4, log_time: String::new(), audit_events: 0, history_bytes: 0, features };
+        json!(DebugReport {
+            node: 0,
+            version: String::new(),
+            platform: String::new(),
+            time: String::new(),
+            settings: serde_json::from_value(settings).unwrap(),
+            replicas: vec![replica],
+            events: events.to_vec(),
+            warnings: Vec::new(),
+        })
     };
     let nodes = json!([
         { "folder": "node-2", "missing": {} },
