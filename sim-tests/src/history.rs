@@ -168,7 +168,7 @@ impl Answered {
         let bytes = if is_compressed { decompressed(response.body()) } else { response.body().clone() };
         let text = || String::from_utf8_lossy(&bytes);
         let body = match header("content-type").unwrap_or_default().split(';').next() {
-            Some("text/plain" | "text/x-java-properties" | "application/yaml") => text().into(),
+            Some("text/plain" | "text/x-java-properties" | "application/yaml" | "application/toml") => text().into(),
             Some("text/event-stream") => of_stream(&text()),
             _ => serde_json::from_slice(&bytes).unwrap_or_default(),
         };

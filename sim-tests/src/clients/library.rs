@@ -75,10 +75,11 @@ impl Library {
     /// a result. `None` if the library has no such operation, or if that needs `manages`.
     pub async fn perform(&mut self, first: u64, id: &str, plain: &Plain, manages: bool) -> Option<Option<Answered>> {
         let request = model::parse(&plain.to_http(&plain.path, ADMIN_KEY)).filter(model::Request::is_valid)?;
-        if request.is_dry_run || request.override_reason.is_some() || request.is_effective {
+        if request.is_dry_run || request.override_reason.is_some() || request.is_effective || request.takes_duplicates {
             return None;
         }
         let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
+        let client = if request.resolves { client.resolved() } else { client };
         Some(match &request.op {
             Op::Write(write) if manages && let Some(told) = Box::pin(self.manage(&client, id, write, plain)).await => {
                 told

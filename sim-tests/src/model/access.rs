@@ -163,7 +163,7 @@ impl Secrets {
             (is_forbidden, (403, "forbidden")),
             (!request.is_valid(), (400, "invalid-request")),
             (op.is_too_large(), (413, "payload-too-large")),
-            (!op.has_valid_values(), (422, "invalid-value")),
+            (!request.has_valid_values(), (422, "invalid-value")),
             (
                 matches!(op, Op::Write(Write::SetHook(_, it)) if !is_allowed(text(&it["url"]))),
                 (422, "hook-not-allowed"),
@@ -200,6 +200,7 @@ impl Model {
         let allowed = [
             (waits_first, (409, "version-unknown")),
             (waits_first, (410, "compacted")),
+            (waits_first && request.needs_namespace, (404, "not-found")),
             (waits_first, (422, "different-groups")),
             // The clock of the node decides whether that time is over.
             (expires, (400, "invalid-request")),

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::pattern::brief;
 use super::state::{Cut, text};
-use super::{ADMIN, Model, files};
+use super::{ADMIN, Model, layouts};
 
 /// The live view refuses a state with a number from this one on.
 const MISFIT: u64 = 25;
@@ -35,7 +35,7 @@ pub struct Followed {
 impl Followed {
     /// What it makes of entries.
     pub fn value<'a>(self, entries: impl IntoIterator<Item = &'a Value>) -> Value {
-        let value = |it: &Value| if self.is_typed { files::typed(it) } else { json!([it["revision"], it["value"]]) };
+        let value = |it: &Value| if self.is_typed { layouts::typed(it) } else { json!([it["revision"], it["value"]]) };
         let all = entries.into_iter().map(|entry| (text(&entry["key"]), entry));
         all.filter(|(key, _)| key.starts_with(self.prefix)).map(|(key, entry)| (key, value(entry))).collect()
     }

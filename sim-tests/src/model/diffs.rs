@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::environments::is_secret;
 use super::pages::{Item, Place, Position};
+use super::patches;
 use super::pattern::any;
 use super::reads::Reading;
 use super::request::{Moment, Read};
@@ -59,7 +60,8 @@ impl<'a> Reading<'a> {
             let [old, new] = [&before, &after].map(|all| all.get(key).copied().flatten());
             self.difference(number, (namespaces, key), old, new)
         }));
-        self.check_page(position, items.into_iter())
+        self.check_page(position, items.into_iter())?;
+        self.told.items().iter().try_for_each(patches::check)
     }
 
     /// The item of a diff, if there is one.
@@ -81,15 +83,14 @@ impl<'a> Reading<'a> {
             }
             _ => "changed",
         };
-        let is_json = [before, after].iter().all(|entry| entry.is_some_and(|entry| entry["type"] == "json"));
         let seen = |entry: Option<&Value>, namespace| {
             entry.map_or(Some(Value::Null), |it| Some(self.seen(it, namespace)?.into_owned()))
         };
         let Some((before, after)) = seen(before, namespaces[0]).zip(seen(after, namespaces[1])) else {
             return Some(Item::of_key(number, key, Place::Withheld));
         };
-        let item =
-            json!({ "change": change, "key": key, "before": before, "after": after, "patch": is_json.then(any) });
+        // The patch has a check of its own.
+        let item = json!({ "change": change, "key": key, "before": before, "after": after, "patch": any() });
         Some(Item::new(number, Cow::Owned(item)))
     }
 }

@@ -216,7 +216,7 @@ impl Reading<'_> {
 
     /// Whether a split may have taken a former parent away, so that the past cannot be read.
     pub(super) fn may_lack_a_parent(&self) -> bool {
-        self.request.is_effective && self.logs.has_groups()
+        (self.request.is_effective || self.request.resolves) && self.logs.has_groups()
     }
 }
 

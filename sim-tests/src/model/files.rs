@@ -1,49 +1,55 @@
 //! A namespace as a file. The model reads each format as a program would, and compares the result with the entries.
 
+use std::collections::BTreeSet;
+
 use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
 
 use super::environments::is_secret;
+use super::layouts::Meaning;
 use super::reads::Reading;
+use super::references::Resolved;
 use super::state::text;
 
 /// A file may be refused if its values have this many bytes.
 const LARGE_FILE_BYTES: usize = 7 << 20;
 
 impl Reading<'_> {
-    pub(super) fn check_file(&mut self, format: &str, entries: Vec<&Value>) -> Result<(), String> {
+    pub(super) fn check_file(&mut self, format: &str, entries: &[Resolved<'_>]) -> Result<(), String> {
         let (request, told) = (self.request, self.told);
-        if told.status == 413 && entries.iter().map(|it| text(&it["value"]).len()).sum::<usize>() > LARGE_FILE_BYTES {
+        let bytes: usize = entries.iter().map(|it| text(&it.entry["value"]).len()).sum();
+        if told.status == 413 && bytes > LARGE_FILE_BYTES || self.reports_unresolved(entries) {
             return Ok(());
         }
-        match entries
-            .iter()
-            .map(|entry| self.veiled(entry))
-            .find(|entry| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry)))
-        {
-            Some(_) => return self.check_status(if request.is_masked { 400 } else { 403 }),
-            None => self.check_condition()?,
+        let is_hidden = |entry: &Value| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry));
+        let shown = Vec::from_iter(entries.iter().map(|it| &*it.entry).filter(|it| !is_hidden(&self.veiled(it))));
+        let Meaning { content, conflicts } = request.layout.meaning(format, &shown);
+        if conflicts.iter().any(|keys| self.reports_conflict(keys)) {
+            return Ok(());
         }
-        let file = Value::from_iter(entries.into_iter().map(|entry| match (format, text(&entry["key"])) {
-            ("json" | "yaml", key) => (key.to_owned(), typed(entry)),
-            ("properties", key) => (key.to_owned(), entry["value"].clone()),
-            (_, key) => (key.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_"), entry["value"].clone()),
-        }));
+        if shown.len() < entries.len() {
+            return self.check_status(if request.is_masked { 400 } else { 403 });
+        }
+        entries.iter().try_for_each(Resolved::must_succeed)?;
+        if let Some(keys) = conflicts.first() {
+            return Err(format!("it must be 422, because the format cannot represent {keys:?}"));
+        }
+        self.check_condition()?;
         match told.status.as_u16() {
             200 if !request.is_head => {
-                self.learned.variables.check("the file", &file, &read(format, &told.body)?).and(self.keep_copy(&file))
+                self.learned.variables.check("the file", &content, &read(format, &told.body)?)?;
+                self.keep_copy(&content)
             }
-            304 if let Some(copy) = self.copy() => self.learned.variables.check("the unmodified file", &file, &copy),
+            304 if let Some(copy) = self.copy() => self.learned.variables.check("the unmodified file", &content, &copy),
             _ => Ok(()),
         }
     }
-}
 
-/// The value of an entry in JSON.
-pub fn typed(entry: &Value) -> Value {
-    let is_typed = entry["type"] != "string" && entry["type"] != "yaml";
-    let typed = is_typed.then(|| serde_json::from_str(text(&entry["value"])).ok()).flatten();
-    typed.unwrap_or_else(|| entry["value"].clone())
+    fn reports_conflict(&self, expected: &BTreeSet<String>) -> bool {
+        let is_expected =
+            |keys: &Value| serde_json::from_value::<BTreeSet<String>>(keys.clone()).is_ok_and(|keys| keys == *expected);
+        self.told.status == 422 && self.request.is_head || self.refuses_keys(is_expected)
+    }
 }
 
 /// What a body means.
@@ -55,6 +61,7 @@ pub(super) fn read(format: &str, body: &Value) -> Result<Value, String> {
     let read = match (format, body.as_str()) {
         ("json", _) => Some(body.clone()),
         (_, None) => None,
+        ("toml", Some(file)) => toml::from_str(file).ok(),
         ("yaml" | "yml", Some(file)) => yaml(&mut Parser::new_from_str(file).map_while(|it| Some(it.ok()?.0))),
         ("properties", Some(file)) => file.lines().map(|line| pair(line, property)).collect(),
         ("dotenv", Some(file)) => dotenv(file),

@@ -12,11 +12,12 @@
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
-//! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs` | parents and secrets |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
-//! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
+//! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
+//! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
@@ -27,16 +28,20 @@ mod audit;
 mod causes;
 mod consul;
 mod diffs;
+mod entries;
 mod environments;
 mod files;
+mod layouts;
 mod logs;
 mod members;
 mod needs;
 mod pages;
 mod parse;
+mod patches;
 mod pattern;
 mod reads;
 mod real_time;
+mod references;
 mod replay;
 mod request;
 mod reviews;
@@ -58,6 +63,7 @@ pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
+pub use layouts::JOINED;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;

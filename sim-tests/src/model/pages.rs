@@ -103,7 +103,7 @@ impl Reading<'_> {
         }
         // Only a low limit is worth the time: a drill checks the usual one. The items of a search are always small.
         if confman::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
-            crate::laws::sizes::check_page(told.items())?;
+            crate::laws::sizes::check_page(&self.stored_items(&position))?;
         }
         let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);
         let mut withheld = Vec::from_iter(told.body["withheld"].as_array().into_iter().flatten());
@@ -142,10 +142,8 @@ impl Reading<'_> {
 
     fn copy_key(&self) -> String {
         let request = self.request;
-        format!(
-            "{:?}",
-            (&request.op, &request.credential, &request.cursor, request.limit, request.is_effective, request.is_masked)
-        )
+        let options = (request.limit, request.is_effective, request.is_masked, request.resolves, &request.layout);
+        format!("{:?}", (&request.op, &request.credential, &request.cursor, options))
     }
 
     /// What the response "not modified" stands for.

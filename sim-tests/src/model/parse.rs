@@ -5,6 +5,7 @@ use bytes::Bytes;
 use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
+use super::layouts::Layout;
 use super::real_time::session;
 use super::request::{
     Condition, Content, Credential, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write,
@@ -27,7 +28,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         return super::consul::parse_request(request, &decoded(name));
     }
     if let Some(path) = request.uri().path().strip_prefix("/spring/") {
-        return translated(request, Op::Read(Read::Spring(super::spring::parse_path(path)?)));
+        let read = translated(request, Op::Read(Read::Spring(super::spring::parse_path(path)?)))?;
+        return Some(Request { resolves: request.uri().query() != Some("resolvePlaceholders=false"), ..read });
     }
     let path = request.uri().path().strip_prefix("/api/v1/")?;
     let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
@@ -78,6 +80,14 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         override_reason: http.parameter("override").filter(|_| !request.method().is_safe()).map(str::to_owned),
         is_effective: http.parameter("effective") == Some("true"),
         is_masked: http.parameter("reveal") == Some("false"),
+        resolves: http.parameter("resolve") == Some("true"),
+        needs_namespace: resource == "config" && http.parameter("required") == Some("true"),
+        takes_duplicates: http.parameter("duplicates") == Some("true"),
+        layout: Layout {
+            is_nested: http.parameter("nested") == Some("true"),
+            is_indexed: http.parameter("indexed") == Some("true"),
+            separator: http.parameter("separator").map(str::to_owned),
+        },
         consul: None,
     })
 }

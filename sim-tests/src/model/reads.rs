@@ -6,12 +6,12 @@ use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::access::Caller;
-use super::environments::{is_secret, shown};
+use super::environments::is_secret;
 use super::logs::Logs;
-use super::pages::{Item, Place, Position};
+use super::pages::{Item, Position};
 use super::pattern::any;
 use super::real_time::{Bound, Shown};
-use super::request::{Filter, Moment, Read, Request};
+use super::request::{Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
 use crate::history::{Answered, Exchange, versions};
@@ -176,6 +176,9 @@ impl Reading<'_> {
 
     fn check_in_group(&mut self, read: &Read, group: GroupId, applied: u64) -> Result<(), String> {
         let (state, caller, moments) = (self.state, self.caller, read.moments());
+        if self.lacks_required_namespace(&self.logs.cut(group, applied)) {
+            return self.check_all(&Expected::absent());
+        }
         let position = match self.continued() {
             Some(position) if position.cut.index(group) > applied => Err("it is older than the page before")?,
             Some(position) => position,
@@ -186,19 +189,10 @@ impl Reading<'_> {
                 Position { read: read.clone(), cut, from, next: 0 }
             }
         };
-        let Position { cut, next, .. } = &position.clone();
+        let cut = &position.cut.clone();
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
-            Read::Entry { name: (namespace, key), is_raw, .. } => {
-                let row = state.winner(&self.sources(namespace, cut), key, cut).map(|row| self.veiled(row));
-                match row.as_deref().map(|row| self.seen(row, namespace)) {
-                    Some(None) => self.check_all(&Expected::problem(403, "forbidden")),
-                    Some(Some(entry)) if *is_raw && entry["value"].is_null() => self.check_status(400),
-                    entry => {
-                        self.check_tagged(entry.flatten().as_deref(), |it| if *is_raw { &it["value"] } else { it })
-                    }
-                }
-            }
+            Read::Entry { name, is_raw, .. } => self.check_entry(name, *is_raw, cut),
             Read::Namespace(path) => self.check_tagged(state.row(&Id::Namespace(path.clone()), cut), |row| row),
             Read::Quota(path) => self.check_all(&one(state.quota(path, cut))),
             Read::Key(name) => {
@@ -209,23 +203,10 @@ impl Reading<'_> {
                 let items = Value::from_iter(rows.filter(|key| caller.manages(key)).cloned());
                 self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })))
             }
-            Read::List { filter, fields } => {
-                self.check_condition()?;
-                self.check_named("revision", group, cut)?;
-                let is_masked = self.request.is_masked || fields.as_ref().is_some_and(|it| !it.contains("value"));
-                let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
-                let entries = Vec::from_iter(entries.into_iter().map(|entry| self.veiled(entry)));
-                let item = |(number, entry): (usize, _)| match shown(entry, &filter.namespace, is_masked) {
-                    _ if !is_masked && !caller.may_see(entry) => {
-                        Item::of_key(number, text(&entry["key"]), Place::Withheld)
-                    }
-                    entry if let Some(fields) = fields => Item::new(number, Cow::Owned(only(&entry, fields))),
-                    entry => Item::new(number, entry),
-                };
-                self.check_page(position, entries.iter().map(Cow::as_ref).enumerate().skip(*next).map(item))
-            }
+            Read::List { filter, fields } => self.check_list(filter, fields.as_deref(), position),
             Read::File(filter, format) => {
-                self.check_file(format, selected(state, filter, &self.sources(&filter.namespace, cut), cut))
+                let entries = self.resolved(&filter.namespace, &self.selected(filter, cut), cut);
+                self.check_file(format, &entries)
             }
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
             Read::Diff { namespace, .. } => self.check_differences([namespace, namespace], position),
@@ -301,7 +282,7 @@ impl Reading<'_> {
     }
 
     /// Checks a row whose ETag is its revision.
-    fn check_tagged(&mut self, row: Option<&Value>, shown: impl Fn(&Value) -> &Value) -> Result<(), String> {
+    pub(super) fn check_tagged(&mut self, row: Option<&Value>, shown: impl Fn(&Value) -> &Value) -> Result<(), String> {
         let Some(row) = row else { return self.check_all(&Expected::absent()) };
         let whole = Expected { etag: revision(row), ..Expected::ok(shown(row).clone()) };
         self.check_all(&match self.told.status.as_u16() {
@@ -343,22 +324,4 @@ impl Reading<'_> {
         });
         self.check_page(position, items)
     }
-}
-
-/// The entries of a list or a file.
-fn selected<'a>(state: &'a State, filter: &Filter, sources: &[String], cut: &'a Cut) -> Vec<&'a Value> {
-    let matching = state.winners(sources, cut).into_iter().filter_map(|(key, entry)| {
-        let entry = entry?;
-        let has = |label: &String| match label.split_once(':') {
-            Some((name, value)) => entry["labels"][name] == value,
-            None => !entry["labels"][label].is_null(),
-        };
-        let has_type = filter.value_type.as_ref().is_none_or(|wanted| entry["type"] == *wanted);
-        (key.starts_with(&filter.prefix) && has_type && filter.labels.iter().all(has)).then_some(entry)
-    });
-    matching.collect()
-}
-
-fn only(entry: &Value, fields: &str) -> Value {
-    fields.split(',').map(|field| (field, entry[field].clone())).collect()
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
+use super::layouts::Layout;
 use super::state::Id;
 
 /// An operation with the options that every operation has.
@@ -39,6 +40,13 @@ pub struct Request {
     pub is_effective: bool,
     /// It reads secrets without their values.
     pub is_masked: bool,
+    /// It replaces references, or Spring's placeholders.
+    pub resolves: bool,
+    /// It reads a list or a file only if the namespace exists.
+    pub needs_namespace: bool,
+    /// Its values may have duplicate keys.
+    pub takes_duplicates: bool,
+    pub layout: Layout,
     /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons.
     pub consul: Option<Consul>,
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman::base::LogId;
 use serde_json::Value;
 
+use super::layouts::has_duplicate_keys;
 use super::request::{Content, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write};
 use super::state::{Id, text};
 
@@ -14,7 +15,13 @@ impl Request {
     /// Whether it is well-formed, and within the limits of the API.
     pub fn is_valid(&self) -> bool {
         let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
-        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && self.op.is_within_limits()
+        let has_options = !matches!(&self.op, Op::Read(Read::File(_, format)) if !self.layout.suits(format));
+        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && has_options && self.op.is_within_limits()
+    }
+
+    /// Whether each value has its type, and duplicate keys only if the request accepts them.
+    pub fn has_valid_values(&self) -> bool {
+        self.op.contents().iter().all(|it| it.has_its_type() && (self.takes_duplicates || !it.has_duplicate_keys()))
     }
 
     /// The format level that a cluster needs for it.
@@ -22,6 +29,22 @@ impl Request {
         let is_new_read =
             matches!(self.op, Op::Read(Read::Search(_) | Read::Comparison(_))) || self.op.is_of_instances();
         if self.is_dry_run || self.override_reason.is_some() || is_new_read { 3 } else { self.op.level() }
+    }
+}
+
+impl Content {
+    /// Clients draw YAML that is also JSON.
+    pub fn has_its_type(&self) -> bool {
+        match (self.value_type.as_str(), serde_json::from_str::<Value>(&self.value)) {
+            ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
+            // A plan keeps the type of an entry, and the values of clients are plain scalars.
+            ("yaml", _) if self.value.contains('|') => true,
+            (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
+        }
+    }
+
+    pub fn has_duplicate_keys(&self) -> bool {
+        self.value_type != "string" && has_duplicate_keys(&self.value)
     }
 }
 
@@ -174,18 +197,6 @@ impl Op {
     pub fn is_too_large(&self) -> bool {
         let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
         description.as_ref().is_some_and(|it| it.len() > 4_096) || owner.as_ref().is_some_and(|it| it.len() > 256)
-    }
-
-    /// Whether each value has its type. Clients draw YAML that is also JSON.
-    pub fn has_valid_values(&self) -> bool {
-        self.contents().iter().all(|content| {
-            match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
-                ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
-                // A plan keeps the type of an entry, and the values of clients are plain scalars.
-                ("yaml", _) if content.value.contains('|') => true,
-                (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
-            }
-        })
     }
 
     /// Whether it takes an idempotency key.

@@ -3,6 +3,7 @@
 use confman::base::LogId;
 use serde_json::{Map, Value, json};
 
+use super::layouts::{self, flatten, unquoted};
 use super::pattern::Variables;
 use super::request::{Credential, Spring};
 use super::state::{Cut, text};
@@ -25,18 +26,6 @@ pub(super) fn parse_path(path: &str) -> Option<Spring> {
     Some(Spring { named, label: versions(label), format: format.to_owned() })
 }
 
-/// Adds the properties of a value. A list with gaps is a mapping of numbers.
-fn flatten(key: &str, value: &Value, into: &mut Map<String, Value>) {
-    let member =
-        |name: &str| if name.parse::<u64>().is_ok() { format!("{key}[{name}]") } else { format!("{key}.{name}") };
-    match value {
-        Value::Object(all) => all.iter().for_each(|(name, it)| flatten(&member(name), it, into)),
-        Value::Array(all) => all.iter().enumerate().for_each(|(n, it)| flatten(&format!("{key}[{n}]"), it, into)),
-        Value::Null => {}
-        _ => drop(into.insert(key.trim_start_matches('.').to_owned(), value.clone())),
-    }
-}
-
 impl Model {
     pub(super) fn check_spring(&self, exchange: &Exchange, spring: &Spring, told: &Answered) -> Result<(), String> {
         let (Model { state, logs, .. }, credential) = (self, &exchange.request.credential);
@@ -52,25 +41,25 @@ impl Model {
             (_, 401 | 403) if *credential != Credential::Admin => return Ok(()),
             (_, 410) if may_be_gone => return Ok(()),
             (_, 404) if spring.label.iter().any(|it| may_be_gone || !logs.has(*it)) => return Ok(()),
-            (Some(caller), 200) if spring.named.iter().all(|(namespace, _)| caller.reads(namespace)) => caller,
+            (Some(caller), 200 | 400) if spring.named.iter().all(|(namespace, _)| caller.reads(namespace)) => caller,
             _ => return Err("it cannot have this status".to_owned()),
         };
         let [inner, outer] = spring.named.each_ref().map(|(namespace, _)| match &spring.label[..] {
             [] => self.shown.during(state, logs, namespace, exchange),
             label => Vec::from_iter(at(label, namespace)),
         });
-        let mut found = told.body["propertySources"].clone();
-        if !spring.format.is_empty() {
-            let mut properties = Map::new();
-            flatten("", &files::read(&spring.format, &told.body)?, &mut properties);
-            found = properties.into();
-        }
+        let found = found(&spring.format, told)?;
         let check = |cuts: [&Cut; 2]| {
             let sources = self.sources_of(spring, cuts);
             if !sources.iter().flat_map(|(_, entries)| entries).all(|entry| caller.may_see(entry)) {
                 return Err("it must be refused, because it has a secret".to_owned());
             }
-            Variables::default().check("its properties", &rendered(&spring.format, &sources), &found)
+            match (rendered(&spring.format, &sources, exchange.request.resolves), &found) {
+                (Some(expected), Some(found)) => Variables::default().check("its properties", &expected, found),
+                (None, None) => Ok(()),
+                (None, Some(_)) => Err("it must be 400, because its placeholders are circular".to_owned()),
+                (Some(_), None) => Err("the status must be 200".to_owned()),
+            }
         };
         let shown = spring.named.each_ref().map(|(of, _)| at(&versions(text(&told.body["version"])), of));
         if let [Some(inner), Some(outer)] = &shown {
@@ -85,7 +74,7 @@ impl Model {
 
     /// The name and the entries of each source, the strongest first. An ancestor has only what its heirs show of it.
     fn sources_of<'a>(&'a self, spring: &Spring, cuts: [&'a Cut; 2]) -> Vec<(String, Vec<&'a Value>)> {
-        let (mut names, mut entries) = (spring.named.to_vec(), Vec::new());
+        let (mut names, mut entries) = (spring.named.to_vec(), Vec::<&Value>::new());
         for ((namespace, _), cut) in spring.named.iter().zip(cuts) {
             let lineage = self.state.sources(namespace, cut);
             entries.extend(self.state.winners(&lineage, cut).into_values().flatten());
@@ -96,31 +85,84 @@ impl Model {
                 }
             }
         }
+        entries.sort_by_key(|entry| text(&entry["key"]));
         let own = |of: String| Vec::from_iter(entries.iter().copied().filter(|entry| entry["namespace"] == of));
         names.into_iter().map(|(namespace, name)| (name, own(namespace))).filter(|it| !it.1.is_empty()).collect()
     }
 }
 
-fn rendered(format: &str, sources: &[(String, Vec<&Value>)]) -> Value {
-    let properties = |entries: &[&Value]| {
-        let mut all = Map::new();
-        for entry in entries {
-            // Clients draw YAML that is also JSON.
-            let parsed = serde_json::from_str(text(&entry["value"])).ok().filter(|_| entry["type"] != "string");
-            flatten(text(&entry["key"]), parsed.as_ref().unwrap_or(&entry["value"]), &mut all);
+/// The sources or the properties of a response. `None` if it is the refusal of circular placeholders.
+fn found(format: &str, told: &Answered) -> Result<Option<Value>, String> {
+    Ok(Some(match format {
+        _ if told.status == 400 => return Ok(None),
+        "" => told.body["propertySources"].clone(),
+        // Only line breaks are escaped, in what clients draw.
+        "properties" => {
+            let lines = text(&told.body).lines().map(|line| line.split_once(": ").unwrap_or((line, "")));
+            lines.map(|(key, value)| (key, value.replace("\\n", "\n"))).collect()
         }
-        all
-    };
+        _ => {
+            let mut properties = Map::new();
+            flatten("", &files::read(format, &told.body)?, &mut properties);
+            properties.into()
+        }
+    }))
+}
+
+/// `None` if placeholders are circular. Only a file has its placeholders replaced.
+fn rendered(format: &str, sources: &[(String, Vec<&Value>)], resolves: bool) -> Option<Value> {
+    // An entry with a longer key comes later, and overrides a part of a document.
+    let properties = |entries: &[&Value]| Map::from_iter(entries.iter().flat_map(|entry| layouts::properties(entry)));
+    if format.is_empty() {
+        return Some(sources.iter().map(|(name, all)| json!({ "name": name, "source": properties(all) })).collect());
+    }
     let mut merged = Map::new();
     for stronger in sources.iter().rev().map(|(_, entries)| properties(entries)) {
         // A list replaces all items of a weaker one.
         merged.retain(|key, _| stronger.keys().all(|other| other.split('[').next() != key.split('[').next()));
         merged.extend(stronger);
     }
-    let merged = merged.into_iter();
-    match format {
-        "" => sources.iter().map(|(name, entries)| json!({ "name": name, "source": properties(entries) })).collect(),
-        "properties" => merged.map(|(key, it)| (key, it.as_str().map_or(it.to_string(), str::to_owned))).collect(),
-        _ => merged.collect(),
+    let shown = |(key, value): (&String, &Value)| {
+        let value = match value.as_str() {
+            Some(text) if resolves => expanded(text, &merged, &[key])?.into(),
+            _ if format == "properties" => unquoted(value).into(),
+            _ => value.clone(),
+        };
+        Some((key.clone(), value))
+    };
+    merged.iter().map(shown).collect()
+}
+
+/// A text with its placeholders replaced. `open` has the properties that wait for it. `None` if it needs one of them.
+fn expanded(text: &str, properties: &Map<String, Value>, open: &[&str]) -> Option<String> {
+    let Some((before, after)) = text.split_once("${") else { return Some(text.to_owned()) };
+    if let Some(before) = before.strip_suffix('\\') {
+        return Some(format!("{before}${{{}", expanded(after, properties, open)?));
+    }
+    let is_balanced = |end: &usize| after[..*end].matches('{').count() == after[..*end].matches('}').count();
+    let Some(end) = after.match_indices('}').map(|(end, _)| end).find(is_balanced) else {
+        return Some(text.to_owned());
+    };
+    let placeholder = &after[..end];
+    let (key, default) = placeholder.split_once(':').map_or((placeholder, None), |(key, rest)| (key, Some(rest)));
+    let replacement = match (properties.get(key), default) {
+        _ if open.contains(&key) => return None,
+        (Some(value), _) => expanded(&unquoted(value), properties, &[open, &[key]].concat())?,
+        (None, Some(default)) => expanded(default, properties, open)?,
+        (None, None) => format!("${{{placeholder}}}"),
+    };
+    Some(format!("{before}{replacement}{}", expanded(&after[end + 1..], properties, open)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn placeholders_have_defaults_and_escapes_and_no_cycles() {
+        let properties = json!({ "a": 1, "b": "<${a}>", "c": "${c}" });
+        let expand = |text| expanded(text, properties.as_object().unwrap(), &[]);
+        assert_eq!(expand(r"${b} ${x:${a}} ${x} \${a} ${a").unwrap(), "<1> 1 ${x} ${a} ${a");
+        assert_eq!(expand("${c}"), None);
     }
 }

@@ -39,8 +39,10 @@ pub enum Feature {
     Consul,
     /// Spring's routes
     Spring,
-    /// All file formats, and gzip
+    /// All file formats and layouts, documents, and gzip
     Files,
+    /// Values that refer to other entries
+    References,
     /// The planner and its executor
     Plans,
     /// Live views and feeds
@@ -77,7 +79,7 @@ impl Feature {
         use Feature::*;
         match self {
             Reviews | Parents | Secrets | Files | Theme => 45,
-            Consul | Applications => 35,
+            Consul | Applications | References => 35,
             Spring | Plans | Groups => 25,
             Members => 22,
             Rollouts => 18,
@@ -134,6 +136,7 @@ impl Feature {
         match self {
             Feature::Secrets => workload.shares.contains_key(&Share::Sealed),
             Feature::Files => workload.shares.contains_key(&Share::Format),
+            Feature::References => workload.shares.contains_key(&Share::Reference),
             Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
             Feature::Rollouts => workload.has_rollouts(),
             Feature::Fleets => schedule.fleets.is_some(),
@@ -164,13 +167,26 @@ impl Feature {
                     (Timer, &[0, 30, 30, 70]),
                     (FailingReceiver, &[0, 0, 20, 50]),
                     (Race, &[0, 50, 100]),
+                    (DraftDryRun, &[0, 5, 15]),
                 ],
             ),
             Feature::Parents => (PARENT_KINDS, &[(Effective, &[50, 90])]),
             Feature::Secrets => (SECRET_KINDS, &[(Sealed, &[10, 25, 50]), (Masked, &[0, 10, 30])]),
             Feature::Consul => (CONSUL_KINDS, &[(Cas, &[30, 70])]),
             Feature::Spring => (SPRING_KINDS, &[]),
-            Feature::Files => (&[], &[(Format, &[80]), (Gzip, &[20, 70])]),
+            Feature::Files => (
+                &[],
+                &[
+                    (Format, &[80]),
+                    (Gzip, &[20, 70]),
+                    (Layout, &[30, 60]),
+                    (NestedKey, &[0, 15, 40]),
+                    (Document, &[0, 20, 60]),
+                    (Duplicates, &[50]),
+                    (MustExist, &[0, 30]),
+                ],
+            ),
+            Feature::References => (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
             Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
             Feature::Plans => (PLAN_KINDS, &[]),

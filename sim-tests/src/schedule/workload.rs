@@ -144,6 +144,24 @@ pub enum Share {
     Required,
     /// While a node checks a policy, parents or a draft, another client sets a value that most schemas refuse.
     Race,
+    /// A string has references to other entries.
+    Reference,
+    /// A read replaces references.
+    Resolve,
+    /// It is about a key that nests, and may collide with others in a file.
+    NestedKey,
+    /// The value is a document with lists, nulls or duplicate keys.
+    Document,
+    /// A transaction or a draft accepts duplicate keys.
+    Duplicates,
+    /// A file is nested or indexed.
+    Layout,
+    /// A list or a file requires that its namespace exists.
+    MustExist,
+    /// A new draft or the settings of a namespace are a dry run.
+    DraftDryRun,
+    /// The entry has the label that keeps it out of promotions.
+    NeverPromoted,
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.

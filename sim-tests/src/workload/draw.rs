@@ -57,6 +57,7 @@ pub(super) fn escaped(name: &str) -> String {
 impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
+        self.prefer_nested_key();
         self.prefer_reviewed_key();
         let is_usual = !["consulSet", "consulDelete", "spring", PLAN].contains(&kind);
         if is_usual {
@@ -68,6 +69,7 @@ impl Draw<'_> {
             return drawn;
         }
         let drawn = self.with_review_options(drawn);
+        let drawn = self.with_file_options(drawn);
         let mut drawn = self.with_environment_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {

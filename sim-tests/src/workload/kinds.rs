@@ -73,7 +73,8 @@ pub const KINDS: &[Kind] = &[
     ("file", 2, |d| {
         let format =
             if d.has_option(Share::Format) { d.pick(&["yaml", "env", "dotenv", "properties"]) } else { "json" };
-        d.filtered().asking("format", [format])
+        let list = d.filtered();
+        d.formatted(list, format)
     }),
     ("history", 2, |d| Plain::get(d.below("history")).asking("limit", d.limit())),
     ("diff", 2, |d| {
@@ -175,7 +176,7 @@ impl Draw<'_> {
             3 if self.has(Share::Extreme) => content["type"] = self.pick(&["number", "boolean", "json"]).into(),
             _ => {}
         }
-        self.with_secrecy(content)
+        self.varied(content)
     }
 
     fn txn(&mut self) -> Value {

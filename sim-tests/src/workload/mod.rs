@@ -5,6 +5,7 @@
 
 mod draw;
 mod environments;
+mod files;
 mod kinds;
 mod memory;
 mod protocols;

@@ -34,10 +34,12 @@ pub const SPRING_KINDS: &[Kind] = &[("spring", 6, |d| {
         _ => (String::new(), application.replace('/', "(_)")),
     };
     let label = if d.has(Share::Past) { format!("/{}", d.position()) } else { String::new() };
-    Plain::get(match d.pick(&["", "", "", "json", "yml", "properties"]) {
+    let plain = Plain::get(match d.pick(&["", "", "", "json", "yml", "properties"]) {
         "" => format!("/spring{parent}/-/{application}/{profile}{label}"),
         format => format!("/spring{parent}/-{label}/{application}-{profile}.{format}"),
-    })
+    });
+    let names_option = d.has_option(Share::Resolve);
+    plain.asking("resolvePlaceholders", names_option.then(|| d.one_in(2)))
 })];
 
 impl Draw<'_> {

@@ -198,7 +198,7 @@ impl Draw<'_> {
                 op["labels"] = self.pick(&[json!({}), json!({ "env": "prod" })]);
             }
             if !deletes {
-                op = self.with_secrecy(op);
+                op = self.varied(op);
             }
             (op["namespace"], op["key"]) = (json!(namespace), json!(key));
             json!({ if deletes { "delete" } else { "set" }: op })

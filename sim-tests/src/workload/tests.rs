@@ -42,17 +42,9 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
 ];
 /// The parameters that no client draws, with the reason.
 const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
-    ("nested", "it only changes the text of a file: property tests cover it"),
-    ("separator", "the same"),
-    ("indexed", "the same"),
-    ("resolve", "the model has no references: black-box tests cover them"),
-    ("required", "it only adds the read of a namespace, which is drawn"),
     ("cursor", "it comes from the page before"),
     ("hop", "it comes from a redirect"),
     ("ticket", "a check after the faults uses tickets"),
-    ("duplicates", "only imports use it"),
-    ("dryRun of POST /api/v1/changes", "only the checks of plans use it; clients draw the dry runs of entries"),
-    ("dryRun of PUT /api/v1/namespaces/{namespace}", "the same"),
 ];
 
 fn openapi_document() -> Value {

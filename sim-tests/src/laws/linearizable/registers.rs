@@ -87,7 +87,7 @@ fn steps(exchange: &Exchange, told: Option<&Answered>) -> Vec<(Name, Step)> {
     let set =
         |value: Option<&str>, created, of: &Value| Does::Set(value.map(hash), Told { created, version: version(of) });
     let shown = |entry: &Value| Does::Read(Some((hash(entry["value"].as_str().unwrap_or_default()), version(entry))));
-    let is_whole = !request.is_head && !request.is_effective && !request.is_masked;
+    let is_whole = !request.is_head && !request.is_effective && !request.is_masked && !request.resolves;
     let is_exact = request.is_linearizable && is_whole && request.cursor.is_none();
     let all = match (&request.op, status) {
         (Op::Write(Write::Set(name, content, _)), 0 | 200 | 201) => {

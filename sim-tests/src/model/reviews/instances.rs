@@ -11,12 +11,33 @@ use super::{changes, items};
 use crate::model::Expected;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
+use crate::model::references::{self, Resolved, Resolver};
 use crate::model::request::Read;
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::written;
 
 /// By their keys.
 type Entries = BTreeMap<String, Value>;
+
+/// The entries of a poll, as its caller sees them.
+#[derive(Default)]
+struct Delivered {
+    shown: Entries,
+    withheld: Vec<String>,
+}
+
+fn borrowed(entries: &Entries) -> references::Entries<'_> {
+    entries.iter().map(|(key, entry)| (key.as_str(), entry)).collect()
+}
+
+/// Whether the references of plain values lead to an entry that an overlay changes.
+fn refers_to_a_difference(selected: &Entries, published: &Entries, overlaid: &Entries) -> bool {
+    let mut resolver = Resolver::new(borrowed(published), None);
+    for entry in selected.values() {
+        resolver.resolve(entry);
+    }
+    resolver.named.iter().any(|key| published.get(key) != overlaid.get(key))
+}
 
 impl State {
     fn selected(&self, sources: &[String], prefix: &str, cut: &Cut) -> Entries {
@@ -54,13 +75,10 @@ impl Reading<'_> {
     pub(in crate::model) fn check_poll(&mut self, read: &Read, cut: &Cut) -> Result<(), String> {
         let Read::Poll { namespace, prefix, is_required, takes_delta, report } = read else { unreachable!("{read:?}") };
         let (state, told, sources) = (self.state, self.told, self.sources(namespace, cut));
-        let see = |all: Entries| {
-            let shown = Entries::from_iter(
-                all.iter().filter_map(|(key, it)| Some((key.clone(), self.seen(it, namespace)?.into_owned()))),
-            );
-            (Vec::from_iter(all.into_keys().filter(|key| !shown.contains_key(key))), shown)
-        };
-        let (withheld, published) = see(state.selected(&sources, prefix, cut));
+        let selected = state.selected(&sources, prefix, cut);
+        let effective = state.sources(namespace, cut);
+        let referable = if self.request.resolves { state.selected(&effective, "", cut) } else { Entries::new() };
+        let published = self.delivered(namespace, &selected, &referable);
         let exists = !is_required || state.row(&Id::Namespace(namespace.clone()), cut).is_some();
         // A node without a leader serves a first request without the overlay.
         let must_have_it =
@@ -70,16 +88,34 @@ impl Reading<'_> {
         let tagged = self.learned.tagged.get(text(&report["seen"])).filter(|_| told.status == 204);
         let is_spared = tagged.unwrap_or(&told.body)["rollout"].is_null()
             && self.learned.crashes.contains(&(told.node, namespace.clone(), report["name"].to_string()));
-        let mut expected = match state.overlay(&canary, &sources, prefix, cut).filter(|_| must_have_it && !is_spared) {
-            None if !exists => Expected::absent(),
-            None => Expected::ok(json!({ "items": Vec::from_iter(published.values()), "withheld": withheld })),
-            Some((rollout, entries)) => {
-                let (hidden, shown) = see(entries);
+        let mut overlay = state.overlay(&canary, &sources, prefix, cut);
+        let mut overlaid = Entries::new();
+        if self.request.resolves
+            && let Some((rollout, all)) = state.overlay(&canary, &effective, "", cut)
+        {
+            if overlay.is_none() && refers_to_a_difference(&selected, &referable, &all) {
+                overlay = Some((rollout, selected.clone()));
+            }
+            overlaid = all;
+        }
+        let mut expected = match (overlay.filter(|_| must_have_it && !is_spared), published) {
+            (None, _) if !exists => Expected::absent(),
+            (None, Err(broken)) => Expected::problem(422, "invalid-value").with("keys", json!([broken])),
+            (None, Ok(Delivered { shown, withheld })) => {
+                Expected::ok(json!({ "items": Vec::from_iter(shown.values()), "withheld": withheld }))
+            }
+            (Some((rollout, entries)), published) => {
+                let is_complete = exists && published.as_ref().is_ok_and(|it| it.withheld.is_empty());
+                let published = published.unwrap_or_default().shown;
+                let delivered = self.delivered(namespace, &entries, &overlaid);
+                let error = delivered.is_err().then(some_text);
+                let Delivered { shown, withheld } =
+                    delivered.unwrap_or_else(|broken| Delivered { shown: Entries::new(), withheld: vec![broken] });
                 Expected::ok(json!({
-                    "rollout": rollout, "items": Vec::from_iter(shown.values()), "withheld": hidden,
+                    "rollout": rollout, "items": Vec::from_iter(shown.values()), "withheld": withheld,
                     "added": Vec::from_iter(shown.keys().filter(|key| !published.contains_key(*key))),
                     "published": Vec::from_iter(published.values().filter(|it| shown.get(text(&it["key"])) != Some(it))),
-                    "publishedTag": (exists && withheld.is_empty()).then(some_text),
+                    "publishedTag": is_complete.then(some_text), "error": error,
                 }))
             }
         };
@@ -102,6 +138,24 @@ impl Reading<'_> {
             ),
             _ => self.check_all(&expected),
         }
+    }
+
+    /// What the caller gets of the selected entries. Fails with the first key that cannot be resolved.
+    fn delivered(&self, namespace: &str, selected: &Entries, referable: &Entries) -> Result<Delivered, String> {
+        let mut resolver = Resolver::new(borrowed(referable), Some(self.caller));
+        let mut delivered = Delivered::default();
+        let mut unresolved = Vec::new();
+        for (key, stored) in selected {
+            let resolved = if self.request.resolves { resolver.resolved(stored) } else { Resolved::stored(stored) };
+            match self.seen(&resolved.entry, namespace) {
+                _ if resolved.may_be_broken => return Err(key.clone()),
+                _ if resolved.may_be_withheld => unresolved.push(key.clone()),
+                Some(entry) => drop(delivered.shown.insert(key.clone(), entry.into_owned())),
+                None => delivered.withheld.push(key.clone()),
+            }
+        }
+        delivered.withheld.extend(unresolved);
+        Ok(delivered)
     }
 
     /// Reports are not replicated, so the model knows only whose they can be.
