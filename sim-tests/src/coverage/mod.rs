@@ -186,6 +186,12 @@ points! {
     HeardOfInherited = "a watch heard of an inherited entry",
     /// A response named a secret that its caller may not read.
     SecretWithheld = "a secret was withheld",
+    /// A read failed because of a broken reference, or of an entry that its format cannot represent.
+    ValueUnreadable = "a value could not be resolved or written",
+    /// A node sent a nested file with resolved references.
+    NestedAndResolved = "a file was nested and resolved",
+    /// A node made a plan with a warning.
+    PlanWarned = "a plan had a warning",
     /// The leader encrypted a value that was sent for a secret.
     SecretKept = "a write without the member kept a secret",
     /// A dry run reported a success.

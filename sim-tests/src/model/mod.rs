@@ -20,6 +20,7 @@
 //! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
+//! | `plans/` | the plans that nodes make |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;
@@ -39,6 +40,7 @@ mod pages;
 mod parse;
 mod patches;
 mod pattern;
+mod plans;
 mod reads;
 mod real_time;
 mod references;

@@ -201,8 +201,8 @@ impl Scope {
 fn has_many_steps(state: &State, op: &Op, is_logged: bool) -> bool {
     match op {
         Op::Read(Read::Tree(_) | Read::Spring(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
-        // A check of current values asks the leader again for each namespace.
-        Op::Read(Read::Violations(_)) => true,
+        // A check of current values and a plan ask the leader again for each namespace.
+        Op::Read(Read::Violations(_) | Read::Plan(_)) => true,
         Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
         // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
         Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),

@@ -6,6 +6,7 @@ use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::layouts::Layout;
+use super::plans::Wish;
 use super::real_time::session;
 use super::request::{
     Condition, Content, Credential, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write,
@@ -57,6 +58,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
             takes_delta: http.parameter("delta") == Some("true"),
             report: http.body.clone(),
         }),
+        "POST" if resource == "plans" => Op::Read(Read::Plan(Wish::parse(&http.body)?)),
         method => Op::Write(http.write(method, resource, &parts)?),
     };
     let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")))?;
@@ -69,7 +71,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         versions: [least, session.clone()].concat(),
         session,
         seen: Vec::new(),
-        is_linearizable: http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
+        is_linearizable: resource == "plans"
+            || http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
         tags: http.condition(|tag| Some(opaque(tag).to_owned())),
         condition: http.condition(revision_in),
         limit: http.parameter("limit").map_or(DEFAULT_LIMIT, |limit| limit.parse().unwrap_or(0)),

@@ -41,6 +41,9 @@ impl Reading<'_> {
         if let Read::Watch { namespace, prefix, from } = read {
             return self.check_watch(namespace.as_deref(), prefix, from);
         }
+        if let Read::Plan(wish) = read {
+            return self.check_plan(wish);
+        }
         if matches!(read, Read::Poll { report, .. } if report["leaving"] == true || report["crashed"] == true) {
             return self.check_status(204);
         }

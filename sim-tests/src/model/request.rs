@@ -7,6 +7,7 @@ use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
 use super::layouts::Layout;
+use super::plans::Wish;
 use super::state::Id;
 
 /// An operation with the options that every operation has.
@@ -169,6 +170,7 @@ pub enum Read {
     /// A diff of two namespaces, each at a moment or now.
     Comparison([(String, Option<Moment>); 2]),
     Search(String),
+    Plan(Wish),
     /// A read of Consul's KV API.
     Tree(Tree),
     Spring(Spring),

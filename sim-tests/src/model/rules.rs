@@ -55,6 +55,7 @@ impl Read {
             Read::Entry { at, .. }
             | Read::List { filter: Filter { at, .. }, .. }
             | Read::File(Filter { at, .. }, _) => at.iter().collect(),
+            Read::Plan(wish) => wish.moment().into_iter().collect(),
             Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
             _ => Vec::new(),
         }
@@ -78,7 +79,7 @@ impl Op {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
             _ => {
                 matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
-                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_))
+                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_) | R::Plan(_))
             }
         }
     }
@@ -115,6 +116,7 @@ impl Op {
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
+            Op::Read(R::Plan(wish)) => wish.namespaces().into_iter().map(|path| (Role::Reader, Some(path))).collect(),
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }
@@ -136,6 +138,7 @@ impl Op {
             | Op::Read(R::Poll { namespace: path, .. } | R::Instances(path))
             | Op::Read(R::Audit(Some(path), _) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
+            Op::Read(R::Plan(wish)) => wish.namespaces(),
             Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),
             Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
@@ -181,13 +184,15 @@ impl Op {
         }
         let is_path = |path: &&str| path.split('/').count() <= 8 && path.split('/').all(|part| part.len() <= 64);
         let is_label = |(name, value): (&String, &String)| name.len() <= 64 && value.len() <= 128;
-        let mut labels = self.contents().into_iter().filter_map(|content| content.labels.as_ref());
+        let contents = if let Op::Read(Read::Plan(wish)) = self { wish.contents() } else { self.contents() };
+        let mut labels = contents.into_iter().filter_map(|content| content.labels.as_ref());
         self.namespaces().iter().all(is_path)
             && self.names().iter().all(|(_, key)| key.len() <= 512)
             && labels.all(|labels| labels.len() <= 16 && labels.iter().all(is_label))
             && match self {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
+                Op::Read(Read::Plan(wish)) => wish.origin() != Some(&wish.namespace),
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,

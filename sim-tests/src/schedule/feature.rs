@@ -43,7 +43,7 @@ pub enum Feature {
     Files,
     /// Values that refer to other entries
     References,
-    /// The planner and its executor
+    /// Plans of nodes and of clients, and their executor
     Plans,
     /// Live views and feeds
     Applications,
@@ -189,7 +189,7 @@ impl Feature {
             Feature::References => (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
             Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
-            Feature::Plans => (PLAN_KINDS, &[]),
+            Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10])]),
             _ => (&[], &[]),
         }
     }

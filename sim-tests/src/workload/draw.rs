@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
 
-use super::{Memory, PLAN, Session, kind_named};
+use super::{ASK_PLAN, Memory, PLAN, Session, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -59,7 +59,7 @@ impl Draw<'_> {
     pub fn request(&mut self, kind: &str) -> Drawn {
         self.prefer_nested_key();
         self.prefer_reviewed_key();
-        let is_usual = !["consulSet", "consulDelete", "spring", PLAN].contains(&kind);
+        let is_usual = !["consulSet", "consulDelete", "spring", PLAN, ASK_PLAN].contains(&kind);
         if is_usual {
             self.stretch_name();
         }

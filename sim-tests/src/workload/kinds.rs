@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
-use super::{CONSUL_KINDS, PARENT_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS};
+use super::{
+    CONSUL_KINDS, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
+};
 use crate::clients::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
@@ -13,7 +15,6 @@ use crate::schedule::{NAMESPACES, Share};
 pub type Kind = (&'static str, u32, fn(&mut Draw<'_>) -> Plain);
 
 pub const WATCH: &str = "watch";
-pub const PLAN: &str = "plan";
 
 pub const KINDS: &[Kind] = &[
     ("set", 16, |d| {
@@ -124,25 +125,6 @@ pub const KINDS: &[Kind] = &[
     ("keys", 1, |_| Plain::get("/api/v1/keys")),
 ];
 
-/// A wish, in the form of the REST API. The client makes and executes the plan, as the commands do.
-pub const PLAN_KINDS: &[Kind] = &[(PLAN, 3, |d| {
-    let mut wish = match d.pick(&[0, 1, 2]) {
-        0 => {
-            let keys = BTreeSet::from([d.name.1.clone(), d.other_name().1, d.other_name().1]);
-            let edit =
-                |key| if d.one_in(3) { json!({ "key": key }) } else { json!({ "key": key, "set": d.content() }) };
-            json!({ "edits": Value::from_iter(keys.into_iter().map(edit)) })
-        }
-        1 => {
-            let (from, secret) = (d.pick(&NAMESPACES[..d.workload.namespaces]), d.other_name().1);
-            json!({ "promote": { "from": from, "prune": d.one_in(2), "secrets": [secret] } })
-        }
-        _ => json!({ "rollback": { "to": d.version().to_string(), "keepSecrets": d.one_in(2) } }),
-    };
-    wish["namespace"] = json!(d.name.0);
-    Plain::post("/api/v1/plans", Some(wish))
-})];
-
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
     all.into_iter().flatten().find(|kind| kind.0 == name)
@@ -150,7 +132,7 @@ pub fn kind_named(name: &str) -> Option<&'static Kind> {
 
 impl Draw<'_> {
     /// The body of a set.
-    fn content(&mut self) -> Value {
+    pub(super) fn content(&mut self) -> Value {
         let number = self.pick(&[0, 1, 25, 1_000_003]);
         let mut content = match self.pick(&[0, 1, 2, 3, 4]) {
             _ if self.name.1.starts_with(REVIEWED) => self.reviewed_content(),

@@ -8,6 +8,7 @@ mod environments;
 mod files;
 mod kinds;
 mod memory;
+mod plans;
 mod protocols;
 mod reviews;
 mod rollouts;
@@ -16,8 +17,9 @@ mod tests;
 
 pub use draw::{Draw, Drawn, key_name};
 pub use environments::{PARENT_KINDS, SECRET_KINDS};
-pub use kinds::{KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
+pub use kinds::{KINDS, Kind, WATCH, kind_named};
 pub use memory::{Memory, Session};
+pub use plans::{ASK_PLAN, PLAN, PLAN_KINDS};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};
 pub use rollouts::ROLLOUT_KINDS;

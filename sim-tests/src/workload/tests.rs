@@ -26,7 +26,6 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
-    ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
     (
         "a drill erases with crashes; the black-box tests have a receiver that refuses messages and checks signatures",
         &["/api/v1/config/{namespace}/{key}/erase", "/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"],

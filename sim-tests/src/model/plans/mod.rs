@@ -1,0 +1,162 @@
+//! The response to `POST /plans`.
+//!
+//! Source: the guide on plans.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `wishes.rs` | what a request asks for, and what that means for one key |
+//! | `reads.rs` | the states that a plan can have read |
+//! | `steps.rs` | what a plan says about one key |
+//! | `warnings.rs` | the warnings that concern several keys |
+
+mod reads;
+mod steps;
+mod warnings;
+mod wishes;
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use self::reads::{Family, Snapshots};
+use self::steps::Outcome;
+use self::wishes::Decision;
+pub use self::wishes::Wish;
+use super::reads::Reading;
+use super::state::{Cut, Id, text};
+
+/// A plan has one transaction, unless it has more steps or a larger response than these.
+const TRANSACTION_STEPS_MAX: usize = 512;
+const TRANSACTION_BYTES_MAX: usize = 5 << 20;
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn warnings_of<'a>(plan: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {
+    items(&plan["warnings"]).iter().filter(move |warning| warning["kind"] == kind)
+}
+
+impl Reading<'_> {
+    pub(super) fn check_plan(&self, wish: &Wish) -> Result<(), String> {
+        let group = self.logs.owner(&wish.namespace);
+        let index = wish.moment().map(|moment| self.index_of(group, moment));
+        let index = index.map(|it| it.ok_or("it must be refused, because it names a revision of another group"));
+        let then = index.transpose()?.map(|index| self.logs.cut(group, index));
+        if self.lacks_namespace(wish, then.as_ref())? {
+            return Ok(());
+        }
+        self.check_status(200)?;
+        if let Some(index) = then.as_ref().map(|cut| cut.index(group)) {
+            let first = self.during(&wish.namespace).first().map_or(0, |cut| cut.index(group));
+            if index < self.logs.floor(group, first).least {
+                return Err(format!("index {index} is no longer kept"));
+            }
+        }
+        check_transactions(&self.told.body)?;
+        let families = self.families(wish);
+        let checks = families.iter().map(|family| self.check_steps(wish, family, then.as_ref()));
+        checks.reduce(Result::or).expect("a namespace has some state during each request")
+    }
+
+    /// Whether the response is the 404 for a namespace that a wish needs. Fails if it must be, and is not.
+    fn lacks_namespace(&self, wish: &Wish, then: Option<&Cut>) -> Result<bool, String> {
+        let was_empty = |cut| self.state.entries(&wish.namespace, cut).all(|(name, _)| name.0 != wish.namespace);
+        let Some(needed) = wish.origin().or(then.is_some_and(was_empty).then_some(&wish.namespace)) else {
+            return Ok(false);
+        };
+        let is_reported = self.told.status == 404 && self.told.slug() == "not-found";
+        let is_absent = |cut: &Cut| self.state.row(&Id::Namespace(needed.to_owned()), cut).is_none();
+        match self.during(needed).iter().any(|cut| is_absent(cut) == is_reported) {
+            true => Ok(is_reported),
+            false if is_reported => Err(format!("{needed} exists")),
+            false => Err(format!("it must be 404, because {needed} does not exist")),
+        }
+    }
+
+    /// Checks a plan against one state of the parents. Each key must fit some state of its entries.
+    fn check_steps(&self, wish: &Wish, family: &Family, then: Option<&Cut>) -> Result<(), String> {
+        let plan = &self.told.body;
+        let snapshots = Snapshots::new(self, wish, family, then);
+        let is_listed = warnings_of(plan, "unknown-heirs").next().is_none();
+        if !is_listed && !self.logs.has_groups() {
+            return Err("it cannot lack a Raft group, because there is only one".to_owned());
+        }
+        let knows_descendants = is_listed && snapshots.are_readable();
+        let keys = snapshots.keys();
+        self.check_names(wish, family, &keys)?;
+
+        let choices = Vec::from_iter(keys.into_iter().map(|key| (key, snapshots.choices(key))));
+        let mut unchanged = 0..=0;
+        let mut certain = Vec::new();
+        for (key, choices) in &choices {
+            let outcomes = choices.states().map(|state| {
+                let decision = wish.decide(key, &state, self.caller);
+                Outcome::new(wish, key, state, decision)
+            });
+            let mut fitting = Vec::new();
+            let mut difference = String::new();
+            for outcome in outcomes {
+                match outcome.check(plan, knows_descendants) {
+                    Ok(()) => fitting.push(outcome),
+                    Err(what) => difference = what,
+                }
+            }
+            if fitting.is_empty() {
+                return Err(difference);
+            }
+            let is_unchanged = |outcome: &Outcome<'_>| matches!(outcome.decision, Decision::Unchanged);
+            let least = unchanged.start() + u64::from(fitting.iter().all(is_unchanged));
+            let most = unchanged.end() + u64::from(fitting.iter().any(is_unchanged));
+            unchanged = least..=most;
+            if fitting.len() == 1 {
+                certain.append(&mut fitting);
+            }
+        }
+        if !plan["unchanged"].as_u64().is_some_and(|count| unchanged.contains(&count)) {
+            return Err(format!("unchanged must be in {unchanged:?}"));
+        }
+        // The other warnings need one state of all keys.
+        if knows_descendants && certain.len() == choices.len() {
+            warnings::check(wish, family, &certain, plan)?;
+        }
+        Ok(())
+    }
+
+    /// Checks that a plan names only keys that exist or are asked for, and only namespaces that the caller may read.
+    fn check_names(&self, wish: &Wish, family: &Family, keys: &BTreeSet<&str>) -> Result<(), String> {
+        let plan = &self.told.body;
+        let mut named = ["steps", "problems", "skipped"].into_iter().flat_map(|member| items(&plan[member]));
+        if let Some(unknown) = named.find(|item| !keys.contains(text(&item["key"]))) {
+            return Err(format!("it must not have {unknown}"));
+        }
+        let may_be_reached = |name: &str| self.caller.reads(name) && family.descendants.iter().any(|it| it == name);
+        let mut reached = items(&plan["steps"]).iter().flat_map(|step| items(&step["reaches"]));
+        if let Some(other) = reached.find(|name| !may_be_reached(text(name))) {
+            return Err(format!("it must not reach {other}"));
+        }
+        let deletes = items(&plan["steps"]).iter().any(|step| step["deletes"] == true);
+        let has_hidden_parent = family.sources[&wish.namespace].iter().any(|source| !self.caller.reads(source));
+        match (warnings_of(plan, "unknown-parent").next(), deletes && has_hidden_parent) {
+            (None, true) => Err("it must warn that a delete may uncover an entry of a hidden parent".to_owned()),
+            (Some(warning), false) => Err(format!("it must not have {warning}")),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Checks that the transactions have the steps in their order, the sets first, and are as few as they can be.
+fn check_transactions(plan: &Value) -> Result<(), String> {
+    let steps = items(&plan["steps"]);
+    let transactions = items(&plan["transactions"]);
+    let ops = transactions.iter().flat_map(|txn| items(&txn["ops"]));
+    let keys = ops.map(|op| &op.get("set").unwrap_or(&op["delete"])["key"]);
+    if !keys.eq(steps.iter().map(|step| &step["key"])) || !steps.is_sorted_by_key(|step| step["deletes"] == true) {
+        return Err("its steps and its operations must have one order, with the deletes last".to_owned());
+    }
+    if transactions.len() > 1 && steps.len() <= TRANSACTION_STEPS_MAX && plan.to_string().len() < TRANSACTION_BYTES_MAX
+    {
+        return Err("it must have one transaction".to_owned());
+    }
+    Ok(())
+}

@@ -1,0 +1,175 @@
+//! What a plan can have read. A node reads the parents first, and then each namespace by itself. Its response names none
+//! of these states, so each can be any state during the request.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::wishes::Wish;
+use crate::model::environments::is_secret;
+use crate::model::reads::Reading;
+use crate::model::state::{Cut, Id};
+
+/// The namespaces of a plan, with their parents in one state.
+#[derive(PartialEq)]
+pub struct Family {
+    /// The namespaces of the wish and the descendants. Each has itself and its ancestors, as their entries win.
+    pub sources: BTreeMap<String, Vec<String>>,
+    /// Those of the namespace to change, in byte order.
+    pub descendants: Vec<String>,
+}
+
+/// One key, as a plan has read it.
+#[derive(Clone)]
+pub struct KeyState<'a> {
+    pub family: &'a Family,
+    /// By their namespaces.
+    pub entries: BTreeMap<&'a str, &'a Value>,
+    /// The entry at the moment of a rollback.
+    pub then: Option<&'a Value>,
+}
+
+/// The forms that one entry can have had. `None` is no entry.
+type Choices<'a> = Vec<Option<Cow<'a, Value>>>;
+
+/// All that a plan can have read of one key.
+pub struct KeyChoices<'a> {
+    family: &'a Family,
+    entries: BTreeMap<&'a str, Choices<'a>>,
+    then: Choices<'a>,
+}
+
+/// All that a plan can have read, for one family.
+pub struct Snapshots<'a> {
+    reading: &'a Reading<'a>,
+    wish: &'a Wish,
+    pub family: &'a Family,
+    /// The states of each namespace during the request.
+    cuts: BTreeMap<&'a str, Vec<Cut>>,
+    /// The state at the moment of a rollback.
+    then: Option<&'a Cut>,
+}
+
+impl<'a> KeyState<'a> {
+    pub fn own(&self, namespace: &str) -> Option<&'a Value> {
+        self.entries.get(namespace).copied()
+    }
+
+    pub fn effective(&self, namespace: &str) -> Option<&'a Value> {
+        self.family.sources[namespace].iter().find_map(|source| self.own(source))
+    }
+}
+
+impl Reading<'_> {
+    /// The states of a namespace during the request.
+    pub(super) fn during(&self, namespace: &str) -> Vec<Cut> {
+        self.shown.during(self.state, self.logs, namespace, self.exchange)
+    }
+
+    /// Each family that a plan can have found.
+    pub(super) fn families(&self, wish: &Wish) -> Vec<Family> {
+        let with_sources = |namespace: &str, cut: &Cut| (namespace.to_owned(), self.state.sources(namespace, cut));
+        let mut origins = match wish.origin() {
+            Some(origin) => Vec::from_iter(self.during(origin).iter().map(|cut| Some(with_sources(origin, cut)))),
+            None => vec![None],
+        };
+        origins.dedup();
+        let mut families = Vec::new();
+        for cut in self.during(&wish.namespace) {
+            let descendants = self.state.descendants(&wish.namespace, &cut);
+            let changed = descendants.iter().copied().chain([wish.namespace.as_str()]);
+            let sources = Vec::from_iter(changed.map(|namespace| with_sources(namespace, &cut)));
+            for origin in &origins {
+                let family = Family {
+                    sources: origin.iter().chain(&sources).cloned().collect(),
+                    descendants: descendants.iter().map(|it| (*it).to_owned()).collect(),
+                };
+                if !families.contains(&family) {
+                    families.push(family);
+                }
+            }
+        }
+        families
+    }
+}
+
+impl<'a> Snapshots<'a> {
+    pub fn new(reading: &'a Reading<'a>, wish: &'a Wish, family: &'a Family, then: Option<&'a Cut>) -> Snapshots<'a> {
+        let namespaces = BTreeSet::from_iter(family.sources.values().flatten().map(String::as_str));
+        let cuts = namespaces.into_iter().map(|namespace| (namespace, reading.during(namespace))).collect();
+        Snapshots { reading, wish, family, cuts, then }
+    }
+
+    /// Whether the caller may read all of the namespaces.
+    pub fn are_readable(&self) -> bool {
+        self.cuts.keys().all(|namespace| self.reading.caller.reads(namespace))
+    }
+
+    /// The keys that the namespaces ever had, and those that the wish names.
+    pub fn keys(&self) -> BTreeSet<&'a str> {
+        static NOTHING: Cut = Cut(BTreeMap::new());
+        let namespaces = Vec::from_iter(self.cuts.keys().map(|it| (*it).to_owned()));
+        self.reading.state.winners(&namespaces, &NOTHING).into_keys().chain(self.wish.keys()).collect()
+    }
+
+    pub fn choices(&self, key: &str) -> KeyChoices<'_> {
+        let state = self.reading.state;
+        let id = |namespace: &str| Id::Entry((namespace.to_owned(), key.to_owned()));
+        let mut entries = BTreeMap::new();
+        for (namespace, cuts) in &self.cuts {
+            let id = id(namespace);
+            let mut rows = Vec::from_iter(cuts.iter().map(|cut| state.row(&id, cut)));
+            rows.dedup();
+            // Later pages are read at the revision of the first one. By then the entry can have become a secret.
+            let last_secret = rows.iter().rposition(|row| row.is_some_and(is_secret)).unwrap_or(0);
+            let earlier = rows[..last_secret].iter().flatten().map(|row| Some(as_secret(row)));
+            let choices = Choices::from_iter(rows.iter().map(|row| row.map(Cow::Borrowed)).chain(earlier));
+            entries.insert(*namespace, choices);
+        }
+
+        // Of an ancestor that the caller may not read, a plan has only what shows in a descendant.
+        let holders = entries.values().filter(|choices| choices.iter().any(Option::is_some)).count();
+        if holders > 1 && !self.are_readable() {
+            let named = self.wish.namespaces();
+            entries.iter_mut().filter(|(of, _)| !named.contains(of)).for_each(|(_, choices)| choices.push(None));
+        }
+
+        // An old value reads as a secret while its entry is one.
+        let past = self.then.and_then(|cut| state.row(&id(&self.wish.namespace), cut));
+        let form = |now: &Option<Cow<'_, Value>>| match now.as_deref() {
+            Some(now) if is_secret(now) => past.map(as_secret),
+            _ => past.map(Cow::Borrowed),
+        };
+        let mut then = Choices::from_iter(entries[self.wish.namespace.as_str()].iter().map(form));
+        then.dedup();
+        entries.values_mut().for_each(Vec::dedup);
+        KeyChoices { family: self.family, entries, then }
+    }
+}
+
+impl KeyChoices<'_> {
+    /// Each combination of the choices.
+    pub fn states(&self) -> impl Iterator<Item = KeyState<'_>> {
+        let count = self.entries.values().map(Vec::len).product::<usize>() * self.then.len();
+        (0..count).map(|mut number| {
+            let mut next = |length: usize| {
+                let index = number % length;
+                number /= length;
+                index
+            };
+            let then = self.then[next(self.then.len())].as_deref();
+            let mut entries = BTreeMap::new();
+            for (namespace, choices) in &self.entries {
+                entries.extend(choices[next(choices.len())].as_deref().map(|entry| (*namespace, entry)));
+            }
+            KeyState { family: self.family, entries, then }
+        })
+    }
+}
+
+fn as_secret(entry: &Value) -> Cow<'_, Value> {
+    let mut secret = entry.clone();
+    secret["secret"] = true.into();
+    Cow::Owned(secret)
+}

@@ -1,0 +1,223 @@
+//! What the body of `POST /plans` asks for, and what that means for one key.
+
+use std::collections::BTreeMap;
+
+use confman::base::WallTime;
+use serde_json::Value;
+
+use super::reads::KeyState;
+use crate::history::versions;
+use crate::model::access::Caller;
+use crate::model::environments::is_secret;
+use crate::model::layouts::JOINED;
+use crate::model::parse::content;
+use crate::model::request::{Content, Moment};
+use crate::model::state::text;
+use crate::model::writes::content_of;
+
+/// The body of a request for a plan.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Wish {
+    pub namespace: String,
+    pub goal: Goal,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Goal {
+    /// An edit without a content deletes its entry.
+    Edits(BTreeMap<String, Option<Content>>),
+    /// Properties without escapes, each a key and its text. Clients name only whole keys as secrets.
+    File {
+        lines: Vec<(String, String)>,
+        prunes: bool,
+        secrets: Vec<String>,
+    },
+    /// Without `keys`, it is about all keys. So is a rollback.
+    Promotion {
+        from: String,
+        keys: Vec<String>,
+        secrets: Vec<String>,
+        prunes: bool,
+    },
+    Rollback {
+        to: Moment,
+        keys: Vec<String>,
+        keeps_secrets: bool,
+    },
+}
+
+/// What a plan does with one key.
+#[derive(Debug)]
+pub enum Decision {
+    /// The wish is not about the key.
+    Nothing,
+    Unchanged,
+    /// With the kind of the note.
+    Problem(&'static str),
+    Skipped(&'static str),
+    Set(Content),
+    Delete,
+}
+
+impl Wish {
+    pub fn parse(body: &Value) -> Option<Wish> {
+        let texts = |list: &Value| serde_json::from_value::<Vec<String>>(list.clone()).unwrap_or_default();
+        let goal = if let Some(edits) = body["edits"].as_array() {
+            Goal::Edits(edits.iter().map(|it| (text(&it["key"]).to_owned(), it.get("set").map(content))).collect())
+        } else if let Some(file) = body.get("file") {
+            let pairs = text(&file["text"]).lines().filter_map(|line| line.split_once('='));
+            Goal::File {
+                lines: pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+                prunes: file["prune"] == true,
+                secrets: texts(&file["secretKeys"]),
+            }
+        } else if let Some(promotion) = body.get("promote") {
+            Goal::Promotion {
+                from: promotion["from"].as_str()?.to_owned(),
+                keys: texts(&promotion["keys"]),
+                secrets: texts(&promotion["secrets"]),
+                prunes: promotion["prune"] == true,
+            }
+        } else {
+            let rollback = body.get("rollback")?;
+            let to = rollback["to"].as_str()?;
+            Goal::Rollback {
+                to: WallTime::parse(to).map_or_else(|| Moment::Revisions(versions(to)), Moment::Time),
+                keys: texts(&rollback["keys"]),
+                keeps_secrets: rollback["keepSecrets"] == true,
+            }
+        };
+        Some(Wish { namespace: body["namespace"].as_str()?.to_owned(), goal })
+    }
+
+    /// The namespace from which it promotes.
+    pub fn origin(&self) -> Option<&str> {
+        if let Goal::Promotion { from, .. } = &self.goal { Some(from) } else { None }
+    }
+
+    /// The namespaces that it names, the one to change first.
+    pub fn namespaces(&self) -> Vec<&str> {
+        [self.namespace.as_str()].into_iter().chain(self.origin()).collect()
+    }
+
+    pub fn moment(&self) -> Option<&Moment> {
+        if let Goal::Rollback { to, .. } = &self.goal { Some(to) } else { None }
+    }
+
+    /// The values of its edits.
+    pub fn contents(&self) -> Vec<&Content> {
+        if let Goal::Edits(edits) = &self.goal { edits.values().flatten().collect() } else { Vec::new() }
+    }
+
+    /// The keys that it names.
+    pub fn keys(&self) -> Vec<&str> {
+        match &self.goal {
+            Goal::Edits(edits) => edits.keys().map(String::as_str).collect(),
+            Goal::File { lines, .. } => lines.iter().map(|(key, _)| key.as_str()).collect(),
+            Goal::Promotion { keys, .. } | Goal::Rollback { keys, .. } => keys.iter().map(String::as_str).collect(),
+        }
+    }
+
+    /// The line of its file that has a key.
+    pub fn line(&self, key: &str) -> Option<usize> {
+        let Goal::File { lines, .. } = &self.goal else { return None };
+        lines.iter().position(|(own, _)| own == key).map(|index| index + 1)
+    }
+
+    /// What the plan does with a key in one state.
+    pub fn decide(&self, key: &str, state: &KeyState<'_>, caller: &Caller) -> Decision {
+        match (self.wanted(key, state, caller), state.own(&self.namespace)) {
+            (Decision::Delete, None) => Decision::Unchanged,
+            (Decision::Set(new), Some(old)) if is_secret(old) && new.secret == Some(false) => {
+                Decision::Problem("secret")
+            }
+            // A secret that the caller may not read gets a step, so that a plan tells nothing about a guess.
+            (Decision::Set(new), Some(old)) if caller.may_see(old) && has_content(old, &new) => Decision::Unchanged,
+            (Decision::Set(new), Some(old)) if is_secret(old) => Decision::Set(Content { secret: Some(true), ..new }),
+            (decision, _) => decision,
+        }
+    }
+
+    /// What it asks for, before that is compared with the entry.
+    fn wanted(&self, key: &str, state: &KeyState<'_>, caller: &Caller) -> Decision {
+        let own = state.own(&self.namespace);
+        let effective = state.effective(&self.namespace);
+        let names = |keys: &[String]| keys.iter().any(|it| it == key);
+        match &self.goal {
+            Goal::Edits(edits) => match edits.get(key) {
+                None => Decision::Nothing,
+                Some(None) => Decision::Delete,
+                Some(Some(new)) if !new.has_its_type() || new.has_duplicate_keys() => Decision::Problem("invalid"),
+                Some(Some(new)) => Decision::Set(new.clone()),
+            },
+            Goal::File { lines, prunes, secrets } => match lines.iter().find(|(other, _)| other == key) {
+                Some((_, value)) => {
+                    let secret = names(secrets).then_some(true);
+                    Decision::Set(Content { secret, ..imported(value, own, effective) })
+                }
+                None if !prunes || own.is_none() => Decision::Nothing,
+                None if own.is_some_and(is_secret) => Decision::Skipped("secret"),
+                None => Decision::Delete,
+            },
+            Goal::Promotion { from, keys, secrets, prunes } => {
+                let origin = state.own(from);
+                let has_subject = origin.is_some() || *prunes && own.is_some();
+                let sides = Vec::from_iter([state.effective(from), effective].into_iter().flatten());
+                if !names(keys) && (!keys.is_empty() || !has_subject) {
+                    Decision::Nothing
+                } else if !has_subject {
+                    Decision::Problem("missing")
+                } else if sides.iter().any(|entry| entry["labels"]["promote"] == "never") {
+                    Decision::Skipped("promote-never")
+                } else if sides.into_iter().any(is_secret) && !names(secrets) {
+                    Decision::Skipped("secret")
+                } else {
+                    copied(origin, effective, caller)
+                }
+            }
+            Goal::Rollback { keys, keeps_secrets, .. } => {
+                let then = state.then;
+                if !names(keys) && (!keys.is_empty() || then.or(own).is_none()) {
+                    Decision::Nothing
+                } else if then.map(|it| &it["revision"]) == own.map(|it| &it["revision"]) {
+                    Decision::Unchanged
+                } else if *keeps_secrets && then.into_iter().chain(effective).any(is_secret) {
+                    Decision::Skipped("secret")
+                } else {
+                    copied(then, effective, caller)
+                }
+            }
+        }
+    }
+}
+
+/// Whether a write would leave an entry as it is.
+fn has_content(old: &Value, new: &Content) -> bool {
+    let stored = content_of(old);
+    new.value == stored.value
+        && new.value_type == stored.value_type
+        && (new.labels.is_none() || new.labels == stored.labels)
+        && new.secret.is_none_or(|secret| secret == is_secret(old))
+}
+
+/// A line of a file. An entry keeps its type if the text parses as it, and an override takes the label of nested files.
+fn imported(value: &str, own: Option<&Value>, effective: Option<&Value>) -> Content {
+    let joined = effective.filter(|_| own.is_none()).and_then(|inherited| inherited["labels"][JOINED].as_str());
+    let new = Content {
+        value: value.to_owned(),
+        value_type: effective.map_or("string", |entry| text(&entry["type"])).to_owned(),
+        labels: joined.map(|joined| [(JOINED.to_owned(), joined.to_owned())].into()),
+        secret: None,
+    };
+    if new.has_its_type() { new } else { Content { value_type: "string".to_owned(), ..new } }
+}
+
+/// Makes an entry equal to another one. It is a secret if that is one, or if it takes the place of one.
+fn copied(origin: Option<&Value>, replaced: Option<&Value>, caller: &Caller) -> Decision {
+    let Some(origin) = origin else { return Decision::Delete };
+    if !caller.may_see(origin) {
+        return Decision::Problem("secret");
+    }
+    let secret = (is_secret(origin) || replaced.is_some_and(is_secret)).then_some(true);
+    Decision::Set(Content { secret, ..content_of(origin) })
+}

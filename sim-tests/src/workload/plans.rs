@@ -1,0 +1,76 @@
+//! The kinds of requests about plans.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::draw::Draw;
+use super::kinds::Kind;
+use crate::clients::Plain;
+use crate::laws::plain_text::MARK;
+use crate::schedule::{NAMESPACES, Share};
+
+/// The client makes and executes the plan, as the commands do.
+pub const PLAN: &str = "plan";
+/// A node makes the plan, as for the console.
+pub const ASK_PLAN: &str = "askPlan";
+
+pub const PLAN_KINDS: &[Kind] = &[
+    (PLAN, 2, |d| Plain::post("/api/v1/plans", Some(d.wish()))),
+    (ASK_PLAN, 3, |d| {
+        let mut wish = if d.one_in(4) { d.wish_of_file() } else { d.wish() };
+        let keys = d.one_in(4).then(|| d.some_keys());
+        if wish["rollback"].is_object() {
+            wish["rollback"]["to"] = d.moment().into();
+        }
+        for goal in ["promote", "rollback"] {
+            if let Some((goal, keys)) = wish.get_mut(goal).zip(keys.as_ref()) {
+                goal["keys"] = json!(keys);
+            }
+        }
+        Plain::post("/api/v1/plans", Some(wish))
+    }),
+];
+
+impl Draw<'_> {
+    fn some_keys(&mut self) -> BTreeSet<String> {
+        BTreeSet::from([self.name.1.clone(), self.other_name().1, self.other_name().1])
+    }
+
+    /// Edits, a promotion or a rollback, in the form of the REST API.
+    fn wish(&mut self) -> Value {
+        let mut wish = match self.pick(&[0, 1, 2]) {
+            0 => {
+                let keys = self.some_keys();
+                let edit = |key| {
+                    if self.one_in(3) { json!({ "key": key }) } else { json!({ "key": key, "set": self.content() }) }
+                };
+                json!({ "edits": Value::from_iter(keys.into_iter().map(edit)) })
+            }
+            1 => {
+                let from = self.pick(&NAMESPACES[..self.workload.namespaces]);
+                let secret = self.other_name().1;
+                json!({ "promote": { "from": from, "prune": self.one_in(2), "secrets": [secret] } })
+            }
+            _ => json!({ "rollback": { "to": self.version().to_string(), "keepSecrets": self.one_in(2) } }),
+        };
+        wish["namespace"] = json!(self.name.0);
+        wish
+    }
+
+    /// A file of properties. Entries often have its values already.
+    fn wish_of_file(&mut self) -> Value {
+        let mut text = String::new();
+        let mut secrets = Vec::new();
+        for key in self.some_keys() {
+            let mut value = if self.one_in(3) { self.value() } else { self.pick(&["1", "25", "true"]).to_owned() };
+            if self.has_option(Share::Sealed) {
+                value = format!("{MARK}{value}");
+                secrets.push(key.clone());
+            }
+            text += &format!("{key}={value}\n");
+        }
+        let file = json!({ "name": "app.properties", "text": text, "prune": self.one_in(2), "secretKeys": secrets });
+        json!({ "namespace": self.name.0, "file": file })
+    }
+}
