@@ -118,7 +118,10 @@ fn refusals_and_alarms_need_a_cause() {
 
 #[test]
 fn a_wait_is_neither_too_short_nor_too_long() {
-    let empty = |took_ms| Case { took_ms, ..success("/api/v1/watch?wait=1s", r#"{"events":[]}"#) };
+    let empty = |took_ms| {
+        Case { took_ms, ..success("/api/v1/watch?wait=1s", r#"{"events":[]}"#) }
+            .with("content-type", "application/json")
+    };
     only_the_second_violates(times::NAME, empty(1_000), empty(500));
     let refused = |took_ms| Case { took_ms, ..problem("/api/v1/config/a?timeout=300ms", 503, "no-leader") };
     only_the_second_violates(times::NAME, refused(300), refused(900));

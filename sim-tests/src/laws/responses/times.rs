@@ -10,6 +10,8 @@ pub const NAME: &str = "a request waits as long as it has asked for";
 
 /// `requests.readTimeout` of all nodes.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// The default of a long poll.
+const WAIT: Duration = Duration::from_secs(25);
 /// The precision of a timer.
 const PRECISION: Duration = Duration::from_millis(50);
 /// A gateway needs this long to notice that a replica is silent.
@@ -19,7 +21,7 @@ pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let took = elapsed() - served.began;
     let clock_error = served.world.clock(served.process.node).largest_drift();
     let duration = |name| served.parameter(name).and_then(|text| humantime::parse_duration(text).ok());
-    let wait = duration("wait").unwrap_or_default();
+    let wait = duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
     if has_nothing_new(served) && took + clock_error + PRECISION < wait {
         return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
     }
@@ -42,5 +44,6 @@ fn has_nothing_new(served: &Served<'_>) -> bool {
         return served.status() == 204 && !has(report, r#""leaving":true"#) && !has(report, r#""crashed":true"#);
     }
     let body = served.response.body();
-    served.path() == "/api/v1/watch" && served.status() == 200 && has(body, r#""events":[]"#) && !has(body, "withheld")
+    let is_long_poll = served.path() == "/api/v1/watch" && served.header("content-type") == Some("application/json");
+    is_long_poll && served.status() == 200 && has(body, r#""events":[]"#) && !has(body, "withheld")
 }
