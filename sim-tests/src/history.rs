@@ -66,6 +66,10 @@ impl History {
         History { inner: Arc::default(), laws }
     }
 
+    pub fn laws(&self) -> &Laws {
+        &self.laws
+    }
+
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().expect("no panic under this lock")
     }
@@ -184,7 +188,7 @@ impl Answered {
         let bytes = if is_compressed { decompressed(response.body()) } else { response.body().clone() };
         let text = || String::from_utf8_lossy(&bytes);
         let body = match header("content-type").unwrap_or_default().split(';').next() {
-            Some("text/plain" | "text/x-java-properties" | "application/yaml") => text().into(),
+            Some("text/plain" | "text/x-java-properties" | "application/yaml" | "application/toml") => text().into(),
             Some("text/event-stream") => of_stream(&text()),
             _ => serde_json::from_slice(&bytes).unwrap_or_default(),
         };
@@ -220,7 +224,7 @@ impl Answered {
 }
 
 /// An invalid body becomes a text that the model expects nowhere.
-fn decompressed(mut body: &[u8]) -> Bytes {
+pub fn decompressed(mut body: &[u8]) -> Bytes {
     match std::io::read_to_string(GzDecoder::new(&mut body)) {
         Ok(text) if body.is_empty() => text.into(),
         read => json!(format!("invalid gzip: {:?}", read.err())).to_string().into(),

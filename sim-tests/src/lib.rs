@@ -9,11 +9,13 @@
 
 #![cfg(madsim)]
 
+pub mod archive;
 pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod coverage;
 pub mod explain;
+pub mod goal;
 pub mod history;
 pub mod host;
 pub mod laws;
@@ -21,8 +23,10 @@ pub mod logs;
 mod lookup;
 pub mod model;
 pub mod nodes;
+pub mod probes;
 pub mod run;
 pub mod runtime;
+pub mod scenes;
 pub mod schedule;
 pub mod search;
 pub mod seed;

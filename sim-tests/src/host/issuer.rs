@@ -57,6 +57,8 @@ struct Inner {
     fetches: Vec<Fetch>,
     /// The nodes whose last attempt has not got the keys.
     failed: BTreeSet<u64>,
+    /// The nodes with an earlier attempt that has not got them.
+    unlucky: BTreeSet<u64>,
 }
 
 /// The connections of a process.
@@ -102,6 +104,14 @@ pub fn token(named: u64, signing: u64, claims: &Value) -> String {
     format!("{signed}.{}", sign(signing, &signed))
 }
 
+impl Inner {
+    fn begin_attempt(&mut self, node: u64) {
+        if !self.failed.insert(node) {
+            self.unlucky.insert(node);
+        }
+    }
+}
+
 impl Issuer {
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.0.lock().expect("no panic under this lock")
@@ -118,6 +128,10 @@ impl Issuer {
         self.lock().fetches.clone()
     }
 
+    pub fn has_ever_failed(&self, node: u64) -> bool {
+        self.has_failed(node) || self.lock().unlucky.contains(&node)
+    }
+
     /// Whether the last attempt of a node has not got the keys.
     pub fn has_failed(&self, node: u64) -> bool {
         self.lock().failed.contains(&node)
@@ -127,7 +141,7 @@ impl Issuer {
 impl Transport for Line {
     fn connect(&self, _base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
         Box::pin(async move {
-            self.issuer.lock().failed.insert(self.process.node);
+            self.issuer.lock().begin_attempt(self.process.node);
             let period = elapsed().as_secs() / OUTAGE_PERIOD.as_secs();
             let fate = stream(self.seed, &format!("issuer/{}/{period}", self.process.node)).random_range(0..12);
             sleep(Duration::from_millis(2)).await;

@@ -27,6 +27,7 @@ pub mod linearizable;
 pub mod links;
 pub mod liveness;
 pub mod members;
+pub mod metrics;
 pub mod mistakes;
 pub mod plain_text;
 pub mod progress;
@@ -34,9 +35,11 @@ pub mod prompt;
 pub mod quorum;
 pub mod read_index;
 pub mod ready;
+pub mod recovered;
 pub mod recovery;
 pub mod renames;
 pub mod reports;
+pub mod responses;
 pub mod rest;
 pub mod restored;
 pub mod retention;
@@ -49,6 +52,7 @@ pub mod sizes;
 pub mod state;
 pub mod stopped;
 pub mod storage;
+mod story;
 pub mod strangers;
 pub mod tickets;
 pub mod timers;
@@ -113,6 +117,9 @@ struct Inner {
     replicas: groups::Replicas,
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
     questions: waiting::Questions,
+    acknowledgments: responses::age::Acknowledgments,
+    refusals: metrics::Refusals,
+    scrapes: metrics::Scrapes,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
     after: AfterViolation,
@@ -202,11 +209,10 @@ impl Inner {
     /// Records a violation. The events `about` of the trace show it.
     fn note(&mut self, at: Duration, checked: Result<(), (&'static str, String)>, about: &[u64]) {
         let Err((law, what)) = checked else { return };
-        self.record(Violation { law, at, what, causes: Vec::new() }, about, &[]);
+        self.record(Violation { law, at, what, causes: Vec::new() }, about);
     }
 
-    /// `writes` are the requests in its story, as events.
-    fn record(&mut self, violation: Violation, about: &[u64], writes: &[u64]) {
+    fn record(&mut self, violation: Violation, about: &[u64]) {
         let Violation { law, at, ref what, .. } = violation;
         if self.violations.iter().any(|violation| violation.law == law) {
             return;
@@ -216,11 +222,10 @@ impl Inner {
             ("about", Member::Events(about)),
             ("expected", Member::Text(expected::expected(law))),
             ("seen", Member::Text(what)),
-            ("writes", Member::Events(writes)),
             ("atUs", Member::Number(at.as_micros() as u64)),
             ("consequence", Member::Flag(true)),
         ];
-        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..6] };
+        let told = if CONSEQUENCES.contains(&law) { &members[..] } else { &members[..5] };
         self.trace.of_run("violation", told, format_args!(""));
         self.violations.push(violation);
     }

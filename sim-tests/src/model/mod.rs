@@ -13,14 +13,16 @@
 //! | `tokens.rs` | the tokens of the identity provider |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
-//! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs` | parents and secrets |
 //! | `erasure/` | erased values |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
-//! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
+//! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
+//! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
-//! | `causes.rs` | the writes on which a response depends |
+//! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
+//! | `plans/` | the plans that nodes make |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;
@@ -29,17 +31,22 @@ mod audit;
 mod causes;
 mod consul;
 mod diffs;
+mod entries;
 mod environments;
 mod erasure;
 mod files;
+mod layouts;
 mod logs;
 mod members;
 mod needs;
 mod pages;
 mod parse;
+mod patches;
 mod pattern;
+mod plans;
 mod reads;
 mod real_time;
+mod references;
 mod replay;
 mod request;
 mod reviews;
@@ -64,6 +71,7 @@ pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 use erasure::Applied;
 pub use erasure::ErasedValue;
+pub use layouts::JOINED;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;

@@ -5,6 +5,8 @@ use bytes::Bytes;
 use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
+use super::layouts::Layout;
+use super::plans::Wish;
 use super::real_time::session;
 use super::request::{
     Condition, Content, Credential, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write,
@@ -27,7 +29,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         return super::consul::parse_request(request, &decoded(name));
     }
     if let Some(path) = request.uri().path().strip_prefix("/spring/") {
-        return translated(request, Op::Read(Read::Spring(super::spring::parse_path(path)?)));
+        let read = translated(request, Op::Read(Read::Spring(super::spring::parse_path(path)?)))?;
+        return Some(Request { resolves: request.uri().query() != Some("resolvePlaceholders=false"), ..read });
     }
     let path = request.uri().path().strip_prefix("/api/v1/")?;
     let (resource, rest) = path.split_once('/').unwrap_or((path, ""));
@@ -56,6 +59,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
             takes_delta: http.parameter("delta") == Some("true"),
             report: http.body.clone(),
         }),
+        "POST" if resource == "plans" => Op::Read(Read::Plan(Wish::parse(&http.body)?)),
         method => Op::Write(http.write(method, resource, &parts)?),
     };
     let secret = http.header("x-api-key").or(http.header("authorization").and_then(|it| it.strip_prefix("Bearer ")));
@@ -72,7 +76,8 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         versions: [least, session.clone()].concat(),
         session,
         seen: Vec::new(),
-        is_linearizable: http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
+        is_linearizable: resource == "plans"
+            || http.header("x-confman-consistency").or(http.parameter("consistency")) == Some("linearizable"),
         tags: http.condition(|tag| Some(opaque(tag).to_owned())),
         condition: http.condition(revision_in),
         limit: http.parameter("limit").map_or(DEFAULT_LIMIT, |limit| limit.parse().unwrap_or(0)),
@@ -83,6 +88,14 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         override_reason: http.parameter("override").filter(|_| !request.method().is_safe()).map(str::to_owned),
         is_effective: http.parameter("effective") == Some("true"),
         is_masked: http.parameter("reveal") == Some("false"),
+        resolves: http.parameter("resolve") == Some("true"),
+        needs_namespace: resource == "config" && http.parameter("required") == Some("true"),
+        takes_duplicates: http.parameter("duplicates") == Some("true"),
+        layout: Layout {
+            is_nested: http.parameter("nested") == Some("true"),
+            is_indexed: http.parameter("indexed") == Some("true"),
+            separator: http.parameter("separator").map(str::to_owned),
+        },
         consul: None,
     })
 }

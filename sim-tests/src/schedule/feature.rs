@@ -8,7 +8,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::generate::pick;
-use super::{Application, Expect, Schedule, Share, What, When, Who, limits};
+use super::{Application, Expect, Scene, Schedule, Share, What, When, Who, limits};
 use crate::seed::stream;
 use crate::workload::{
     CONSUL_KINDS, ERASURE_KINDS, HOOK_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS,
@@ -41,9 +41,11 @@ pub enum Feature {
     Consul,
     /// Spring's routes
     Spring,
-    /// All file formats, and gzip
+    /// All file formats and layouts, documents, and gzip
     Files,
-    /// The planner and its executor
+    /// Values that refer to other entries
+    References,
+    /// Plans of nodes and of clients, and their executor
     Plans,
     /// Live views and feeds
     Applications,
@@ -87,7 +89,7 @@ impl Feature {
         use Feature::*;
         match self {
             Reviews | Parents | Secrets | Files | Theme => 45,
-            Consul | Applications => 35,
+            Consul | Applications | References => 35,
             Spring | Plans | Groups | Erasure | Tickets => 25,
             Hooks | Tokens => 18,
             Members => 22,
@@ -146,6 +148,7 @@ impl Feature {
             Feature::Secrets => workload.shares.contains_key(&Share::Sealed),
             Feature::Tokens => workload.shares.contains_key(&Share::Token),
             Feature::Files => workload.shares.contains_key(&Share::Format),
+            Feature::References => workload.shares.contains_key(&Share::Reference),
             Feature::Applications => workload.applications.iter().any(|it| *it != Application::Consul),
             Feature::Rollouts => workload.has_rollouts(),
             Feature::Fleets => schedule.fleets.is_some(),
@@ -154,8 +157,8 @@ impl Feature {
             Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
             Feature::Damage => schedule.expect != Expect::Holds,
             Feature::Theme => schedule.theme.is_some(),
-            Feature::Drill => schedule.drill.is_some(),
-            Feature::Long => schedule.checks.is_none() && schedule.liveness.is_none(),
+            Feature::Drill => schedule.scenes.iter().any(|scene| scene.is_drill()),
+            Feature::Long => !schedule.is_dense && schedule.liveness.is_none(),
             Feature::Liveness => schedule.liveness.is_some(),
             _ => self.requests().0.iter().any(|(kind, ..)| workload.mix.contains_key(*kind)),
         }
@@ -176,16 +179,29 @@ impl Feature {
                     (Timer, &[0, 30, 30, 70]),
                     (FailingReceiver, &[0, 0, 20, 50]),
                     (Race, &[0, 50, 100]),
+                    (DraftDryRun, &[0, 5, 15]),
                 ],
             ),
             Feature::Parents => (PARENT_KINDS, &[(Effective, &[50, 90])]),
             Feature::Secrets => (SECRET_KINDS, &[(Sealed, &[10, 25, 50]), (Masked, &[0, 10, 30])]),
             Feature::Consul => (CONSUL_KINDS, &[(Cas, &[30, 70])]),
             Feature::Spring => (SPRING_KINDS, &[]),
-            Feature::Files => (&[], &[(Format, &[80]), (Gzip, &[20, 70])]),
+            Feature::Files => (
+                &[],
+                &[
+                    (Format, &[80]),
+                    (Gzip, &[20, 70]),
+                    (Layout, &[30, 60]),
+                    (NestedKey, &[0, 15, 40]),
+                    (Document, &[0, 20, 60]),
+                    (Duplicates, &[50]),
+                    (MustExist, &[0, 30]),
+                ],
+            ),
+            Feature::References => (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
             Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
-            Feature::Plans => (PLAN_KINDS, &[]),
+            Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
             Feature::Tokens => (&[], &[(Token, &[15, 40])]),
@@ -236,6 +252,7 @@ impl Feature {
                     Application::Feed,
                 ]);
                 workload.first_entries = workload.first_entries.max(30);
+                schedule.scenes.insert(Scene::SteadyFleet);
                 if !workload.has_reviews() {
                     Feature::Reviews.add_to(schedule, rng);
                 }

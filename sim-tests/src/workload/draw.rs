@@ -11,7 +11,7 @@ use rand::seq::IndexedRandom;
 use serde_json::Value;
 
 use super::credentials::TICKET;
-use super::{Memory, PLAN, Session, WATCH, kind_named};
+use super::{ASK_PLAN, Memory, PLAN, Session, WATCH, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -58,8 +58,9 @@ pub(super) fn escaped(name: &str) -> String {
 impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
+        self.prefer_nested_key();
         self.prefer_reviewed_key();
-        let is_usual = !["consulSet", "consulDelete", "spring", "ticket", PLAN].contains(&kind);
+        let is_usual = !["consulSet", "consulDelete", "spring", "ticket", PLAN, ASK_PLAN].contains(&kind);
         if is_usual {
             self.stretch_name();
         }
@@ -70,6 +71,7 @@ impl Draw<'_> {
         }
         let drawn = if kind == WATCH { self.with_ticket(drawn) } else { drawn };
         let drawn = self.with_review_options(drawn);
+        let drawn = self.with_file_options(drawn);
         let mut drawn = self.with_environment_options(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {

@@ -26,7 +26,6 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
         "they are of the whole cluster, and the operator sends them",
         &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
     ),
-    ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
     ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
     ("a check after the faults reads the reports of the nodes", &["/api/v1/debug"]),
     ("a check at rest replaces the master key", &["/api/v1/keyring"]),
@@ -36,18 +35,8 @@ const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
     ),
 ];
 /// The parameters that no client draws, with the reason.
-const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
-    ("nested", "it only changes the text of a file: property tests cover it"),
-    ("separator", "the same"),
-    ("indexed", "the same"),
-    ("resolve", "the model has no references: black-box tests cover them"),
-    ("required", "it only adds the read of a namespace, which is drawn"),
-    ("cursor", "it comes from the page before"),
-    ("hop", "it comes from a redirect"),
-    ("duplicates", "only imports use it"),
-    ("dryRun of POST /api/v1/changes", "only the checks of plans use it; clients draw the dry runs of entries"),
-    ("dryRun of PUT /api/v1/namespaces/{namespace}", "the same"),
-];
+const PARAMETERS_EXEMPT: &[(&str, &str)] =
+    &[("cursor", "it comes from the page before"), ("hop", "it comes from a redirect")];
 
 fn openapi_document() -> Value {
     let schedule = generate(1);

@@ -48,6 +48,17 @@ impl Reading<'_> {
         entry
     }
 
+    /// Fails if a successful response has needed one of these values, and the node had erased it.
+    pub(in crate::model) fn check_not_erased<'v>(
+        &self,
+        entries: impl IntoIterator<Item = &'v Value>,
+    ) -> Result<(), String> {
+        match entries.into_iter().find(|entry| self.told.status == 200 && self.is_erased(entry, || false)) {
+            Some(entry) => Err(format!("it needs the erased value of {} at {}", entry["key"], entry["revision"])),
+            None => Ok(()),
+        }
+    }
+
     /// Whether a problem is about an erased value. Fails unless the read needs that value.
     pub(in crate::model) fn is_refused_for_erasure(&self, read: &Read, problem: &Value) -> Result<bool, String> {
         let applied = self.applied();
@@ -82,16 +93,20 @@ impl Reading<'_> {
     fn needs(&self, read: &Read, entry: &Value) -> bool {
         let (of, key) = name_of(entry);
         let group = self.logs.owner(&of);
-        let is_source = |namespace: &str| namespace == of || self.request.is_effective;
+        // A reference can name any entry that a namespace inherits.
+        let resolves = self.request.resolves;
+        let inherits = self.request.is_effective || resolves || matches!(read, Read::Plan(_));
+        let is_source = |namespace: &str| namespace == of || inherits;
         let has = |namespace: &str, at: Option<&Moment>| is_source(namespace) && self.is_in_state(entry, group, at);
         match read {
-            Read::Entry { name, at, .. } => name.1 == key && has(&name.0, at.as_ref()),
+            Read::Entry { name, at, .. } => (name.1 == key || resolves) && has(&name.0, at.as_ref()),
             Read::List { filter, .. } | Read::File(filter, _) => {
-                key.starts_with(&filter.prefix) && has(&filter.namespace, filter.at.as_ref())
+                (key.starts_with(&filter.prefix) || resolves) && has(&filter.namespace, filter.at.as_ref())
             }
             Read::Diff { namespace, from, to } => has(namespace, Some(from)) || has(namespace, to.as_ref()),
             Read::Comparison(sides) => sides.iter().any(|(namespace, at)| has(namespace, at.as_ref())),
-            Read::Poll { namespace, prefix, .. } => key.starts_with(prefix) && has(namespace, None),
+            Read::Poll { namespace, prefix, .. } => (key.starts_with(prefix) || resolves) && has(namespace, None),
+            Read::Plan(wish) => has(&wish.namespace, wish.moment()) || has(&wish.namespace, None),
             Read::Watch { namespace: Some(namespace), prefix, .. } => key.starts_with(prefix) && is_source(namespace),
             Read::Watch { prefix, .. } => key.starts_with(prefix) && self.caller.reads(&of),
             _ => false,
