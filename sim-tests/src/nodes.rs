@@ -18,7 +18,7 @@ use confman::model::latest::{ChangeRequest, ClosedChange};
 use confman::node::{Node, Startup};
 use confman::peer::{Frame, FrameKind, FrameRole};
 use confman::raft::latest::Types;
-use confman::raft::{Member, RaftRole, RaftStatus, Standing, Vote};
+use confman::raft::{Member, RaftRole, RaftStatus, Standing, Vote, log_id_of};
 use confman::secrets::{MasterKey, MasterKeys};
 use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
@@ -333,6 +333,19 @@ impl FrameTap for Tap {
             _ => None,
         };
         said.unwrap_or_default()
+    }
+
+    fn entries(&self, frame: &Bytes) -> Vec<(LogId, String)> {
+        let Ok(Frame { kind: FrameKind::Append, role: FrameRole::Request, body, .. }) = Frame::decode(frame.clone())
+        else {
+            return Vec::new();
+        };
+        let entries = read::<AppendEntriesRequest<Types<MadRuntime>>>(&body).into_iter().flat_map(|it| it.entries);
+        let of_requests = entries.filter_map(|entry| match entry.payload {
+            EntryPayload::Normal(command) => Some((log_id_of(&entry.log_id), command.request_id.to_string())),
+            _ => None,
+        });
+        of_requests.collect()
     }
 
     fn frame(&self, from: Place, _to: Place, frame: &Bytes) {

@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
+use confman::base::LogId;
 use confman::host::Host;
 use madsim::runtime::{Handle, NodeHandle};
 use rand::Rng as _;
@@ -20,6 +21,7 @@ use crate::coverage;
 use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::entropy::SimEntropy;
 use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
+use crate::host::flights::Flights;
 use crate::host::lifeline::SimLifeline;
 use crate::host::net::{Net, NetSettings, SimNet};
 use crate::host::points::Points;
@@ -97,6 +99,8 @@ pub struct World {
     pub net: Net,
     /// The calls of the nodes at which faults can start.
     pub points: Points,
+    /// The requests of the workload.
+    pub flights: Flights,
     /// The receivers of hooks.
     pub inbox: Inbox,
     machines: Mutex<BTreeMap<u64, Machine>>,
@@ -136,6 +140,7 @@ impl World {
             seed,
             net: Net::new(net, seed, trace.clone()),
             points: Points::default(),
+            flights: Flights::default(),
             inbox: Inbox::new(seed),
             trace,
             machines: Mutex::new(nodes.iter().chain([&RESTORED, &COPIES]).map(machine).collect()),
@@ -379,6 +384,18 @@ impl Incarnation {
         let is_apart = [RESTORED, COPIES].contains(&self.node);
         if let Some(world) = self.world.upgrade().filter(|_| self.is_alive() && !is_apart) {
             world.points.reach(self.node, point);
+        }
+    }
+
+    /// This process is about to send a frame. `entries` returns the log entries in it, each with its request.
+    pub fn sends_entries(&self, entries: impl FnOnce() -> Vec<(LogId, String)>) {
+        let Some(world) = self.world.upgrade().filter(|world| world.points.waits_for_entry()) else { return };
+        for (entry, request) in entries() {
+            let Some(flight) = world.flights.send_entry(entry, &request) else { continue };
+            world.points.reach_with(self.node, Point::EntrySent, Some(&flight));
+            if flight.is_later_step || flight.progress().entries.len() > 1 {
+                world.points.reach_with(self.node, Point::LaterEntrySent, Some(&flight));
+            }
         }
     }
 

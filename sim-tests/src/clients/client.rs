@@ -231,8 +231,11 @@ impl Client {
     /// Sometimes replaces an operation with a look at the last rare event.
     fn or_look(&self, drawn: Operation) -> Operation {
         let (team, rng) = (&self.team, &mut self.team.rng(&format!("{}/look", drawn.id)));
-        let look = team.workload.has_option(Share::Look, rng).then(|| team.looks().next(&team.cluster));
-        let Some(look) = look.flatten() else { return drawn };
+        let mut look = team.looks().next_at_outcome(&team.cluster);
+        if look.is_none() && team.workload.has_option(Share::Look, rng) {
+            look = team.looks().next(&team.cluster);
+        }
+        let Some(look) = look else { return drawn };
         let kinds = Vec::from_iter(look.kinds.iter().filter(|kind| team.workload.mix.contains_key(**kind)));
         let kind = kinds.choose(rng).map_or(look.kinds[0], |kind| kind).to_owned();
         let (namespace, key) = look.name.unwrap_or((drawn.namespace, drawn.key));
@@ -243,6 +246,7 @@ impl Client {
         let (team, Operation { id, node, kind, .. }) = (self.team.clone(), &operation);
         team.issued.lock().expect("no panic under this lock").push(operation.clone());
         team.cluster.world().points.begin_operation(kind);
+        team.cluster.world().flights.begin_operation(&operation);
         let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
         let rival = team
             .workload

@@ -1,20 +1,25 @@
 //! After a rare event, clients read what it has touched, on the nodes that it has touched. Otherwise the next write
 //! would often hide its damage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use confman::base::LogId;
 
 use crate::cluster::Cluster;
+use crate::host::flights::Touched;
 use crate::model::Name;
-use crate::schedule::Operation;
+use crate::schedule::{Class, Operation};
+use crate::workload::AGAIN;
 
 /// Older looks are dropped.
 const WAITING_MAX: usize = 8;
 const OF_ENTRIES: &[&str] = &["get", "list", "list", "history", "file", "tree", "tree", "spring", "diff", "watch"];
 const OF_NODES: &[&str] = &["get", "list", "list", "history", "audit", "watch", "tree", "quotas", "namespaces"];
 
-/// One read.
+/// The other traces of a write with a rare outcome: in the history, the audit log, lists and watches.
+const OF_OUTCOMES: [&[&str]; 4] = [&["history", "diff"], &["audit"], &["list", "file", "tree"], &["watch"]];
+
+/// One read, or a repeated write.
 pub(super) struct Look {
     pub node: u64,
     pub name: Option<Name>,
@@ -28,6 +33,8 @@ type Course = (u32, Option<u64>, Option<LogId>, usize);
 #[derive(Default)]
 pub(super) struct Looks {
     waiting: Vec<Look>,
+    /// The looks at rare outcomes. None of them is dropped.
+    at_outcomes: VecDeque<Look>,
     nodes: BTreeMap<u64, Course>,
 }
 
@@ -36,12 +43,8 @@ impl Looks {
     pub fn after_write(&mut self, write: &Operation, at: Option<u64>) {
         let kinds = match write.kind.as_str() {
             "set" | "consulSet" if at.is_some() => return,
-            "setQuota" | "deleteQuota" => &["quota", "quotas", "set"],
-            "setNamespace" | "deleteNamespace" | "shortLived" => &["namespace", "namespaces", "list", "tree"][..],
-            "createKey" | "rotateKey" | "revokeKey" => &["keys", "get", "watch"],
-            "setPolicy" | "deletePolicy" => &["policy", "changes", "set"],
             "propose" | "edit" | "approve" | "reject" | "comment" | "confirm" | "setHook" | "deleteHook" => return,
-            _ => OF_ENTRIES,
+            kind => kinds_after(kind),
         };
         let name = Some((write.namespace.clone(), write.key.clone()));
         self.waiting.extend([write.node, at.unwrap_or(write.node)].map(|node| Look {
@@ -62,5 +65,42 @@ impl Looks {
         }
         self.waiting.drain(..self.waiting.len().saturating_sub(WAITING_MAX));
         self.waiting.pop()
+    }
+
+    /// The next look at a request whose fault has ended.
+    pub fn next_at_outcome(&mut self, cluster: &Cluster) -> Option<Look> {
+        cluster.world().flights.take_touched().into_iter().for_each(|touched| self.after_outcome(touched));
+        self.at_outcomes.pop_front()
+    }
+
+    /// On each node that was involved: reads what a write has written, repeats it, and reads its other traces. After
+    /// any other request, one read.
+    fn after_outcome(&mut self, Touched { flight, nodes }: Touched) {
+        let operation = flight.operation.as_ref();
+        let name = operation.map(|operation| (operation.namespace.clone(), operation.key.clone()));
+        for node in BTreeSet::from_iter(nodes.into_iter().chain([flight.node])) {
+            let look = |kinds| Look { node, name: name.clone(), kinds };
+            let Some(write) = operation.filter(|_| flight.class == Class::Write) else {
+                self.at_outcomes.push_back(look(OF_NODES));
+                continue;
+            };
+            let again = Look { node, name: Some((write.namespace.clone(), write.id.clone())), kinds: &[AGAIN] };
+            let row = if kinds_after(&write.kind) == OF_ENTRIES { &["get"] } else { kinds_after(&write.kind) };
+            self.at_outcomes.extend([look(row), again]);
+            self.at_outcomes.extend(OF_OUTCOMES.map(look));
+        }
+    }
+}
+
+/// The kinds of requests that show what a kind of write has done.
+fn kinds_after(write: &str) -> &'static [&'static str] {
+    match write {
+        "setQuota" | "deleteQuota" => &["quota", "quotas", "set"],
+        "setNamespace" | "deleteNamespace" | "shortLived" => &["namespace", "namespaces", "list", "tree"],
+        "createKey" | "rotateKey" | "revokeKey" => &["keys", "get", "watch"],
+        "setPolicy" | "deletePolicy" => &["policy", "changes", "set"],
+        "propose" | "edit" | "approve" | "reject" | "comment" | "confirm" => &["change", "changes"],
+        "setHook" | "deleteHook" => &["hook"],
+        _ => OF_ENTRIES,
     }
 }

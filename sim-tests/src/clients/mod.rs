@@ -13,6 +13,7 @@ mod reader;
 mod regular;
 mod reports;
 mod scan;
+mod serving;
 mod transport;
 mod watcher;
 

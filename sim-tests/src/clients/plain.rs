@@ -12,7 +12,7 @@ use crate::cluster::{ADMIN_KEY, Cluster, node_of_url};
 use crate::coverage::Point;
 use crate::history::Answered;
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::runtime::{elapsed, within};
+use crate::runtime::elapsed;
 
 /// The first request and three redirects, which is the maximum of the REST contract.
 const HOPS_MAX: usize = 4;
@@ -114,11 +114,12 @@ impl Plain {
         let (mut node, mut path, deadline) = (first, self.path.clone(), elapsed() + self.patience);
         for _ in 0..HOPS_MAX {
             let request = self.to_http(&path, key);
-            let response = match within(deadline.saturating_sub(elapsed()), call(cluster, place, node, request)).await {
-                Some(Reply::Answer(response)) => response,
-                Some(Reply::NotDelivered(_)) => return Err(Silence::NotDelivered),
-                Some(Reply::Broken) | None => return Err(Silence::Unknown),
-            };
+            let response =
+                match cluster.world().flights.until(place, deadline, call(cluster, place, node, request)).await {
+                    Some(Reply::Answer(response)) => response,
+                    Some(Reply::NotDelivered(_)) => return Err(Silence::NotDelivered),
+                    Some(Reply::Broken) | None => return Err(Silence::Unknown),
+                };
             if response.status() != StatusCode::TEMPORARY_REDIRECT {
                 return Ok(Answered::of(node, &response));
             }

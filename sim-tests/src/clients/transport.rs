@@ -1,21 +1,20 @@
+use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
 use axum::http::{Request, Response};
 use bytes::Bytes;
 use confman::base::LogId;
-use http_body_util::BodyExt;
 use madsim::task::AbortHandle;
 use tokio::sync::oneshot;
-use tower::ServiceExt;
 
 use super::attempt::Attempt;
-use crate::cluster::{Cluster, SimNode};
+use super::serving::Serving;
+use crate::cluster::Cluster;
 use crate::coverage::Point;
+use crate::host::flights::Flight;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
-use crate::laws::waiting::{Streamed, first_change};
 use crate::runtime::cause::{self, Caused};
-use crate::runtime::{Guarded, elapsed, sleep, within};
+use crate::runtime::{Guarded, sleep};
 use crate::schedule;
 use crate::trace::{Actor, Event, Member, Trace};
 
@@ -36,9 +35,6 @@ pub(super) struct Listens(pub Duration);
 #[derive(Clone)]
 pub(super) struct Seen(pub Vec<LogId>);
 
-/// The maximum length of a body under the REST contract.
-const ANSWER_BYTES_MAX: usize = 64 << 20;
-
 /// Sends a request over the simulated network to the router of a node. The request and the response can be lost
 /// separately. Then this function never returns, so the caller must use a timeout.
 pub async fn call(cluster: &Cluster, client: Place, node: u64, request: Request<Bytes>) -> Reply {
@@ -53,6 +49,11 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     let asking = Actor::Client(client - FIRST_CLIENT);
     let message = attempt.message;
     let sent = Leg { trace, actor: asking, to: node, message }.send(attempt.request.method().as_str());
+    let flight = cluster.world().flights.send(client, node, &attempt.request);
+    if let Some(flight) = &flight {
+        cluster.world().points.reach_with(node, schedule::Point::RequestSent, Some(flight));
+        flight.released().await;
+    }
     let there = net.conditions(client, node);
     if there.cut || net.loses(client, node, &there) {
         trace.sometimes(Point::RequestLost);
@@ -83,24 +84,29 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     let notices = cluster.schedule().checks.is_some()
         && (request.method().is_safe() || request.uri().path().contains("/instances/"));
     let (answer, answered) = oneshot::channel();
-    let (server, cluster) = (process.clone(), cluster.clone());
-    let serving = process.tasks().spawn(Caused::new(async move {
-        let handled = Guarded::new(respond(&*sim_node, request)).await;
-        server.reach(schedule::Point::BeforeReply);
-        match handled {
-            Ok(response) if server.is_alive() => {
-                if let Some((number, response)) = number.zip(response.as_ref()) {
-                    cluster.history().respond(number, response);
+    let serving = Serving { points: cluster.world().points.clone(), flight: flight.clone() };
+    let (server, history) = (process.clone(), cluster.history().clone());
+    let serving = process.tasks().spawn(
+        Caused::new(async move {
+            let handled = Guarded::new(serving.respond(&*sim_node, request)).await;
+            server.reach(schedule::Point::BeforeReply);
+            match handled {
+                Ok(response) if server.is_alive() => {
+                    if let Some((number, response)) = number.zip(response.as_ref()) {
+                        history.respond(number, response);
+                    }
+                    // The client may be gone.
+                    let _ = answer.send(response);
                 }
-                // The client may be gone.
-                let _ = answer.send(response);
+                Ok(_) => {}
+                Err(panicked) => server.fatal(&format!("a request handler panicked: {}", panicked.0)),
             }
-            Ok(_) => {}
-            Err(panicked) => server.fatal(&format!("a request handler panicked: {}", panicked.0)),
-        }
-    }));
+        })
+        .named("request"),
+    );
     // A server may or may not notice that its client has disconnected.
-    let hang_up = HangUp((net.chance(client, node, Lot::HangUp, 0.5) || notices).then(|| serving.abort_handle()));
+    let notices = net.chance(client, node, Lot::HangUp, 0.5) || notices;
+    let hang_up = HangUp { serving: notices.then(|| serving.abort_handle()), flight: flight.clone() };
     let Ok(Some(response)) = answered.await else {
         trace.sometimes(Point::ConnectionBroke);
         return Reply::Broken;
@@ -108,6 +114,10 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     drop(hang_up);
     let message = net.number();
     let sent = Leg { trace, actor: serving_actor, to: client, message }.send(response.status().as_str());
+    if flight.as_ref().is_some_and(|flight| flight.loses_response()) {
+        sent.lost("reset");
+        return Reply::Broken;
+    }
     let back = net.conditions(node, client);
     if back.cut || net.loses(node, client, &back) {
         trace.sometimes(Point::AnswerLost);
@@ -116,28 +126,8 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     }
     sleep(net.delay(node, client, &back)).await;
     sent.received(asking, node);
+    flight.iter().for_each(|flight| cluster.world().flights.receive(flight));
     Reply::Answer(response)
-}
-
-/// The complete response of a node, or `None` if its body fails.
-async fn respond(sim_node: &dyn SimNode, request: Request<Bytes>) -> Option<Response<Bytes>> {
-    let listens = request.extensions().get().copied();
-    // The error type of a router has no values.
-    let Ok(response) = sim_node.router().oneshot(request.map(Body::from)).await;
-    let (mut parts, mut body) = response.into_parts();
-    if let Some(Listens(listens)) = listens.filter(|_| parts.status.is_success()) {
-        let (mut streamed, mut heard) = (Streamed { head: elapsed(), parts: Vec::new() }, Vec::new());
-        let until = streamed.head + listens;
-        while let Some(Some(Ok(frame))) = within(until.saturating_sub(elapsed()), body.frame()).await {
-            let part = frame.into_data().unwrap_or_default();
-            streamed.parts.push((elapsed(), first_change(&part)));
-            heard.extend(part);
-        }
-        parts.extensions.insert(streamed);
-        return Some(Response::from_parts(parts, heard.into()));
-    }
-    let body = http_body_util::Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?.to_bytes();
-    Some(Response::from_parts(parts, body))
 }
 
 /// One direction of a request or of its response.
@@ -186,12 +176,16 @@ impl Sent<'_> {
     }
 }
 
-/// Aborts the handling of a request if the client disconnects before the response.
-struct HangUp(Option<AbortHandle>);
+/// Aborts the handling of a request if the client disconnects before the response, unless a fault is aimed at it.
+struct HangUp {
+    serving: Option<AbortHandle>,
+    flight: Option<Arc<Flight>>,
+}
 
 impl Drop for HangUp {
     fn drop(&mut self) {
-        if let Some(serving) = &self.0 {
+        let is_aimed_at = self.flight.as_ref().is_some_and(|flight| flight.is_aimed_at());
+        if let Some(serving) = self.serving.as_ref().filter(|_| !is_aimed_at) {
             serving.abort();
         }
     }

@@ -493,7 +493,7 @@ impl Cluster {
             upgrade: UpgradeConfig { finish_after: ms(knobs.upgrade_after_ms.unwrap_or_default()) },
             history: HistoryConfig { retention: ms(knobs.history.retention_ms), max_bytes: knobs.history.bytes },
             requests: RequestConfig {
-                write_timeout: ms(5_000),
+                write_timeout: ms(knobs.write_timeout_ms.unwrap_or(5_000)),
                 read_timeout: ms(5_000),
                 follower_writes: match knobs.follower_writes {
                     schedule::FollowerWrites::Redirect => FollowerWrites::Redirect,

@@ -9,6 +9,7 @@
 pub mod branches;
 mod history;
 mod outcomes;
+pub mod rare;
 pub mod sites;
 mod watcher;
 

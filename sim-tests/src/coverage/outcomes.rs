@@ -35,6 +35,7 @@ impl FaultSpan {
             Pause | SlowNode { .. } | HungCall { .. } | SlowSyncs { .. } | SlowIo { .. } => "stall",
             FailedSync | ReadError | FullDisk { .. } | FlippedBit { .. } | MisdirectedWrite { .. } => "disk",
             ClockStep { .. } | ClockDrift { .. } => "clock",
+            Rare(_) => fault.what.name(),
             _ => "network",
         };
         let end = fault.for_ms.map_or(Duration::MAX, |for_ms| elapsed() + Duration::from_millis(for_ms + AFTERMATH_MS));

@@ -12,12 +12,12 @@ const STRIKES = {
   synced: { by: /failed sync/, once: true },
   read: { by: /read error/, once: true },
   write: { by: /full disk/ },
-  stop: { by: /crash|restart|outage|power|\bstore|upgraded|put back|\bmoved|lost member/ },
+  stop: { by: /crash|restart|outage|power|\bstore|upgraded|put back|\bmoved|lost member|lost leaders/ },
   pause: { by: /pause|slow node/ },
-  held: { by: /cut|bridge|swizzle/ },
-  cut: { by: /cut|bridge|swizzle/ },
+  held: { by: /cut|bridge|swizzle|write timeout|held forwards/ },
+  cut: { by: /cut|bridge|swizzle|discarded|lost leaders|held request/ },
   loss: { by: /^loss/ },
-  reset: { by: /reset/ },
+  reset: { by: /reset|lost response/ },
 };
 
 /** Adds to each fault the events in which it shows, and to each of these events the fault as a cause. */

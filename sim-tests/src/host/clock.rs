@@ -7,6 +7,7 @@ use std::time::Duration;
 use confman::base::{Monotonic, WallTime};
 use confman::host::{BoxFuture, Clock};
 
+use crate::runtime::progress::count_call;
 use crate::runtime::{elapsed, sleep_until};
 
 /// The deviation of the clocks of a machine.
@@ -123,10 +124,12 @@ impl SimClock {
 
 impl Clock for SimClock {
     fn now(&self) -> Monotonic {
+        count_call();
         Monotonic(self.0.lock().local(elapsed()))
     }
 
     fn wall(&self) -> WallTime {
+        count_call();
         let mut skew = self.0.lock();
         let since = skew.local(elapsed()).as_millis() as i64;
         let at = WALL_AT_BEGINNING_MS + since + skew.steps_ms.values().sum::<i64>();

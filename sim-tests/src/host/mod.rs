@@ -3,6 +3,7 @@
 pub mod clock;
 pub mod entropy;
 pub mod files;
+pub mod flights;
 pub mod lifeline;
 pub mod meter;
 pub mod net;

@@ -2,16 +2,21 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use bytes::Bytes;
 use confman::peer::{FrameKind, FrameRole};
 use tokio::sync::oneshot;
 
-use crate::schedule::{Point, Where, Whose};
+use super::flights::Flight;
+use crate::runtime::elapsed;
+use crate::schedule::{At, Point, Where, Whose};
 
 /// Runs when an armed point is reached, with the number of the node. It runs within the call of the node, so the
 /// process may be stopped when the call continues.
 pub type Strike = Box<dyn FnOnce(u64) + Send>;
+/// The same for a point of a request, with that request.
+pub type RequestStrike = Box<dyn FnOnce(u64, Arc<Flight>) + Send>;
 
 /// The points that the nodes of a run have reached, and the faults that wait for them.
 #[derive(Clone, Default)]
@@ -25,6 +30,8 @@ struct Inner {
     leader: Option<u64>,
     /// The faults that wait for a kind of operation.
     aimed: Vec<(String, oneshot::Sender<()>)>,
+    /// Each node that has replaced a store, as after a snapshot, with the time.
+    swaps: Vec<(u64, Duration)>,
 }
 
 struct Armed {
@@ -32,7 +39,22 @@ struct Armed {
     node: Where,
     /// The number of remaining times the point must be reached.
     left: u64,
-    strike: Strike,
+    action: Action,
+}
+
+enum Action {
+    AtCall(Strike),
+    /// With the kind or class of the requests that count.
+    AtRequest(Option<String>, RequestStrike),
+}
+
+impl Action {
+    fn suits(&self, flight: Option<&Arc<Flight>>) -> bool {
+        match self {
+            Action::AtCall(_) => true,
+            Action::AtRequest(name, _) => flight.is_some_and(|it| name.as_ref().is_none_or(|name| it.is(name))),
+        }
+    }
 }
 
 impl Points {
@@ -43,11 +65,26 @@ impl Points {
     /// Calls `strike` when `node` reaches the point for the `nth` time from now. [`disarm`](Self::disarm) takes the
     /// returned number.
     pub fn arm(&self, point: Point, node: Where, nth: u64, strike: Strike) -> u64 {
+        self.add(Armed { point, node, left: nth.max(1), action: Action::AtCall(strike) })
+    }
+
+    /// The same for one of [`Point::OF_FLIGHTS`].
+    pub fn arm_for_request(&self, at: &At, strike: RequestStrike) -> u64 {
+        let action = Action::AtRequest(at.during.clone(), strike);
+        self.add(Armed { point: at.point, node: at.node, left: at.nth.max(1), action })
+    }
+
+    fn add(&self, armed: Armed) -> u64 {
         let mut inner = self.lock();
         inner.next += 1;
         let number = inner.next;
-        inner.armed.insert(number, Armed { point, node, left: nth.max(1), strike });
+        inner.armed.insert(number, armed);
         number
+    }
+
+    /// Whether a fault waits for the entry of a request. Otherwise no frame needs to be searched for one.
+    pub fn waits_for_entry(&self) -> bool {
+        self.lock().armed.values().any(|armed| Point::OF_ENTRIES.contains(&armed.point))
     }
 
     /// Completes when the next operation of this kind begins.
@@ -74,7 +111,15 @@ impl Points {
     /// A node has reached this point. Call it without holding a lock, because a fault may stop any process, including
     /// this one.
     pub fn reach(&self, node: u64, point: Point) {
+        self.reach_with(node, point, None);
+    }
+
+    /// The same for a point that a request may have reached.
+    pub fn reach_with(&self, node: u64, point: Point, flight: Option<&Arc<Flight>>) {
         let mut inner = self.lock();
+        if point == Point::AfterCurrentSwap {
+            inner.swaps.push((node, elapsed()));
+        }
         *inner.reached.entry((node, point)).or_default() += 1;
         if inner.armed.is_empty() {
             return;
@@ -87,19 +132,26 @@ impl Points {
                 Where::One(Whose::Any) => true,
                 Where::One(Whose::Leader) => leader == Some(node),
             };
-            if armed.point == point && counts {
+            if armed.point == point && counts && armed.action.suits(flight) {
                 armed.left -= 1;
                 if armed.left == 0 {
                     due.push(*number);
                 }
             }
         }
-        let strikes: Vec<Strike> =
-            due.iter().filter_map(|number| inner.armed.remove(number)).map(|armed| armed.strike).collect();
+        let due = Vec::from_iter(due.iter().filter_map(|number| inner.armed.remove(number)));
         drop(inner);
-        for strike in strikes {
-            strike(node);
+        for armed in due {
+            match armed.action {
+                Action::AtCall(strike) => strike(node),
+                Action::AtRequest(_, strike) => strike(node, flight.expect("it suits only a request").clone()),
+            }
         }
+    }
+
+    /// Each node that has replaced a store, as after a snapshot, with the time.
+    pub fn swaps(&self) -> Vec<(u64, Duration)> {
+        self.lock().swaps.clone()
     }
 
     /// The number of times a node has reached a point.
@@ -181,7 +233,7 @@ pub fn after_remove(path: &str) -> &'static [Point] {
 }
 
 /// The highest bit of the role says whether the frame has a log time.
-fn has_role(frame: &Bytes, role: FrameRole) -> bool {
+pub(super) fn has_role(frame: &Bytes, role: FrameRole) -> bool {
     frame.get(2).is_some_and(|byte| byte & 0x7f == role as u8)
 }
 

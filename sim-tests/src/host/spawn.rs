@@ -24,12 +24,15 @@ impl Spawn for SimSpawn {
         }
         let (process, token) = (self.0.clone(), self.0.task_token(name));
         let guarded = Guarded::new(task);
-        let running = self.0.tasks().spawn(Caused::new(async move {
-            let _token = token;
-            if let Err(Panicked(what)) = guarded.await {
-                process.fatal(&format!("task {name} panicked: {what}"));
-            }
-        }));
+        let running = self.0.tasks().spawn(
+            Caused::new(async move {
+                let _token = token;
+                if let Err(Panicked(what)) = guarded.await {
+                    process.fatal(&format!("task {name} panicked: {what}"));
+                }
+            })
+            .named(name),
+        );
         let abort = running.abort_handle();
         TaskHandle::new(move || abort.abort())
     }

@@ -20,6 +20,7 @@ use super::files::{Disk, DiskSettings};
 use super::workers::assert_at_work;
 use crate::coverage;
 use crate::host::meter::Cost;
+use crate::runtime::progress::count_call;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Point, StoreLoss};
 use crate::trace::Trace;
@@ -472,6 +473,7 @@ struct SimView(Result<Rows, StoreError>);
 impl SimView {
     fn rows(&self) -> Result<&Rows, StoreError> {
         Cost::Searches.add(1);
+        count_call();
         assert_at_work();
         self.0.as_ref().map_err(Clone::clone)
     }

@@ -1,8 +1,8 @@
 use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
-    handover, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt, quorum,
-    read_index, renames, reports, rest, restored, rollouts, rows, secrets, served, sessions, sizes, state, stopped,
-    storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
+    handover, hangs, hooks, leaders, leftovers, linearizable, links, members, mistakes, plain_text, progress, prompt,
+    quorum, read_index, renames, reports, rest, restored, rollouts, rows, secrets, served, sessions, sizes, state,
+    stopped, storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -32,6 +32,8 @@ pub fn expected(law: &'static str) -> &'static str {
         expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
+        hangs::ENDS => "All that a run waits for happens within its limit of virtual time.",
+        hangs::SPINS => "A task that has nothing to do waits, so that time passes.",
         hooks::NAME => "A hook gets each event that it matches at least once, after the earlier ones.",
         leaders::NAME => "A term has at most one leader.",
         leftovers::NAME => "A node removes the files, log entries, watches and tasks that it no longer needs.",

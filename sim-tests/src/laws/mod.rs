@@ -18,6 +18,7 @@ pub mod failover;
 pub mod fleets;
 pub mod groups;
 pub mod handover;
+pub mod hangs;
 mod history;
 pub mod hooks;
 pub mod leaders;
@@ -71,7 +72,7 @@ use crate::trace::{Member, Trace};
 use crate::world::Incarnation;
 
 /// Laws that detect the consequence of a fault, and cannot name the request or message that caused it.
-const CONSEQUENCES: [&str; 4] = [served::NAME, deaths::NAME, state::NAME, progress::NAME];
+const CONSEQUENCES: [&str; 5] = [hangs::ENDS, served::NAME, deaths::NAME, state::NAME, progress::NAME];
 
 /// A violation of a law.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -12,6 +12,7 @@ use super::operator::Backup;
 use super::{Course, Stopped};
 use crate::clients::{Plain, Scan};
 use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::coverage::rare;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::waiting::Abilities;
 use crate::laws::{Ending, audit, damage, plain_text, served};
@@ -60,8 +61,19 @@ impl Course {
         let abilities = Abilities { disturbed, questions, frame, ..abilities };
         let faults = self.played.lock().expect("no panic under this lock").spans.clone();
         let ending = Ending { faults, timeline, abilities, restored, ..ending_of(cluster, &events) };
+        self.counts_rare_outcomes(cluster, &ending);
         self.laws.judge_history(&self.trace, &self.history, ending);
         self.stop_if_violated().map(|()| events)
+    }
+
+    fn counts_rare_outcomes(&self, cluster: &Cluster, ending: &Ending) {
+        let observed = rare::Observed {
+            flights: cluster.world().flights.all(),
+            fates: self.laws.fates(&ending.heads),
+            births: ending.registry.ids().filter_map(|group| ending.registry.birth(group)).collect(),
+            installs: cluster.world().points.swaps(),
+        };
+        observed.outcomes().into_iter().for_each(|name| self.trace.count(name));
     }
 
     async fn survives_a_blackout(&self, cluster: &Cluster) -> Result<(), Stopped> {

@@ -57,12 +57,13 @@ use crate::history::History;
 use crate::host::net::Losses;
 use crate::laws::timers::Timeline;
 use crate::laws::waiting::Abilities;
-use crate::laws::{AfterViolation, Laws, durable, rows, served, votes::VoteTap};
+use crate::laws::{AfterViolation, Laws, durable, hangs, rows, served, votes::VoteTap};
 use crate::runtime::cause::Caused;
+use crate::runtime::progress::{self, Hang};
 use crate::runtime::{elapsed, remember_panics, sleep};
 use crate::schedule::{Check, Expect, Operation, Schedule, limits};
 use crate::seed::stream;
-use crate::trace::{FORMAT, Member, Trace};
+use crate::trace::{FORMAT, Member, Trace, moment};
 use crate::world::{Stop, World};
 
 /// The limit of a run, in virtual time.
@@ -80,8 +81,7 @@ pub fn run(
     let schedule = schedule.with_defaults();
     limits::set(&schedule.knobs.limits);
     let began = Instant::now();
-    let mut runtime = Runtime::with_seed_and_config(schedule.scheduler(), madsim::Config::default());
-    runtime.set_time_limit(LONGEST_RUN);
+    let runtime = Runtime::with_seed_and_config(schedule.scheduler(), madsim::Config::default());
     let laws = Laws::new(trace.clone(), after);
     laws.election_timeout(Duration::from_millis(schedule.knobs.election_timeout_ms.1));
     if schedule.workload.has_rollouts() || schedule.fleets.is_some() {
@@ -101,11 +101,12 @@ pub fn run(
         draws: Mutex::new(stream(schedule.seed, "checks")),
         timeline: Arc::default(),
         abilities: Arc::default(),
+        phase: Mutex::default(),
     };
-    let (verdict, simulated) = runtime.block_on(Caused::new(async move {
+    let (verdict, simulated) = runtime.block_on(async move {
         let verdict = course.run(factory).await;
         (verdict, elapsed())
-    }));
+    });
     // The remaining tasks must not run destructors outside of virtual time. The process ends soon anyway.
     std::mem::forget(runtime);
     let violations = laws.violations();
@@ -126,6 +127,8 @@ struct Course {
     draws: Mutex<StdRng>,
     timeline: Arc<Mutex<Timeline>>,
     abilities: Arc<Mutex<Abilities>>,
+    /// The name of the current phase, and its beginning.
+    phase: Mutex<(String, Duration)>,
 }
 
 /// A violation, which [`Laws`] has recorded, or a failure of the simulator.
@@ -154,10 +157,30 @@ impl Course {
             ("unusual", Member::Text(&unusual)),
         ];
         self.trace.of_run("run", &members, format_args!(""));
-        let ended = self.phases(factory).await;
+        let ended = progress::watch(LONGEST_RUN, self.phases(factory)).await;
+        let ended = ended.unwrap_or_else(|hang| Err(self.hangs(hang)));
         let verdict = self.verdict(ended);
         self.trace.of_run("end", &[("verdict", Member::Text(verdict.name()))], format_args!(""));
         verdict
+    }
+
+    /// Records the violation of a run that hangs.
+    fn hangs(&self, hang: Hang) -> Stopped {
+        let (law, what) = match hang {
+            Hang::Waits(wait) => (hangs::ENDS, format!("the run still waits for {wait}")),
+            Hang::Spins(what) => (hangs::SPINS, what),
+        };
+        let (phase, since) = self.phase.lock().expect("no panic under this lock").clone();
+        let mut what = format!("{what}\n  in the phase `{phase}`, which began at {}", moment(since));
+        if let Some(last) = self.history.end().0.last() {
+            let response = last
+                .response
+                .as_ref()
+                .map_or("no response", |(_, response)| response.status().canonical_reason().unwrap_or_default());
+            what += &format!("\n  the last request, at {}: {}: {response}", moment(last.began), last.text);
+        }
+        self.laws.judge(elapsed(), law, Err(what));
+        Stopped::Violation
     }
 
     fn verdict(&self, ended: Result<(), Stopped>) -> Verdict {
@@ -221,6 +244,7 @@ impl Course {
         }
         let until = elapsed() + Duration::from_millis(schedule.disturbed_ms);
         let clocks = self.reviews_begin(&cluster);
+        cluster.world().flights.set_open(true);
         let working = self.put_to_work(&cluster, &team);
         let applications = self.applications_begin(&team);
         let leaders = schedule.is_undisturbed().then(|| self.keeps_its_leaders(&cluster));
@@ -279,7 +303,9 @@ impl Course {
         leaders.iter().for_each(JoinHandle::abort);
         // Until here, so that hooks also lag during the splits that the faults have postponed.
         cluster.world().inbox.disturb(0);
+        faults.release_requests();
         self.lets_clients_finish(&cluster, working).await?;
+        cluster.world().flights.set_open(false);
         self.reviews_end(&cluster).await?;
         self.applications_end(&cluster, applications).await?;
         Box::pin(self.rolls_out(Scan { cluster: &cluster, node: cluster.members()[0] })).await?;
@@ -342,6 +368,7 @@ impl Course {
     }
 
     fn phase(&self, name: &str) {
+        *self.phase.lock().expect("no panic under this lock") = (name.to_owned(), elapsed());
         self.trace.of_run("phase", &[], format_args!("{name}"));
     }
 

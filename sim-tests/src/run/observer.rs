@@ -109,7 +109,8 @@ impl Observer {
     fn can_work(&self, process: &Incarnation) -> bool {
         let (world, node) = (self.cluster.world(), process.node);
         let disk = world.disk(node);
-        let is_disturbed = world.is_paused(node) || disk.is_disturbed() || disk.has_hurt(process.number);
+        let is_disturbed =
+            world.is_paused(node) || world.flights.stalls(node) || disk.is_disturbed() || disk.has_hurt(process.number);
         self.started.contains(&(node, process.number)) && !is_disturbed
     }
 

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Wake, Waker};
 
+use super::progress;
 use crate::host::meter::Cost;
 
 thread_local! {
@@ -48,6 +49,7 @@ pub fn aside<T>(work: impl FnOnce() -> T) -> T {
 /// A task that tracks its cause. It must be the outermost wrapper of every task of a run.
 pub struct Caused<F> {
     work: F,
+    name: &'static str,
     last: u64,
     slot: Arc<Slot>,
     waker: Waker,
@@ -78,7 +80,12 @@ impl<F> Caused<F> {
     /// Creates a task that the running code causes.
     pub fn new(work: F) -> Caused<F> {
         let slot = Arc::new(Slot::default());
-        Caused { work, last: CURRENT.get(), waker: Waker::from(slot.clone()), slot }
+        Caused { work, name: "unnamed", last: CURRENT.get(), waker: Waker::from(slot.clone()), slot }
+    }
+
+    /// Sets the name by which the task is reported if it spins.
+    pub fn named(self, name: &'static str) -> Caused<F> {
+        Caused { name, ..self }
     }
 }
 
@@ -93,7 +100,8 @@ impl<F: Future> Future for Caused<F> {
         let woken_by = this.slot.woken_by.swap(0, Ordering::Relaxed);
         let before = CURRENT.replace(if woken_by == 0 { this.last } else { woken_by });
         // SAFETY: see above.
-        let polled = unsafe { Pin::new_unchecked(&mut this.work) }.poll(&mut Context::from_waker(&this.waker));
+        let work = unsafe { Pin::new_unchecked(&mut this.work) };
+        let polled = progress::poll(this.name, || work.poll(&mut Context::from_waker(&this.waker)));
         this.last = CURRENT.replace(before);
         polled
     }

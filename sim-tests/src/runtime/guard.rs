@@ -1,9 +1,11 @@
 use std::cell::{Cell, RefCell};
 use std::future::Future;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::Pin;
 use std::sync::Once;
 use std::task::{Context, Poll};
+
+use super::progress;
 
 /// The message and location of a panic.
 #[derive(Clone, Debug)]
@@ -37,7 +39,10 @@ fn guarded<T>(work: impl FnOnce() -> T) -> Result<T, Panicked> {
     GUARDED.set(GUARDED.get() + 1);
     let done = catch_unwind(AssertUnwindSafe(work));
     GUARDED.set(GUARDED.get() - 1);
-    done.map_err(|_| {
+    done.map_err(|payload| {
+        if progress::is_unwound(&*payload) {
+            resume_unwind(payload);
+        }
         let said = LAST_PANIC.with(|last| last.borrow_mut().take());
         Panicked(said.unwrap_or_else(|| "a panic".to_owned()))
     })

@@ -2,6 +2,7 @@
 
 pub mod cause;
 mod guard;
+pub mod progress;
 mod task;
 mod time;
 mod watch;

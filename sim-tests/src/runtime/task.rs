@@ -53,11 +53,14 @@ where
     F::Output: Send + 'static,
 {
     let guarded = Guarded::new(work);
-    JoinHandle(madsim::task::spawn(Caused::new(async move {
-        let done = guarded.await;
-        if let Err(Panicked(what)) = &done {
-            world::fatal_for_current_node(&format!("a task of the runtime panicked: {what}"));
-        }
-        done
-    })))
+    JoinHandle(madsim::task::spawn(
+        Caused::new(async move {
+            let done = guarded.await;
+            if let Err(Panicked(what)) = &done {
+                world::fatal_for_current_node(&format!("a task of the runtime panicked: {what}"));
+            }
+            done
+        })
+        .named("openraft"),
+    ))
 }

@@ -1,5 +1,6 @@
 use std::future::Future;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
+use std::panic::Location;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Wake, Waker};
@@ -8,6 +9,7 @@ use std::time::Duration;
 use madsim::time::TimeHandle;
 
 use super::cause::unprompted;
+use super::progress;
 
 /// The virtual time since the start of the simulation.
 pub fn elapsed() -> Duration {
@@ -15,25 +17,33 @@ pub fn elapsed() -> Duration {
 }
 
 /// Completes after `by`.
+#[track_caller]
 pub fn sleep(by: Duration) -> Sleep {
     sleep_until(elapsed().saturating_add(by))
 }
 
 /// Completes when [`elapsed`] reaches `deadline`.
+#[track_caller]
 pub fn sleep_until(deadline: Duration) -> Sleep {
     // The arithmetic of the timer could overflow after more than a century. No simulation lasts that long.
     let century = Duration::from_secs(100 * 365 * 86_400);
-    Sleep { deadline: deadline.min(century), alarm: None }
+    Sleep { deadline: deadline.min(century), alarm: None, place: Location::caller() }
 }
 
 /// Runs `work` for at most `patience`. `None` if it was not done in time.
-pub async fn within<T>(patience: Duration, work: impl Future<Output = T>) -> Option<T> {
-    let (mut work, mut end) = (std::pin::pin!(work), sleep(patience));
-    std::future::poll_fn(|cx| match work.as_mut().poll(cx) {
-        Poll::Ready(done) => Poll::Ready(Some(done)),
-        Poll::Pending => Pin::new(&mut end).poll(cx).map(|()| None),
-    })
-    .await
+#[track_caller]
+pub fn within<T>(patience: Duration, work: impl Future<Output = T>) -> impl Future<Output = Option<T>> {
+    let place = Location::caller();
+    async move {
+        let mut work = std::pin::pin!(work);
+        let mut end = sleep(patience);
+        end.place = place;
+        std::future::poll_fn(|cx| match work.as_mut().poll(cx) {
+            Poll::Ready(done) => Poll::Ready(Some(done)),
+            Poll::Pending => Pin::new(&mut end).poll(cx).map(|()| None),
+        })
+        .await
+    }
 }
 
 /// A sleep that sets only one timer, and has the resolution of the clock.
@@ -42,6 +52,8 @@ pub async fn within<T>(patience: Duration, work: impl Future<Output = T>) -> Opt
 pub struct Sleep {
     deadline: Duration,
     alarm: Option<Arc<Alarm>>,
+    /// Where it was created, for the report of a hang.
+    place: &'static Location<'static>,
 }
 
 #[derive(Default)]
@@ -74,6 +86,7 @@ impl Future for Sleep {
         if now >= self.deadline {
             return Poll::Ready(());
         }
+        progress::sleeps_at(self.place);
         if let Some(alarm) = &self.alarm {
             alarm.set(Some(cx.waker().clone()));
             return Poll::Pending;
@@ -112,6 +125,7 @@ impl MadInstant {
 
 impl openraft_rt::Instant for MadInstant {
     fn now() -> MadInstant {
+        progress::count_call();
         MadInstant(BEGINNING + elapsed())
     }
 

@@ -9,6 +9,7 @@
 //! - Stores that do not open, lack their last batches, or are empty. They are rebuilt from log and snapshot.
 //! - Disks: failed syncs and reads, full and slow disks, calls that hang. A node stops on an error, and works after a
 //!   restart.
+//! - Requests: one stays in the network, or its task is not scheduled, for seconds. Its response may be lost.
 //! - Clocks: offsets, drifts, jumps. No law depends on the clocks.
 //! - Members: added, removed and replaced nodes, also lost ones, and leadership transfers. The members are the
 //!   requested ones and serve requests. Removed nodes report it.
@@ -31,7 +32,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{At, Expect, Fault, NAMESPACES, STEP, Schedule, What, When, Where, Who, Workload, limits};
+use super::{At, Class, Expect, Fault, NAMESPACES, Point, STEP, Schedule, What, When, Where, Who, Workload, limits};
 use crate::workload::kind_named;
 
 /// The maximum duration of the faults, in milliseconds.
@@ -88,8 +89,8 @@ fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {
     }
     match &fault.when {
         When::At(at) if at.nth == 0 => return Err("calls are counted from 1".to_owned()),
-        When::At(At { during: Some(kind), .. }) if kind != STEP && kind_named(kind).is_none() => {
-            return Err(format!("{kind:?} is neither {STEP:?} nor a kind of request"));
+        When::At(At { during: Some(kind), point, .. }) if !can_be_during(*point, kind) => {
+            return Err(format!("{kind:?} is no kind of request or step that reaches {point:?}"));
         }
         When::At(at) => {
             if let Where::Node(node) = at.node {
@@ -120,10 +121,16 @@ fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {
         What::PutBack if schedule.knobs.upgrade_after_ms < Some(schedule.disturbed_ms) => {
             Err("the old version cannot read what the upgraded cluster writes".to_owned())
         }
+        What::Rare(rare) => rare.check(&fault.when),
         What::RollingRestart { every_ms: 0, .. } => Err("restarts one after another take their time".to_owned()),
         What::ClockDrift { ppm } if !(-500_000..=500_000).contains(&ppm) => Err(format!("a drift of {ppm} ppm")),
         _ => Ok(()),
     }
+}
+
+fn can_be_during(point: Point, name: &str) -> bool {
+    let is_class = Class::ALL.iter().any(|class| class.name() == name);
+    kind_named(name).is_some() || if Point::OF_FLIGHTS.contains(&point) { is_class } else { name == STEP }
 }
 
 /// Permanent faults may affect only a minority of the nodes.
@@ -257,7 +264,7 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Damaged, Operation, Point, Whose, generate};
+    use super::super::{Damaged, Operation, Whose, generate};
     use super::*;
 
     fn with(faults: Vec<Fault>) -> Schedule {

@@ -1,6 +1,6 @@
 use serde::{Deserialize, Serialize};
 
-use super::Point;
+use super::{Point, Rare};
 
 /// A fault, or an action of an operator.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -44,6 +44,7 @@ pub struct At {
     pub nth: u64,
     pub from_ms: u64,
     /// Calls count only once the next operation of this kind has begun, or with `step` the next step of an operator.
+    /// At the points of requests, only the requests of this kind or [class](super::Class) count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub during: Option<String>,
 }
@@ -191,6 +192,8 @@ pub enum What {
     Upgrade,
     /// The process crashes, and restarts with the old version.
     PutBack,
+    /// The request at whose call the fault starts has a rare outcome. The fault ends with that.
+    Rare(Rare),
     /// An operator starts these spare nodes without data and adds them, with retries until the end of the fault.
     AddMember,
     /// An operator removes these nodes from the cluster.
@@ -248,7 +251,7 @@ fn is_false(flag: &bool) -> bool {
 
 impl What {
     /// The number of names.
-    pub const KINDS: usize = 46;
+    pub const KINDS: usize = 53;
 
     /// The name of the kind, for the summary.
     pub fn name(&self) -> &'static str {
@@ -293,6 +296,7 @@ impl What {
             What::NewUrl => "URL of a member moved",
             What::Upgrade => "node upgraded",
             What::PutBack => "old version put back",
+            What::Rare(rare) => rare.name(),
             What::AddMember => "member added",
             What::RemoveMember => "member removed",
             What::ReplaceMember { lost: false, .. } => "member replaced",

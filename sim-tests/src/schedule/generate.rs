@@ -5,8 +5,8 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
 use super::{
-    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, Share, VERSION, What, When,
-    Where, Who, Whose, Workload, dense, draw, drill, limits, members, theme,
+    At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Schedule, Share, Theme, VERSION, What,
+    When, Where, Who, Whose, Workload, dense, draw, drill, limits, members, rare, theme,
 };
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -130,6 +130,12 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
     if !is_long {
         dense::condense(&mut schedule, &mut stream(seed, "schedule/dense"));
     }
+    let mut rng = stream(seed, "schedule/rare");
+    if schedule.theme != Some(Theme::LargeValues) {
+        for _ in 0..*pick(&mut rng, if is_long { &[0, 1, 2, 4] } else { &[0, 1, 1, 1, 2] }) {
+            rare::replace_fault(&mut schedule, &mut rng);
+        }
+    }
     if has(Feature::Drill) {
         drill::add(&mut schedule);
     }
@@ -185,6 +191,7 @@ fn knobs(rng: &mut StdRng, outage: bool) -> Knobs {
         upgrade_after_ms: None,
         silent_at_start: None,
         memory_bytes: rng.random_bool(0.08).then_some(3_000),
+        write_timeout_ms: None,
         limits: BTreeMap::new(),
     }
 }

@@ -73,6 +73,7 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("http::cache::BYTES_MAX", &[0, 4_000, 20_000]),
     ("raft::read_index::BUSY_READERS", &[1, 2]),
     ("apply::usage::CHANGES_SINCE_COUNT_MAX", &[0, 2]),
+    ("node::retention::CHECK_INTERVAL", &[200]),
 ];
 
 /// Low values for the limits of reviews and environments.

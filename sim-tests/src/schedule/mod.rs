@@ -21,6 +21,7 @@ pub mod limits;
 mod liveness;
 mod members;
 mod point;
+mod rare;
 #[cfg(test)]
 mod tests;
 mod theme;
@@ -42,6 +43,7 @@ pub use generate::{generate, generate_with};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
 pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
+pub use rare::{Class, Milestone, Rare};
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
 pub use vary::vary;
@@ -141,6 +143,9 @@ pub struct Knobs {
     /// `storage.memoryBytes`, if it is lower than the usual megabyte.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
+    /// `requests.writeTimeout`, if it is shorter than the usual 5 s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub write_timeout_ms: Option<u64>,
     /// Low values for limits that only large loads reach. See `confman::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,

@@ -116,13 +116,28 @@ points! {
     BeforeReplicaRecord,
     /// The record of a replica was replaced, but this is not durable yet.
     AfterReplicaRecord,
+    /// A client has sent a request to a node, which does not have it yet.
+    RequestSent,
+    /// The task that serves a request has to wait.
+    RequestWaits,
+    /// A part of a response or of a stream was sent, and more may follow.
+    PartSent,
+    /// A leader of any group is about to send a new entry of a request that waits.
+    EntrySent,
+    /// The same, if the request has had an entry before, or if an earlier write of its operation has succeeded.
+    LaterEntrySent,
 }
 
 impl Point {
     /// The points of a cluster with one group.
     pub const ALL: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).0;
     /// The points of splits and moves.
-    pub const OF_GROUPS: &'static [Point] = Point::EVERY.split_at(Point::CopyBegan as usize).1;
+    pub const OF_GROUPS: &'static [Point] =
+        Point::EVERY.split_at(Point::RequestSent as usize).0.split_at(Point::CopyBegan as usize).1;
+    /// The points that one request of the workload reaches.
+    pub const OF_FLIGHTS: &'static [Point] = Point::EVERY.split_at(Point::RequestSent as usize).1;
+    /// Those of them at which the request has a log entry.
+    pub const OF_ENTRIES: &'static [Point] = &[Point::EntrySent, Point::LaterEntrySent];
     /// Those on the way of a request.
     pub(super) const OF_REQUESTS: &'static [Point] = &[
         Point::BeforeAppend,

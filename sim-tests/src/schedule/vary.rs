@@ -6,7 +6,7 @@ use rand::rngs::StdRng;
 use rand::seq::{IndexedMutRandom, IteratorRandom};
 
 use super::generate::{fit, pick};
-use super::{Fault, Feature, Schedule, When, check, dense, draw};
+use super::{Fault, Feature, Schedule, When, check, dense, draw, rare};
 
 /// Including the steps of operators. More would make a long disaster of it.
 const FAULTS_MAX: usize = 10;
@@ -33,7 +33,7 @@ fn change(schedule: &mut Schedule, other: &Schedule, rng: &mut StdRng) {
     let is_free = |fault: &Fault| !fault.what.is_of_operator() && fault.what.damages().is_none();
     let any_fault = (0..schedule.faults.len()).filter(|n| is_free(&schedule.faults[*n])).choose(rng);
     let (workload, knobs) = (&mut schedule.workload, &mut schedule.knobs);
-    match (rng.random_range(0..14), any_fault) {
+    match (rng.random_range(0..16), any_fault) {
         (0, Some(n)) => drop(schedule.faults.remove(n)),
         (1, Some(n)) => {
             let fault = &mut schedule.faults[n];
@@ -62,6 +62,8 @@ fn change(schedule: &mut Schedule, other: &Schedule, rng: &mut StdRng) {
             feature if feature.is_in(schedule) => {}
             feature => feature.add_to(schedule, rng),
         },
+        (12, _) => rare::replace_fault(schedule, rng),
+        (13, _) => rare::add(schedule, rng),
         _ => dense::add_aimed(schedule, rng),
     }
 }

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Schedule,
-    What, When, Where, Who, Workload,
+    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Rare,
+    Schedule, What, When, Where, Who, Workload,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -271,6 +271,10 @@ fn simpler_fault(fault: &Fault, nodes: u64) -> Vec<Fault> {
         _ => Vec::new(),
     };
     simpler.extend(whom.into_iter().map(|who| Fault { who, ..fault.clone() }));
+    if let What::Rare(Rare::Held { until, requests: requests @ 2.. }) = fault.what {
+        let fewer = |requests| Fault { what: What::Rare(Rare::Held { until, requests }), ..fault.clone() };
+        simpler.extend((1..requests).map(fewer));
+    }
     match fault.for_ms {
         None => simpler.push(Fault { for_ms: Some(1_000), ..fault.clone() }),
         Some(for_ms) => {
@@ -295,6 +299,7 @@ fn usual_knobs() -> Knobs {
         upgrade_after_ms: None,
         silent_at_start: None,
         memory_bytes: None,
+        write_timeout_ms: None,
         limits: BTreeMap::new(),
     }
 }
@@ -302,7 +307,8 @@ fn usual_knobs() -> Knobs {
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
     let usual = usual_knobs();
-    let steps: [&dyn Fn(&mut Schedule); 16] = [
+    let steps: [&dyn Fn(&mut Schedule); 17] = [
+        &|to| to.knobs.write_timeout_ms = None,
         &|schedule| schedule.knobs.memory_bytes = None,
         &|to| to.knobs.silent_at_start = None,
         &|to| (to.knobs.heartbeat_ms, to.knobs.election_timeout_ms) = (usual.heartbeat_ms, usual.election_timeout_ms),

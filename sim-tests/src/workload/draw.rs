@@ -10,7 +10,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::Value;
 
-use super::{Memory, PLAN, Session, kind_named};
+use super::{AGAIN, Memory, PLAN, Session, kind_named};
 use crate::clients::Plain;
 use crate::cluster::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -57,6 +57,10 @@ pub(super) fn escaped(name: &str) -> String {
 impl Draw<'_> {
     /// A request of this kind, or an earlier one again.
     pub fn request(&mut self, kind: &str) -> Drawn {
+        let is_named = |write: &&Drawn| kind == AGAIN && write.idempotency_key.as_ref() == Some(&self.name.1);
+        if let Some(write) = self.memory.repeatable.iter().find(is_named) {
+            return write.clone();
+        }
         self.prefer_reviewed_key();
         let is_usual = !["consulSet", "consulDelete", "spring", PLAN].contains(&kind);
         if is_usual {

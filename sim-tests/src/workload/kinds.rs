@@ -14,6 +14,10 @@ pub type Kind = (&'static str, u32, fn(&mut Draw<'_>) -> Plain);
 
 pub const WATCH: &str = "watch";
 pub const PLAN: &str = "plan";
+/// Repeats the write of the operation whose ID is its key. If that had no idempotency key, it reads its audit events.
+pub const AGAIN: &str = "again";
+/// Only looks have these kinds.
+const LOOK_KINDS: &[Kind] = &[(AGAIN, 0, |d| Plain::get(d.of("audit")))];
 
 pub const KINDS: &[Kind] = &[
     ("set", 16, |d| {
@@ -144,7 +148,7 @@ pub const PLAN_KINDS: &[Kind] = &[(PLAN, 3, |d| {
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
-    all.into_iter().flatten().find(|kind| kind.0 == name)
+    all.into_iter().flatten().chain(LOOK_KINDS).find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {

@@ -15,7 +15,7 @@ mod tests;
 
 pub use draw::{Draw, Drawn, key_name};
 pub use environments::{PARENT_KINDS, SECRET_KINDS};
-pub use kinds::{KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
+pub use kinds::{AGAIN, KINDS, Kind, PLAN, PLAN_KINDS, WATCH, kind_named};
 pub use memory::{Memory, Session};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};

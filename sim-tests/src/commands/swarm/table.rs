@@ -50,6 +50,14 @@ fn write(text: &mut String, tally: &Tally, took: Duration, all_cold: bool) -> st
     right.extend(cells(&tally.faults));
     columns(text, &left, &right)?;
     covered(text, "points warm", tally.coverage.len(), &tally.cold(), all_cold)?;
+    if !tally.rare.is_empty() {
+        let had = tally.rare.values().filter(|seeds| **seeds > 0).count();
+        writeln!(text, "  coverage   {had} of {} rare outcomes, in so many seeds:", tally.rare.len())?;
+        for (name, seeds) in &tally.rare {
+            let seeds = if *seeds == 0 { "never".to_owned() } else { grouped(*seeds) };
+            writeln!(text, "    {seeds:>5}    {name}")?;
+        }
+    }
     if !tally.statements.is_empty() {
         covered(text, "log statements reached", tally.statements.len(), &tally.unreached(), all_cold)?;
     }

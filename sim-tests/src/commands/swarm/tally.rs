@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use super::pairs;
 use crate::commands::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
-use crate::coverage::Point;
 use crate::coverage::sites::Site;
+use crate::coverage::{Point, rare};
 
 /// The prefixes of the counts of client operations.
 const OPERATIONS: [&str; 2] = ["writes ", "reads "];
@@ -26,6 +26,8 @@ pub struct Tally {
     pub others: BTreeMap<String, u64>,
     /// The number of times each coverage point was reached. 0 if it never was.
     pub coverage: BTreeMap<String, u64>,
+    /// The number of seeds that had each rare outcome.
+    pub rare: BTreeMap<String, u64>,
     /// The number of seeds that reached each log statement of the product.
     pub statements: BTreeMap<String, u64>,
     /// The pairs that no run has had, and the number of all pairs.
@@ -62,11 +64,13 @@ impl Tally {
         Tally { coverage, ..Tally::default() }
     }
 
-    /// Creates a tally that also counts which of these log statements were reached, and which pairs have met.
+    /// Creates a tally that also counts which of these log statements were reached, which pairs have met, and
+    /// the rare outcomes.
     pub fn of_source(sites: BTreeMap<Site, String>) -> Tally {
         let statements = sites.values().map(|says| (says.clone(), 0)).collect();
         let never_met = pairs::all();
-        Tally { sites, statements, pairs: never_met.len(), never_met, ..Tally::new() }
+        let rare = rare::names().map(|name| (name.to_owned(), 0)).collect();
+        Tally { sites, statements, rare, pairs: never_met.len(), never_met, ..Tally::new() }
     }
 
     pub fn add(&mut self, summary: &Summary) {
@@ -81,6 +85,7 @@ impl Tally {
         for (what, count) in &summary.counts {
             let operation = OPERATIONS.iter().any(|begins| what.starts_with(begins));
             let counts = if operation { &mut self.operations } else { &mut self.others };
+            let counts = if self.rare.contains_key(what) { &mut self.rare } else { counts };
             *counts.entry(what.clone()).or_default() += count;
         }
         for (what, count) in &summary.faults {

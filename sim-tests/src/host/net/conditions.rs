@@ -1,8 +1,11 @@
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
+use confman::peer::{FrameKind, FrameRole};
 use serde::{Deserialize, Serialize};
 
 use super::Place;
+use crate::host::points::has_role;
 
 /// The normal conditions of the network in a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -59,6 +62,31 @@ pub enum Effect {
     Thin { kbit_per_s: u64 },
     /// Large packets are dropped. So a connection delivers nothing from its first large frame on.
     Stall,
+    /// These frames are lost.
+    Loses(Frames),
+    /// These frames arrive only after the disturbance. Others overtake them.
+    Holds(Frames),
+}
+
+/// Some of the requests between nodes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Frames {
+    Requests,
+    /// Entries and heartbeats.
+    Appends,
+    /// What a node asks on behalf of its clients: forwarded writes, read indexes, and questions to groups.
+    Questions,
+}
+
+impl Frames {
+    fn has(self, frame: &Bytes) -> bool {
+        let kinds: &[FrameKind] = match self {
+            Frames::Requests => &FrameKind::ALL,
+            Frames::Appends => &[FrameKind::Append],
+            Frames::Questions => &[FrameKind::Forward, FrameKind::ReadIndex, FrameKind::Group],
+        };
+        has_role(frame, FrameRole::Request) && kinds.iter().any(|kind| frame.get(1) == Some(&(*kind as u8)))
+    }
 }
 
 /// The conditions that apply to a message.
@@ -72,9 +100,20 @@ pub struct Conditions {
     pub kbit_per_s: Option<u64>,
     pub stalls: bool,
     pub delay_us: (u64, u64),
+    /// The frames that are cut off although the link is not, each with whether they are held.
+    selected: Vec<(Frames, bool)>,
 }
 
 impl Conditions {
+    /// The conditions for one frame.
+    pub(super) fn of_frame(mut self, frame: &Bytes) -> Conditions {
+        for (_, holds) in self.selected.iter().filter(|(frames, _)| frames.has(frame)) {
+            self.cut = true;
+            self.holds &= holds;
+        }
+        self
+    }
+
     pub(super) fn of<'a>(
         settings: &NetSettings,
         disturbances: impl Iterator<Item = &'a Disturbance>,
@@ -90,6 +129,7 @@ impl Conditions {
             kbit_per_s: None,
             stalls: false,
             delay_us: settings.delay_us,
+            selected: Vec::new(),
         };
         for disturbance in disturbances.filter(|d| d.from.contains(&from) && d.to.contains(&to)) {
             match disturbance.effect {
@@ -104,6 +144,8 @@ impl Conditions {
                 Effect::Latency(us) => all.delay_us = (all.delay_us.0 + us, all.delay_us.1 + us),
                 Effect::Thin { kbit_per_s } => all.kbit_per_s = all.kbit_per_s.into_iter().chain([kbit_per_s]).min(),
                 Effect::Stall => all.stalls = true,
+                Effect::Loses(frames) => all.selected.push((frames, false)),
+                Effect::Holds(frames) => all.selected.push((frames, true)),
             }
         }
         all
@@ -121,5 +163,18 @@ mod tests {
         let meets = |from, to| Conditions::of(&NetSettings::default(), all.iter(), from, to).cut;
         assert!(meets(1, 2) && meets(1, 3));
         assert!(!meets(2, 1) && !meets(3, 1) && !meets(2, 3));
+    }
+
+    #[test]
+    fn only_the_selected_requests_are_held() {
+        let all = [Disturbance { from: [1].into(), to: [2].into(), effect: Effect::Holds(Frames::Questions) }];
+        let is_held = |kind: FrameKind, role: FrameRole| {
+            let frame = Bytes::from(vec![1, kind as u8, role as u8]);
+            let conditions = Conditions::of(&NetSettings::default(), all.iter(), 1, 2).of_frame(&frame);
+            conditions.cut && conditions.holds
+        };
+        assert!(is_held(FrameKind::Forward, FrameRole::Request));
+        assert!(!is_held(FrameKind::Forward, FrameRole::Response));
+        assert!(!is_held(FrameKind::Append, FrameRole::Request));
     }
 }

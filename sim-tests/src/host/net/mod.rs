@@ -16,7 +16,8 @@ use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-pub use conditions::{Conditions, Disturbance, Effect, NetSettings};
+pub use conditions::{Conditions, Disturbance, Effect, Frames, NetSettings};
+use confman::base::LogId;
 use confman::host::{BoxFuture, Link, PeerNet};
 pub use disturbed::Disturbed;
 pub use losses::{Losses, Lost};
@@ -47,6 +48,11 @@ pub trait FrameTap: Send + Sync {
     /// The most important content of a frame, for the trace. Empty for frames that only have a kind.
     fn says(&self, _frame: &Bytes) -> String {
         String::new()
+    }
+
+    /// The log entries in a frame that have a request, each with the ID of that request.
+    fn entries(&self, _frame: &Bytes) -> Vec<(LogId, String)> {
+        Vec::new()
     }
 
     /// A frame arrives.
@@ -271,6 +277,11 @@ impl Net {
     fn says(&self, frame: &Bytes) -> String {
         let tap = self.lock().tap.clone();
         tap.map_or_else(String::new, |tap| tap.says(frame))
+    }
+
+    fn entries(&self, frame: &Bytes) -> Vec<(LogId, String)> {
+        let tap = self.lock().tap.clone();
+        tap.map_or_else(Vec::new, |tap| tap.entries(frame))
     }
 
     fn tap_sent(&self, link: u64, from: Place, to: Place, frame: &Bytes) -> Option<schedule::Point> {

@@ -20,6 +20,7 @@ impl DurableState {
     }
 
     fn commit_told(&mut self, node: u64, term: u64, id: LogId) -> Judged {
+        self.fates.leads(node, term);
         self.committed(node, term, id)
     }
 }

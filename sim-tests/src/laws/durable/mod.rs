@@ -7,6 +7,7 @@
 //! | `members.rs` | the voters in the durable logs |
 //! | `frames.rs` | votes, acknowledgments and commits in the frames between nodes |
 //! | `order.rs` | the committed writes, for the model |
+//! | `fates.rs` | what has become of each entry, for the coverage of rare outcomes |
 //! | the others | one law each |
 //!
 //! Durable data is synced data: the content at the last sync that took effect, in files whose folder was synced. The
@@ -16,6 +17,7 @@ mod appends;
 mod applied;
 mod completeness;
 mod elected;
+mod fates;
 mod forward;
 pub mod frames;
 mod kept;
@@ -35,6 +37,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
+pub use fates::Fate;
 use log::Event;
 use machine::Machine;
 
@@ -117,6 +120,7 @@ pub struct DurableState {
     caught_up: promotion::CaughtUp,
     matching: matching::LogMatching,
     pub(super) order: order::Order,
+    fates: fates::Fates,
     quorum: quorum::CommittedOnQuorum,
     completeness: completeness::LeaderCompleteness,
 }
@@ -139,6 +143,7 @@ impl DurableState {
             }
             self.matching.observe(node, event).map_err(|what| (matching::NAME, what))?;
             self.order.observe(event);
+            self.fates.observe(elapsed(), node, event);
             votes::observe(node, event).map_err(|what| (votes::NAME, what))?;
             forward::observe(node, event).map_err(|what| (forward::NAME, what))?;
             forward::has_entry(node, event, &self.machines[&node]).map_err(|what| (forward::AHEAD, what))?;

@@ -110,6 +110,7 @@ impl Drill {
             upgrade_after_ms: None,
             silent_at_start: None,
             memory_bytes: Some(64 << 20),
+            write_timeout_ms: None,
             limits: Default::default(),
         };
         let schedule = Schedule { seed, nodes, spares: SPARES, knobs, groups: None, ..course.schedule.clone() };

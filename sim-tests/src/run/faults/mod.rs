@@ -3,7 +3,9 @@
 //! All effects of a fault are recorded under its ID and removed under it. So if two faults overlap, the end of one
 //! does not affect the other.
 
+mod milestones;
 mod network;
+mod rare;
 mod scripts;
 mod strike;
 
@@ -21,7 +23,7 @@ use crate::laws::members::Asked;
 use crate::run::operator::{Backup, Operator};
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, sleep_until};
-use crate::schedule::{Fault, Schedule, When, Who};
+use crate::schedule::{Fault, Point, Schedule, What, When, Who};
 use crate::trace::Member;
 use crate::world::{Stop, World};
 
@@ -97,14 +99,20 @@ impl Faults {
                 let (When::AtMs(from_ms) | When::At(crate::schedule::At { from_ms, .. })) = &fault.when;
                 sleep_until(began + Duration::from_millis(*from_ms)).await;
                 match fault.when.clone() {
-                    When::AtMs(_) => all.strike(&fault, None),
+                    When::AtMs(_) => all.strike(&fault, None, None),
+                    When::At(at) if Point::OF_FLIGHTS.contains(&at.point) => {
+                        let striking = all.clone();
+                        let strike = Box::new(move |there, flight| striking.strike(&fault, Some(there), Some(flight)));
+                        let number = all.world().points.arm_for_request(&at, strike);
+                        all.state().armed.insert(id, number);
+                    }
                     When::At(at) => {
                         if let Some(kind) = at.during {
                             // The sender is dropped only with the world.
                             let _ = all.world().points.next_operation(kind).await;
                         }
                         let striking = all.clone();
-                        let strike = Box::new(move |there| striking.strike(&fault, Some(there)));
+                        let strike = Box::new(move |there| striking.strike(&fault, Some(there), None));
                         let number = all.world().points.arm(at.point, at.node, at.nth, strike);
                         all.state().armed.insert(id, number);
                     }
@@ -114,9 +122,19 @@ impl Faults {
         faults
     }
 
-    /// Ends all temporary faults, and starts every node that is down.
+    /// Ends all temporary faults, and starts every node that is down. Requests stay held while the operators finish.
     pub fn heal(&self) {
-        self.end_all(|fault| fault.for_ms.is_some());
+        self.end_all(|fault| match fault.what {
+            What::Rare(rare) => !rare.outlasts_faults(),
+            _ => fault.for_ms.is_some(),
+        });
+    }
+
+    /// Ends the faults that still hold requests.
+    pub fn release_requests(&self) {
+        for fault in self.0.faults.iter().filter(|fault| matches!(fault.what, What::Rare(_))) {
+            self.abort(fault.id);
+        }
     }
 
     /// Ends all faults, including the permanent ones.
@@ -157,12 +175,17 @@ impl Faults {
                 self.state().over.insert(fault.id);
             }
             if !has_struck || which(fault) {
-                let running = self.state().running.remove(&fault.id);
-                running.into_iter().flatten().for_each(|task| task.abort());
-                self.end(fault.id);
+                self.abort(fault.id);
             }
         }
         self.0.cluster.start_all();
+    }
+
+    /// Stops the tasks of a fault, and ends it.
+    fn abort(&self, fault: u64) {
+        let running = self.state().running.remove(&fault);
+        running.into_iter().flatten().for_each(|task| task.abort());
+        self.end(fault);
     }
 
     fn world(&self) -> &Arc<World> {
@@ -205,10 +228,9 @@ impl Faults {
         if !self.state().over.insert(fault) {
             return;
         }
-        let disturbances = self.state().disturbances.remove(&fault).unwrap_or_default();
-        for number in disturbances {
-            self.world().net.calm(number);
-        }
+        self.calm(fault);
+        let struck = self.state().struck.get(&fault).cloned().unwrap_or_default();
+        self.world().flights.end(fault, &struck);
         for node in self.world().nodes() {
             self.world().disk(node).mend(fault);
             self.world().clock(node).mend(fault);

@@ -24,6 +24,14 @@ impl Faults {
         number
     }
 
+    /// Ends all disturbances of the network by a fault.
+    pub(super) fn calm(&self, fault: u64) {
+        let disturbances = self.state().disturbances.remove(&fault).unwrap_or_default();
+        for number in disturbances {
+            self.world().net.calm(number);
+        }
+    }
+
     /// Partitions a node from all others.
     pub(super) fn cut_off(&self, node: u64, holds: bool) -> [Disturbance; 2] {
         let others = self.nodes().into_iter().filter(|other| *other != node).collect();

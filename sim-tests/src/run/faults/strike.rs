@@ -1,8 +1,10 @@
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::Faults;
 use crate::coverage::FaultSpan;
 use crate::host::files::{DiskFault, How};
+use crate::host::flights::Flight;
 use crate::runtime::cause::unprompted;
 use crate::runtime::sleep;
 use crate::schedule::{Damaged, Fault, What, When};
@@ -14,11 +16,11 @@ use crate::world::Stop;
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
 impl Faults {
-    /// Starts a fault, possibly during a call of the node `there`. Longer parts run in tasks of their own.
-    pub(super) fn strike(&self, fault: &Fault, there: Option<u64>) {
+    /// Starts a fault, possibly during a call of the node `there` for a request. Longer parts run in tasks of their own.
+    pub(super) fn strike(&self, fault: &Fault, there: Option<u64>, flight: Option<Arc<Flight>>) {
         unprompted(|| {
             let struck = self.struck(&fault.who, there);
-            self.announce(fault, &struck);
+            self.announce(fault, &struck, flight.as_deref());
             let mut played = self.0.played.lock().expect("no panic under this lock");
             played.faults.insert(fault.id);
             played.spans.push(FaultSpan::from_now(fault));
@@ -29,7 +31,9 @@ impl Faults {
                 self.begin_on(fault, *node);
             }
             self.begin_between(fault, &struck);
-            if !self.begin_script(fault, &struck)
+            if let (What::Rare(rare), Some(there), Some(flight)) = (&fault.what, there, flight) {
+                self.begin_rare(fault, *rare, there, flight);
+            } else if !self.begin_script(fault, &struck)
                 && !fault.what.is_instant()
                 && let Some(for_ms) = fault.for_ms
             {
@@ -42,7 +46,7 @@ impl Faults {
         });
     }
 
-    fn announce(&self, fault: &Fault, struck: &[u64]) {
+    fn announce(&self, fault: &Fault, struck: &[u64], flight: Option<&Flight>) {
         let trace = &self.world().trace;
         trace.count(fault.what.name());
         let mut members = vec![
@@ -55,7 +59,8 @@ impl Faults {
             trace.count("faults at a point");
             members.push(("at", Member::Text(at.point.name())));
         }
-        trace.of_run("fault", &members, format_args!("{:?}", fault.what));
+        let aim = flight.map(|it| format!(", at the {} {} of node {}", it.class.name(), it.id, it.node));
+        trace.of_run("fault", &members, format_args!("{:?}{}", fault.what, aim.unwrap_or_default()));
     }
 
     /// Applies the effect of a fault to a single node.
@@ -95,7 +100,7 @@ impl Faults {
             What::ReplaceMember { lost: true, .. } => self.0.cluster.lose(node),
             // These faults have scripts, or affect the network.
             What::AddMember | What::RemoveMember | What::ReplaceMember { lost: false, .. } => {}
-            What::TransferLeader | What::Restore { .. } => {}
+            What::TransferLeader | What::Restore { .. } | What::Rare(_) => {}
             What::RollingRestart { .. } | What::SlowNode { .. } | What::VoterPowerLoss | What::Swizzle { .. } => {}
             What::Cut { .. } | What::CutOutward { .. } | What::CutInward { .. } | What::Bridge { .. } => {}
             What::LeftBehind { paused: false, .. } => {}

@@ -66,9 +66,10 @@ impl LinkSender for PipeSender {
                 self.pipe.room(net, frame.len() as u64).await?;
                 if let Some(point) = points::before_frame(&frame) {
                     process.reach(point);
-                    if !process.is_alive() {
-                        return Err(io::Error::other("this process is dead"));
-                    }
+                }
+                process.sends_entries(|| net.entries(&frame));
+                if !process.is_alive() {
+                    return Err(io::Error::other("this process is dead"));
                 }
                 let sum = xxhash_rust::xxh3::xxh3_64(&frame) as u32;
                 let point = points::of_frame(&frame, true);

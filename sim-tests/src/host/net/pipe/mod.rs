@@ -185,7 +185,10 @@ impl Pipe {
         if is_dead {
             return self.note("lost", &item, Some("cut"));
         }
-        let conditions = net.conditions(from, to);
+        let conditions = match &item {
+            Item::Frame(message) => net.conditions(from, to).of_frame(&message.frame),
+            Item::Close | Item::Reset => net.conditions(from, to),
+        };
         if conditions.cut {
             if conditions.holds {
                 self.note("held", &item, None);

@@ -1,0 +1,242 @@
+//! The faults that are aimed at a request, and produce a rare outcome of it.
+//!
+//! Each one ends when the reports of the nodes show its outcome, or when its time is over.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use confman::base::{GroupId, LogId};
+use rand::RngExt;
+
+use super::Faults;
+use super::milestones::Baseline;
+use crate::host::flights::Flight;
+use crate::host::net::{Disturbance, Effect, Frames, Place};
+use crate::run::leaders::{claims, head, voters};
+use crate::runtime::{elapsed, sleep};
+use crate::schedule::{At, Fault, Milestone, Point, Rare, When};
+use crate::seed::stream;
+use crate::world::Stop;
+
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// A client waits this long after the end of a fault that is aimed at its request.
+const GRACE: Duration = Duration::from_secs(1);
+/// The time in which a leader has sent an entry to all its followers.
+const SENT_WITHIN: Duration = Duration::from_millis(20);
+/// A fault acts up to this long after an event, which some nodes learn later than others.
+const LATE_MS_MAX: u64 = 100;
+
+const CUT: Effect = Effect::Cut { holds: false };
+
+/// A running fault.
+struct Script {
+    faults: Faults,
+    id: u64,
+    flight: Arc<Flight>,
+    /// The node at which the fault has started. For an entry, it is the leader of its group.
+    there: u64,
+    deadline: Duration,
+}
+
+impl Faults {
+    /// Starts a fault in a call of the node `there`. The first effect is immediate, before that call continues.
+    pub(super) fn begin_rare(&self, fault: &Fault, rare: Rare, there: u64, flight: Arc<Flight>) {
+        let deadline = elapsed() + Duration::from_millis(fault.for_ms.unwrap_or(0));
+        self.world().flights.aim(fault.id, &flight, deadline + GRACE);
+        let script = Script { faults: self.clone(), id: fault.id, flight, there, deadline };
+        match rare {
+            Rare::LostResponse => script.loses_response(),
+            Rare::Timeout => script.times_out(),
+            Rare::LostLeaders => script.loses_leaders(),
+            Rare::Discarded => script.discards(),
+            Rare::DiscardedAndCommitted => script.discards_and_commits(),
+            Rare::Held { until, requests } => {
+                if let When::At(at) = &fault.when {
+                    (1..requests).for_each(|nth| script.holds_another(&At { nth, ..at.clone() }));
+                }
+                script.flight.hold(fault.id);
+                script.lets_pass(until);
+            }
+            Rare::HeldForwards { until } => {
+                let node = script.flight.node;
+                script.disturb(&[node], &script.others(&[node]), Effect::Holds(Frames::Questions));
+                script.lets_pass(until);
+            }
+        }
+    }
+}
+
+impl Script {
+    /// Runs the rest of the fault in a task, and then ends it.
+    fn then<F: Future<Output = ()> + Send + 'static>(self, rest: impl FnOnce(Script) -> F) {
+        let faults = self.faults.clone();
+        let id = self.id;
+        let rest = rest(self);
+        faults.clone().run(id, async move {
+            rest.await;
+            faults.end(id);
+        });
+    }
+
+    /// Waits until a condition holds. Returns `false` if the time of the fault is over before that.
+    async fn until(&self, holds: impl Fn() -> bool) -> bool {
+        while !holds() {
+            if elapsed() >= self.deadline {
+                return false;
+            }
+            sleep(LOOK_EVERY).await;
+        }
+        true
+    }
+
+    async fn lingers(&self) {
+        let mut rng = stream(self.faults.0.seed, &format!("fault/{}", self.id));
+        sleep(Duration::from_millis(rng.random_range(0..LATE_MS_MAX))).await;
+    }
+
+    async fn until_response(&self) {
+        self.until(|| self.flight.progress().ended.is_some()).await;
+    }
+
+    fn others(&self, these: &[Place]) -> Vec<Place> {
+        self.faults.world().nodes().into_iter().filter(|node| !these.contains(node)).collect()
+    }
+
+    fn disturb(&self, from: &[Place], to: &[Place], effect: Effect) {
+        let places = |places: &[Place]| BTreeSet::from_iter(places.iter().copied());
+        self.faults.disturb(self.id, Disturbance { from: places(from), to: places(to), effect });
+    }
+
+    fn partition(&self, these: &[Place], those: &[Place]) {
+        self.disturb(these, those, CUT);
+        self.disturb(those, these, CUT);
+    }
+
+    /// The entry at which the fault has started.
+    fn entry(&self) -> LogId {
+        *self.flight.progress().entries.last().expect("a schedule starts this fault only at an entry")
+    }
+
+    /// The leader of a group, if its term is later than this one.
+    fn leader_after(&self, group: GroupId, term: u64) -> Option<(u64, u64)> {
+        claims(&self.faults.0.cluster, group).filter(|(own, _)| *own > term)
+    }
+
+    fn loses_response(self) {
+        self.flight.lose_response();
+        self.then(|script| async move { script.until_response().await });
+    }
+
+    fn times_out(self) {
+        let node = self.flight.node;
+        self.disturb(&self.others(&[node]), &[node], Effect::Cut { holds: true });
+        self.then(|script| async move { script.until_response().await });
+    }
+
+    fn loses_leaders(self) {
+        let entry = self.entry();
+        let first = self.there;
+        self.disturb(&self.others(&[first]), &[first], CUT);
+        self.then(move |script| async move {
+            sleep(SENT_WITHIN).await;
+            script.partition(&[first], &script.others(&[first]));
+            let next = || script.leader_after(entry.group(), entry.term.0);
+            script.until(|| next().is_some()).await;
+            let Some((_, second)) = next() else { return };
+            script.lingers().await;
+            if second == script.flight.node {
+                // A crash would end the request too.
+                script.partition(&[second], &script.others(&[second]));
+            } else {
+                script.faults.take_down(script.id, second, Stop::Crash);
+            }
+            script.until_response().await;
+        });
+    }
+
+    fn discards(self) {
+        let entry = self.entry();
+        self.disturb(&[self.there], &self.others(&[self.there]), CUT);
+        self.then(move |script| async move {
+            script.until(|| head(&script.faults.0.cluster, entry.group()).term > entry.term).await;
+            script.faults.calm(script.id);
+            script.until_response().await;
+        });
+    }
+
+    fn discards_and_commits(self) {
+        let entry = self.entry();
+        let leader = self.there;
+        let mut followers = voters(&self.faults.0.cluster, entry.group());
+        followers.remove(&leader);
+        match followers.first() {
+            Some(keeper) if followers.len() >= 4 => self.truncates_and_commits(entry, *keeper),
+            _ => {
+                self.disturb(&self.others(&[leader]), &[leader], CUT);
+                self.then(move |script| async move {
+                    sleep(SENT_WITHIN).await;
+                    script.sends_snapshot(leader, entry.group()).await;
+                    script.until_response().await;
+                });
+            }
+        }
+    }
+
+    /// Only `keeper` gets the entry. The rest elect a second leader, whose entries reach only the first. Then these two
+    /// are cut off, and only `keeper` can win the third election.
+    fn truncates_and_commits(self, entry: LogId, keeper: u64) {
+        let first = self.there;
+        let rest = self.others(&[first, keeper]);
+        self.disturb(&[first], &rest, Effect::Loses(Frames::Requests));
+        self.disturb(&rest, &rest, Effect::Loses(Frames::Appends));
+        self.partition(&[keeper], &rest);
+        self.then(move |script| async move {
+            script.until(|| script.faults.0.laws.is_discarded(entry)).await;
+            let Some((term, second)) = script.leader_after(entry.group(), entry.term.0) else { return };
+            script.faults.calm(script.id);
+            script.partition(&[first, second], &script.others(&[first, second]));
+            script.until(|| head(&script.faults.0.cluster, entry.group()).term.0 > term).await;
+        });
+    }
+
+    /// Cuts a node off until the leader of a group has purged the entries that it needs. Then waits for its install.
+    async fn sends_snapshot(&self, node: u64, group: GroupId) {
+        let cluster = &self.faults.0.cluster;
+        let installs = || cluster.world().points.count(node, Point::AfterCurrentSwap);
+        let before = installs();
+        self.partition(&[node], &self.others(&[node]));
+        let baseline = Baseline::of(cluster);
+        self.until(|| baseline.is_purged(cluster, group, node)).await;
+        self.faults.calm(self.id);
+        self.until(|| installs() > before).await;
+    }
+
+    /// Also holds a later request at the same kind of call.
+    fn holds_another(&self, at: &At) {
+        let faults = self.faults.clone();
+        let id = self.id;
+        let patient_until = self.deadline + GRACE;
+        let hold = move |_, flight: Arc<Flight>| {
+            if !faults.state().over.contains(&id) {
+                faults.world().flights.aim(id, &flight, patient_until);
+                flight.hold(id);
+            }
+        };
+        self.faults.world().points.arm_for_request(at, Box::new(hold));
+    }
+
+    /// Ends the fault soon after a milestone.
+    fn lets_pass(self, milestone: Milestone) {
+        self.then(move |script| async move {
+            let cluster = &script.faults.0.cluster;
+            if milestone == Milestone::Snapshot {
+                script.sends_snapshot(script.flight.node, GroupId::MAIN).await;
+            } else {
+                let baseline = Baseline::of(cluster);
+                script.until(|| baseline.has_passed(cluster, milestone)).await;
+            }
+            script.lingers().await;
+        });
+    }
+}
