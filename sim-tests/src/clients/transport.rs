@@ -13,8 +13,9 @@ use crate::cluster::Cluster;
 use crate::coverage::Point;
 use crate::host::flights::Flight;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
+use crate::laws::responses::Served;
 use crate::runtime::cause::{self, Caused};
-use crate::runtime::{Guarded, sleep};
+use crate::runtime::{Guarded, elapsed, sleep};
 use crate::schedule;
 use crate::trace::{Actor, Event, Member, Trace};
 
@@ -81,19 +82,25 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     sent.received(serving_actor, client);
     let (request, number) = attempt.arrives();
     // A dense run does not wait for the end of abandoned polls.
-    let notices = cluster.schedule().checks.is_some()
-        && (request.method().is_safe() || request.uri().path().contains("/instances/"));
+    let notices =
+        cluster.schedule().is_dense && (request.method().is_safe() || request.uri().path().contains("/instances/"));
     let (answer, answered) = oneshot::channel();
     let serving = Serving { points: cluster.world().points.clone(), flight: flight.clone() };
-    let (server, history) = (process.clone(), cluster.history().clone());
+    let (server, own) = (process.clone(), cluster.clone());
+    let (began, event) = (elapsed(), attempt.asked);
     let serving = process.tasks().spawn(
         Caused::new(async move {
-            let handled = Guarded::new(serving.respond(&*sim_node, request)).await;
+            let handled = Guarded::new(serving.respond(&*sim_node, request.clone())).await;
             server.reach(schedule::Point::BeforeReply);
             match handled {
                 Ok(response) if server.is_alive() => {
+                    if let Some(response) = &response {
+                        let (world, schedule) = (own.world(), own.schedule());
+                        let served = Served { request: &request, response, began, process: &server, world, schedule };
+                        own.history().laws().response(&served, event);
+                    }
                     if let Some((number, response)) = number.zip(response.as_ref()) {
-                        history.respond(number, response);
+                        own.history().respond(number, response);
                     }
                     // The client may be gone.
                     let _ = answer.send(response);

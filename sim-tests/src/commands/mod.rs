@@ -3,8 +3,10 @@
 
 mod child;
 mod explain;
+mod goal;
 mod origin;
 mod run;
+mod scenes;
 mod schedule;
 mod search;
 mod shrink;
@@ -26,6 +28,13 @@ Exit codes:
   2  the simulator itself failed
   3  nothing can be concluded: nothing was tried that could have failed, or a run did not end";
 
+/// The same for the commands that take `--goal`.
+fn exit_codes_with_goal() -> String {
+    format!(
+        "{EXIT_CODES}\nWith --goal, it is 0 if the goal was reached, whatever else happened. Otherwise 3 replaces 0."
+    )
+}
+
 /// Run simulated clusters with faults, reproducibly from seeds.
 #[derive(Parser)]
 #[command(name = "sim", after_help = EXIT_CODES)]
@@ -44,6 +53,8 @@ enum Command {
     /// Write a page that shows a run in the browser.
     Explain(Explain),
     Schedule(schedule::Arguments),
+    /// List the scripted scenes: the name of each, when a run plays it, and its law.
+    Scenes,
 }
 
 /// Runs the command of the command line.
@@ -59,6 +70,7 @@ pub fn main() -> ExitCode {
         Command::Shrink(arguments) => arguments.run(),
         Command::Explain(explain) => explain.write(),
         Command::Schedule(arguments) => arguments.run(),
+        Command::Scenes => scenes::list(),
     }
 }
 

@@ -54,7 +54,7 @@ pub struct Progress {
     pub ended: Option<Duration>,
     /// Whether the client has the response.
     pub is_received: bool,
-    /// The time for which faults have held it.
+    /// The time for which faults have held it in its node.
     pub held_for: Duration,
 }
 
@@ -145,8 +145,10 @@ impl Flight {
         if !state.held_by.remove(&fault) || !state.held_by.is_empty() {
             return;
         }
-        let held_for = elapsed() - state.held_since;
-        state.progress.held_for += held_for;
+        if state.progress.has_arrived {
+            let held_for = elapsed() - state.held_since;
+            state.progress.held_for += held_for;
+        }
         let waker = state.waker.take();
         drop(state);
         waker.into_iter().for_each(Waker::wake);
@@ -272,6 +274,11 @@ impl Flights {
         }
     }
 
+    /// The time for which faults have held a request in its node.
+    pub fn held_for(&self, id: &str) -> Duration {
+        self.lock().by_id.get(id).map(|flight| flight.progress().held_for).unwrap_or_default()
+    }
+
     /// All requests so far.
     pub fn all(&self) -> Vec<Arc<Flight>> {
         self.lock().by_id.values().cloned().collect()
@@ -321,7 +328,7 @@ mod tests {
                 ending.end(7, &[3]);
             });
             assert_eq!(flights.until(place, 2 * second, flight.released()).await, Some(()));
-            assert_eq!(flight.progress().held_for.as_secs(), 3);
+            assert_eq!(flights.held_for("r.1").as_secs(), 3);
             assert_eq!(flights.take_touched()[0].nodes, [3]);
         });
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman::base::{GroupId, Level, LogId};
 
 use crate::cluster::Cluster;
-use crate::run::leaders::{claims, head, newest_registry, replicas, voters};
+use crate::cluster::leaders::{claims, head, newest_registry, replicas, voters};
 use crate::schedule::Milestone;
 
 /// The state of the cluster at the start of a fault.

@@ -11,9 +11,9 @@ use rand::RngExt;
 
 use super::Faults;
 use super::milestones::Baseline;
+use crate::cluster::leaders::{claims, head, voters};
 use crate::host::flights::Flight;
 use crate::host::net::{Disturbance, Effect, Frames, Place};
-use crate::run::leaders::{claims, head, voters};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{At, Fault, Milestone, Point, Rare, When};
 use crate::seed::stream;
