@@ -289,7 +289,7 @@ fn class_of(request: &Request<Bytes>) -> Class {
     let path = request.uri().path();
     let has_parameter =
         |name: &str| request.uri().query().unwrap_or_default().split('&').any(|it| it.starts_with(name));
-    if !request.method().is_safe() {
+    if !request.method().is_safe() && !path.ends_with("/plans") {
         if path.contains("/instances/") { Class::Poll } else { Class::Write }
     } else if path.ends_with("/watch") || has_parameter("index=") {
         Class::Watch
