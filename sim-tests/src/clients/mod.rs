@@ -14,6 +14,7 @@ mod reader;
 mod regular;
 mod reports;
 mod scan;
+mod serving;
 mod transport;
 mod watcher;
 

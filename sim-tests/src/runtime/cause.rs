@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Wake, Waker};
 
+use super::progress;
 use crate::host::meter::Cost;
 
 thread_local! {
@@ -56,6 +57,7 @@ pub fn aside<T>(work: impl FnOnce() -> T) -> T {
 /// A task that tracks its cause. It must be the outermost wrapper of every task of a run.
 pub struct Caused<F> {
     work: F,
+    name: &'static str,
     number: u64,
     last: u64,
     slot: Arc<Slot>,
@@ -88,7 +90,19 @@ impl<F> Caused<F> {
     pub fn new(work: F) -> Caused<F> {
         let slot = Arc::new(Slot::default());
         NEWEST_TASK.set(NEWEST_TASK.get() + 1);
-        Caused { work, number: NEWEST_TASK.get(), last: CURRENT.get(), waker: Waker::from(slot.clone()), slot }
+        Caused {
+            work,
+            number: NEWEST_TASK.get(),
+            name: "unnamed",
+            last: CURRENT.get(),
+            waker: Waker::from(slot.clone()),
+            slot,
+        }
+    }
+
+    /// Sets the name by which the task is reported if it spins.
+    pub fn named(self, name: &'static str) -> Caused<F> {
+        Caused { name, ..self }
     }
 }
 
@@ -104,7 +118,8 @@ impl<F: Future> Future for Caused<F> {
         let before = CURRENT.replace(if woken_by == 0 { this.last } else { woken_by });
         let outer = TASK.replace(this.number);
         // SAFETY: see above.
-        let polled = unsafe { Pin::new_unchecked(&mut this.work) }.poll(&mut Context::from_waker(&this.waker));
+        let work = unsafe { Pin::new_unchecked(&mut this.work) };
+        let polled = progress::poll(this.name, || work.poll(&mut Context::from_waker(&this.waker)));
         TASK.set(outer);
         this.last = CURRENT.replace(before);
         polled

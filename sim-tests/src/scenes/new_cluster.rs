@@ -41,6 +41,7 @@ pub(super) fn create(like: &Cluster, nodes: u64) -> Cluster {
         upgrade_after_ms: None,
         silent_at_start: None,
         memory_bytes: Some(64 << 20),
+        write_timeout_ms: None,
         limits: Default::default(),
     };
     let schedule = Schedule { nodes, spares: SPARES, knobs, groups: None, ..like.schedule().clone() };

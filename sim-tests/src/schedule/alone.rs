@@ -29,6 +29,7 @@ pub fn generate_scene(seed: u64, scene: Scene) -> Schedule {
         upgrade_after_ms: None,
         silent_at_start: None,
         memory_bytes: None,
+        write_timeout_ms: None,
         limits: Default::default(),
     };
     schedule.scenes = match scene {

@@ -15,6 +15,10 @@ use crate::schedule::{NAMESPACES, Share};
 pub type Kind = (&'static str, u32, fn(&mut Draw<'_>) -> Plain);
 
 pub const WATCH: &str = "watch";
+/// Repeats the write of the operation whose ID is its key. If that had no idempotency key, it reads its audit events.
+pub const AGAIN: &str = "again";
+/// Only looks have these kinds.
+const LOOK_KINDS: &[Kind] = &[(AGAIN, 0, |d| Plain::get(d.of("audit")))];
 
 pub const KINDS: &[Kind] = &[
     ("set", 16, |d| {
@@ -127,10 +131,8 @@ pub const KINDS: &[Kind] = &[
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
-    all.into_iter()
-        .chain([super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS])
-        .flatten()
-        .find(|kind| kind.0 == name)
+    let more = [super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS];
+    all.into_iter().chain(more).flatten().chain(LOOK_KINDS).find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {
