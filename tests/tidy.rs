@@ -7,6 +7,8 @@
 
 #[path = "tidy/can_fail.rs"]
 mod can_fail;
+#[path = "tidy/exemptions.rs"]
+mod exemptions;
 #[path = "tidy/layers.rs"]
 mod layers;
 #[path = "tidy/limits.rs"]
@@ -560,6 +562,11 @@ fn protocols_read_with_a_reader() {
 #[test]
 fn only_codecs_and_reexports_import_the_past() {
     assert_none(released::check(&sources()));
+}
+
+#[test]
+fn the_exemptions_of_the_simulator_are_few_and_covered() {
+    assert_none(exemptions::check(&texts(), exemptions::ROWS_MAX));
 }
 
 #[test]

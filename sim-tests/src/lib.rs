@@ -13,6 +13,7 @@ pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod coverage;
+pub mod exemptions;
 pub mod explain;
 pub mod history;
 pub mod host;

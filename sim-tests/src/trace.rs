@@ -16,6 +16,7 @@ use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::coverage::Point;
+use crate::exemptions::{Counts, Exemption};
 use crate::host::meter::Cost;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::{cause, elapsed};
@@ -73,6 +74,7 @@ struct Inner {
     /// The range of events that are written to the file.
     written: Range<u64>,
     file_failed: Option<io::Error>,
+    responses: Counts,
     counts: BTreeMap<&'static str, u64>,
     warm: BTreeMap<Point, u64>,
     outcomes: BTreeSet<u64>,
@@ -191,6 +193,16 @@ impl Trace {
     /// The values of [`count`](Self::count).
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         self.lock().counts.clone()
+    }
+
+    /// Counts a response that was checked, with its excuses.
+    pub fn count_response(&self, kind: String, excuses: &BTreeSet<Exemption>) {
+        self.lock().responses.count(kind, excuses);
+    }
+
+    /// The values of [`count_response`](Self::count_response).
+    pub fn responses(&self) -> Counts {
+        self.lock().responses.clone()
     }
 
     /// The hash of all events so far, and their number.

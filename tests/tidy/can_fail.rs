@@ -53,6 +53,20 @@ fn a_constant_that_should_be_a_limit_is_found() {
 }
 
 #[test]
+fn an_exemption_too_many_and_one_without_its_test_are_found() {
+    let found = |tests: &[&str], rows_max| {
+        let table = String::from_iter(tests.iter().map(|test| format!("file: \"tests/a.rs\",\ntest: \"{test}\",\n")));
+        let covering = "#[test]\nfn one() {}\n\n#[tokio::test]\nasync fn two() {}\n\nfn step() {}\n".to_owned();
+        let files = [("sim-tests/src/exemptions.rs".to_owned(), table), ("tests/a.rs".to_owned(), covering)];
+        Vec::from_iter(exemptions::check(&files, rows_max).into_iter().map(|finding| finding.line))
+    };
+    assert_eq!(found(&["one", "two"], 2), [0; 0]);
+    assert_eq!(found(&["one", "two"], 1), [4]);
+    assert_eq!(found(&["gone", "one", "step"], 3), [2, 6]);
+    assert_eq!(found(&[], 3), [1], "a table that the rule cannot read");
+}
+
+#[test]
 fn a_read_without_a_reader_is_found() {
     let found = |path: &str, text: &str| {
         let api = "pub struct Services {\n    pub reads: Arc<Reads>,\n}\n\

@@ -5,6 +5,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::sites::{self, Site};
+use crate::exemptions::Counts;
 use crate::host::meter::Cost;
 pub use crate::run::HARNESS_FAILED;
 use crate::run::Report;
@@ -52,6 +53,8 @@ pub struct Summary {
     pub faults: BTreeMap<String, u64>,
     /// The other counts.
     pub counts: BTreeMap<String, u64>,
+    /// The responses by kind, with their excuses.
+    pub responses: Counts,
     /// The number of times each coverage point was reached.
     pub warm: BTreeMap<String, u64>,
     /// The log statements that were reached.
@@ -108,6 +111,7 @@ impl Summary {
             events,
             faults,
             counts,
+            responses: report.trace.responses(),
             warm: warm.collect(),
             reached: sites::reached(),
             checkpoints: Vec::new(),

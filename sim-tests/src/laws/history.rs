@@ -84,6 +84,7 @@ impl Laws {
                 note(model::NAME, Some(exchange), model.judge(exchange, told));
                 let waits = ending.abilities.check(model, exchange, told);
                 note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
+                trace.count_response(model::kind_of(&exchange.request, told), &model.excuses().take());
             }
             coverage::of_outcome(trace, exchange, told.as_ref(), &ending.faults);
             coverage::of_exchange(trace, exchange, told.as_ref(), model.took_effect(exchange));

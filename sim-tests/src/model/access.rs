@@ -9,6 +9,7 @@ use super::Model;
 use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 use crate::host::receivers::is_allowed;
 
@@ -197,25 +198,28 @@ impl Model {
                 || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
         let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && names_namespace);
         let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
+        let is_damage = text(&told.body["detail"]).contains("is damaged") || request.is_head;
+        let may_have_expired = secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended());
         let allowed = [
-            (waits_first, (409, "version-unknown")),
-            (waits_first, (410, "compacted")),
-            (waits_first, (422, "different-groups")),
-            // The clock of the node decides whether that time is over.
-            (expires, (400, "invalid-request")),
-            // Another law checks that only damage is reported as damage.
-            (text(&told.body["detail"]).contains("is damaged") || request.is_head, (500, "internal")),
-            (secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended()), (401, "unauthorized")),
+            (waits_first, (409, "version-unknown"), Exemption::OrderOfRefusals),
+            (waits_first, (410, "compacted"), Exemption::OrderOfRefusals),
+            (waits_first, (422, "different-groups"), Exemption::OrderOfRefusals),
             // A key that may write nowhere is refused before its transaction is read.
-            (is_txn && !request.is_valid() && secret.is_some(), (403, "forbidden")),
-            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress")),
+            (is_txn && !request.is_valid() && secret.is_some(), (403, "forbidden"), Exemption::OrderOfRefusals),
+            (expires, (400, "invalid-request"), Exemption::ClockOfNode),
+            (may_have_expired, (401, "unauthorized"), Exemption::ClockOfNode),
+            (is_damage, (500, "internal"), Exemption::Damage),
+            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress"), Exemption::Upgrade),
         ];
-        let allowed = allowed.iter().filter_map(|(applies, refusal)| applies.then_some(refusal));
         let is = |(status, slug): &Refusal| *status == told.status && (request.is_head || *slug == told.slug());
-        match required.iter().chain(allowed).any(is) {
-            false if !required.is_empty() => Err(format!("it must be refused: {required:?}")),
-            is_refused => Ok(is_refused),
+        if required.iter().any(is) {
+            return Ok(true);
         }
+        if let Some((.., excuse)) = allowed.iter().find(|(applies, refusal, _)| *applies && is(refusal)) {
+            self.excuses().grant(*excuse);
+            return Ok(true);
+        }
+        if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
     }
 
     /// Whether every node that can have led during a request knew the newest format level.

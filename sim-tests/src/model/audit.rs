@@ -17,6 +17,7 @@ use super::pattern::{any, optional, variable};
 use super::reads::Reading;
 use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
+use crate::exemptions::Exemption;
 
 /// The members of an event that its hash covers.
 const HASHED: [&str; 13] = [
@@ -171,6 +172,7 @@ impl Reading<'_> {
         let heir = namespace.filter(|_| self.request.is_effective);
         // The state at the floor decides about older events, and a split may take a former parent away.
         if heir.is_some() && (logs.has_groups() || logs.floor(GroupId::MAIN, u64::MAX).most > 0) {
+            self.excuse(Exemption::EffectiveAudit);
             let cut = Cut::from_iter([version]);
             self.skip_page(Position { read: read.clone(), from: cut.clone(), cut, next: 0 });
             return Ok(());

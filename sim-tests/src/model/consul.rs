@@ -12,6 +12,7 @@ use super::parse::{content, translated};
 use super::pattern::brief;
 use super::request::{Consul, Content, Credential, Op, Read, Request, Tree, Write};
 use super::state::{Cut, Id, revision, text};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 
 /// A request for this key, or for the keys that begin with it.
@@ -81,9 +82,13 @@ impl Model {
                 new.is_none() && seen.iter().any(|it| it.is_null() || (cas.is_none() && !is_own(it) && seen.len() > 1))
             }
             (None, 200, false) => !seen.iter().all(|it| matches(it)),
-            (None, 403, _) if request.credential != Credential::Admin => true,
+            (None, 403, _) if request.credential != Credential::Admin => {
+                self.excuses().grant(Exemption::ConsulRefusals);
+                true
+            }
             (None, 400..500, _) => {
                 let has_rules = state.changes.iter().any(|it| matches!(it.id, Id::Policy(_) | Id::Quota(_)));
+                self.excuses().grant(Exemption::ConsulRefusals);
                 has_rules || seen.iter().any(is_refused) || !self.is_upgraded(exchange)
             }
             (None, status, _) => status > 500 || text(&told.body).contains("is damaged"),

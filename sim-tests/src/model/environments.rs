@@ -12,6 +12,7 @@ use super::request::{Content, Name, Ops, Role};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
 use super::{Expected, Logs};
+use crate::exemptions::Exemption;
 
 /// The maximum number of namespaces in a line from a child to an ancestor.
 const LEVELS_MAX: usize = 8;
@@ -112,7 +113,7 @@ impl Writing<'_> {
         }
         // A split that is in progress may separate them.
         if !parents.is_empty() && !self.splitting.is_empty() && !self.took_effect {
-            return Err(Expected::unsure());
+            return Err(Expected::unsure(Exemption::SplitInProgress));
         }
         let above = parents.iter().map(|parent| levels(parent, &|it| state.parents(it, now))).max().unwrap_or(0);
         if after.iter().any(|ancestor| ancestor == path)

@@ -18,6 +18,7 @@
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
+//! | `kinds.rs` | the kinds of responses, by which excuses are counted |
 //! | `causes.rs` | the writes on which a response depends |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
@@ -29,6 +30,7 @@ mod consul;
 mod diffs;
 mod environments;
 mod files;
+mod kinds;
 mod logs;
 mod members;
 mod needs;
@@ -58,6 +60,7 @@ pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
+pub use kinds::kind_of;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;
@@ -76,6 +79,7 @@ use serde_json::{Value, json};
 use state::{Cut, State};
 pub use tree::consul_name;
 
+use crate::exemptions::{Excuses, Exemption};
 use crate::history::{Answered, Exchange};
 use crate::lookup::Lookup;
 
@@ -107,6 +111,8 @@ struct Learned {
     tagged: Lookup<String, Value>,
     /// The node, the namespace and the instance of each reported crash.
     crashes: BTreeSet<(u64, String, String)>,
+    /// Why the current response is accepted without being computed.
+    excuses: Excuses,
 }
 
 /// What a cluster shows that was restored from a backup.
@@ -132,6 +138,8 @@ struct Expected {
     status: u16,
     body: Value,
     etag: Option<LogId>,
+    /// Why any refusal is accepted.
+    excuse: Option<Exemption>,
 }
 
 impl Expected {
@@ -142,16 +150,20 @@ impl Expected {
     /// The values were not checked against the current schemas, or not encrypted. The log entry decides nothing.
     const UNCHECKED: u16 = 2;
 
-    fn unsure() -> Expected {
-        Expected { status: Expected::UNSURE, ..Expected::absent() }
+    fn refused(excuse: Exemption) -> Expected {
+        Expected { status: Expected::REFUSED, excuse: Some(excuse), ..Expected::absent() }
+    }
+
+    fn unsure(excuse: Exemption) -> Expected {
+        Expected { status: Expected::UNSURE, ..Expected::refused(excuse) }
     }
 
     fn ok(body: Value) -> Expected {
-        Expected { status: 200, body, etag: None }
+        Expected { status: 200, body, etag: None, excuse: None }
     }
 
     fn problem(status: u16, slug: &str) -> Expected {
-        Expected { status, body: json!({ "type": format!("https://confman/errors/{slug}") }), etag: None }
+        Expected { status, ..Expected::ok(json!({ "type": format!("https://confman/errors/{slug}") })) }
     }
 
     fn absent() -> Expected {
@@ -198,6 +210,11 @@ impl Model {
         }
         self.shown.add(&self.logs, exchange, told);
         judged
+    }
+
+    /// The excuses of the current response. Laws that check it with the model add theirs.
+    pub fn excuses(&self) -> &Excuses {
+        &self.learned.excuses
     }
 
     /// Takes note of a reported crash. Its client may not have waited for the response.
@@ -278,6 +295,9 @@ impl Model {
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
+        if kinds::is_failure(request, told) {
+            self.excuses().grant(Exemption::Unavailable);
+        }
         match (&request.op, request.consul) {
             (_, Some(consul)) => return self.check_consul(exchange, consul, told),
             (Op::Read(Read::Tree(tree)), _) => {
@@ -300,7 +320,10 @@ impl Model {
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
         match &request.op {
             // Of two rotations at once, one is refused.
-            Op::Write(Write::RotateKeyring) if [200, 409].contains(&told.status.as_u16()) => return Ok(()),
+            Op::Write(Write::RotateKeyring) if [200, 409].contains(&told.status.as_u16()) => {
+                self.excuses().grant(Exemption::Keyring);
+                return Ok(());
+            }
             Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
                 return Err("it must not show the secret".to_owned());
             }
@@ -313,7 +336,7 @@ impl Model {
         }
         let read = match &request.op {
             Op::Read(read) => read,
-            Op::Write(_) => return self.executions.check(exchange, told),
+            Op::Write(_) => return self.executions.check(exchange, told, self.excuses()),
         };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)

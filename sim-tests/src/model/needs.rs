@@ -11,6 +11,7 @@ use super::real_time::session;
 use super::request::{Credential, Moment, Op, Read, Request, Step, Write};
 use super::reviews::may_have_stages;
 use super::state::State;
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 
 /// All that a response can wait for.
@@ -84,7 +85,8 @@ impl Model {
     pub fn needs(&self, exchange: &Exchange, told: &Answered, known: u64) -> Option<Needs> {
         let request = &exchange.request;
         let last = self.last_entry_of(exchange);
-        if has_many_steps(&self.state, &request.op, last.is_some()) {
+        if let Some(excuse) = unknown_steps(&self.state, &request.op, last.is_some()) {
+            self.excuses().grant(excuse);
             return None;
         }
         let scope = self.scope(&request.op, known);
@@ -130,7 +132,10 @@ impl Model {
         match read {
             _ if !asks => Some(needs),
             // A comparison asks the leader again for each page of entries that it reads.
-            Read::Comparison(_) => None,
+            Read::Comparison(_) => {
+                self.excuses().grant(Exemption::WaitOfManySteps);
+                None
+            }
             _ => {
                 let asks_once = request.credential == Credential::Admin && !is_new;
                 Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
@@ -197,16 +202,20 @@ impl Scope {
     }
 }
 
-/// Whether the request takes a number of steps that the model does not know.
-fn has_many_steps(state: &State, op: &Op, is_logged: bool) -> bool {
+/// The excuse of a request that takes a number of steps that the model does not know.
+fn unknown_steps(state: &State, op: &Op, is_logged: bool) -> Option<Exemption> {
     match op {
-        Op::Read(Read::Tree(_) | Read::Spring(_)) | Op::Write(Write::TestHook(_) | Write::RotateKeyring) => true,
+        Op::Read(Read::Tree(_) | Read::Spring(_)) => Some(Exemption::WaitOfProtocols),
+        Op::Write(Write::TestHook(_) | Write::RotateKeyring) => Some(Exemption::WaitOfManySteps),
         // A check of current values asks the leader again for each namespace.
-        Op::Read(Read::Violations(_)) => true,
-        Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) => !is_logged,
-        // A census waits for all nodes. The laws of applications and rollouts limit the time of polls.
-        Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
-        _ => op.is_of_instances(),
+        Op::Read(Read::Violations(_)) => Some(Exemption::WaitOfManySteps),
+        Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) if !is_logged => {
+            Some(Exemption::WaitOfManySteps)
+        }
+        Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) if may_have_stages(state, id) => {
+            Some(Exemption::WaitForReports)
+        }
+        _ => op.is_of_instances().then_some(Exemption::WaitForReports),
     }
 }
 

@@ -8,6 +8,7 @@ use super::environments::is_secret;
 use super::reads::Reading;
 use super::request::{Op, Read};
 use super::state::Cut;
+use crate::exemptions::Exemption;
 use crate::lookup::Lookup;
 
 /// What each cursor of a response stands for, by its text and principal.
@@ -150,8 +151,11 @@ impl Reading<'_> {
 
     /// What the response "not modified" stands for.
     pub(super) fn copy(&self) -> Option<Value> {
-        let (etag, copy) = self.learned.copies.get(&self.copy_key())?;
-        (self.told.etag.as_ref() == Some(etag)).then(|| copy.clone())
+        let copy = self.learned.copies.get(&self.copy_key()).filter(|(etag, _)| self.told.etag.as_ref() == Some(etag));
+        if copy.is_none() {
+            self.excuse(Exemption::UnseenEtag);
+        }
+        copy.map(|(_, content)| content.clone())
     }
 
     /// Fails if another content has had the same ETag.
@@ -160,6 +164,7 @@ impl Reading<'_> {
         // Old plain values are hidden once their entries are secrets. Who has read them before may keep them.
         let has_moment = matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some());
         if has_moment || self.request.cursor.is_some() && self.told.items().iter().any(is_secret) {
+            self.excuse(Exemption::EtagsOfThePast);
             return Ok(());
         }
         match self.learned.copies.insert(self.copy_key(), (etag.clone(), content.clone())) {

@@ -14,6 +14,7 @@ use super::real_time::{Bound, Shown};
 use super::request::{Filter, Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
 
 /// A response, and all that is needed to check it.
@@ -32,7 +33,7 @@ pub struct Reading<'a> {
 impl Reading<'_> {
     pub fn check(&mut self, read: &Read) -> Result<(), String> {
         let group = self.request.op.namespaces().first().map_or(GroupId::MAIN, |namespace| self.logs.owner(namespace));
-        if self.is_excused(read, group)? {
+        if self.is_explained(read, group)? {
             return Ok(());
         }
         if self.has_foreign_cursor(read) {
@@ -66,6 +67,11 @@ impl Reading<'_> {
         }
     }
 
+    /// Records that the response is accepted without being computed.
+    pub(super) fn excuse(&self, exemption: Exemption) {
+        self.learned.excuses.grant(exemption);
+    }
+
     /// The index of a version in the lineage of a group. It must be new enough.
     pub(super) fn fresh_index(&self, group: GroupId, version: LogId) -> Result<u64, String> {
         let index = self.logs.index_in(group, version);
@@ -94,7 +100,7 @@ impl Reading<'_> {
     }
 
     /// Whether the response is an error that the request or the history explains.
-    fn is_excused(&self, read: &Read, group: GroupId) -> Result<bool, String> {
+    fn is_explained(&self, read: &Read, group: GroupId) -> Result<bool, String> {
         let (request, told) = (self.request, self.told);
         let is = |status: u16, slug| told.status == status && (request.is_head || told.slug() == slug);
         let moments = match read {
@@ -108,6 +114,7 @@ impl Reading<'_> {
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
         if told.status == 410 && self.may_lack_a_parent() {
+            self.excuse(Exemption::FormerParents);
             return Ok(true);
         }
         if is(410, "cursor-expired") && request.cursor.is_some() {
@@ -119,7 +126,10 @@ impl Reading<'_> {
             let needed = match read {
                 Read::Watch { from, .. } => Some(self.oldest_watched(from)),
                 // It reads in several steps, between which the floor can pass the state that was current.
-                Read::Comparison(sides) if sides.iter().any(|(_, at)| at.is_none()) => Some(0),
+                Read::Comparison(sides) if sides.iter().any(|(_, at)| at.is_none()) => {
+                    self.excuse(Exemption::UnknownPosition);
+                    Some(0)
+                }
                 // A request can also name another group.
                 _ => moments.iter().map(|index| index.unwrap_or(0)).min(),
             };
@@ -142,7 +152,10 @@ impl Reading<'_> {
         let needed = needed.ok_or("it needs no history")?;
         // An effective watch reads the state before each revision, and names that revision if it cannot.
         let is_below = self.request.is_effective && needed < self.logs.floor(GroupId::MAIN, u64::MAX).most;
-        if self.request.is_head || is_below || self.may_lack_a_parent() {
+        if self.request.is_head || is_below {
+            return Ok(());
+        } else if self.may_lack_a_parent() {
+            self.excuse(Exemption::FormerParents);
             return Ok(());
         }
         let [oldest, current] = ["oldest", "current"].map(|member| text(&problem[member]).parse::<LogId>().ok());
@@ -238,8 +251,12 @@ impl Reading<'_> {
         let (state, caller) = (self.state, self.caller);
         let status = if *read == Read::Quotas { self.check_status(200) } else { self.check_condition() };
         let named = versions(text(&self.told.body["revision"]));
-        if status.is_err() || (named.is_empty() && self.logs.has_groups()) {
-            return status;
+        status?;
+        if named.is_empty() && self.logs.has_groups() {
+            if self.told.status == 304 {
+                self.excuse(Exemption::UnseenEtag);
+            }
+            return Ok(());
         }
         let is_listed = |id: &Id| match (read, id) {
             (Read::Namespaces { prefix }, Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),

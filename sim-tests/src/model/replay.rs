@@ -15,6 +15,7 @@ use super::request::{Condition, Op, Request, Step, Write, is_within};
 use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
+use crate::exemptions::{Excuses, Exemption};
 use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
 
@@ -59,7 +60,7 @@ impl Executions {
         self.of_operations.get(operation).copied()
     }
 
-    pub fn check(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+    pub fn check(&self, exchange: &Exchange, told: &Answered, excuses: &Excuses) -> Result<(), String> {
         let check = |(version, expected): &(LogId, Expected)| {
             expected.check(&exchange.request, told, &mut Variables::default())?;
             let is_of_hook = matches!(exchange.request.op, Op::Write(Write::SetHook(..))) && told.status == 403;
@@ -67,10 +68,12 @@ impl Executions {
                 && !is_of_hook
                 && expected.status != Expected::UNSURE;
             if is_due && told.version != Some(*version) {
-                Err(format!("its version must be {version}"))
-            } else {
-                Ok(())
+                return Err(format!("its version must be {version}"));
             }
+            if let Some(excuse) = expected.excuse {
+                excuses.grant(excuse);
+            }
+            Ok(())
         };
         let all = self.responses.get(&exchange.id).into_iter().flatten().map(check);
         all.reduce(Result::or).unwrap_or_else(|| Err("no committed entry has this write".to_owned()))
@@ -326,9 +329,9 @@ impl<'a> Replay<'a> {
         } else if may_be_cut {
             // The split may have been refused, and a policy can be refused for other reasons.
             return Err(if let Op::Write(Write::SetPolicy { .. }) = request.op {
-                Some(Expected::unsure())
+                Some(Expected::unsure(Exemption::SplitInProgress))
             } else {
-                different()
+                different().map(|refusal| Expected { excuse: Some(Exemption::SplitInProgress), ..refusal })
             });
         }
         let is_here = |group: &GroupId| match request.is_dry_run {

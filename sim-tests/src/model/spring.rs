@@ -7,6 +7,7 @@ use super::pattern::Variables;
 use super::request::{Credential, Spring};
 use super::state::{Cut, text};
 use super::{Model, files};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
 
 /// A path after `/spring/`, with one application and one profile.
@@ -47,6 +48,9 @@ impl Model {
         };
         // It reads in several steps, between which the floor can pass the state that was current.
         let may_be_gone = logs.has_groups() || logs.floor(Default::default(), u64::MAX).most > 0;
+        if told.status.is_client_error() {
+            self.excuses().grant(Exemption::SpringRefusals);
+        }
         let caller = match (self.secrets.caller(credential), told.status.as_u16()) {
             _ if told.is_unavailable() || told.body.to_string().contains("is damaged") => return Ok(()),
             (_, 401 | 403) if *credential != Credential::Admin => return Ok(()),

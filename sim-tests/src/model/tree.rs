@@ -10,6 +10,7 @@ use super::access::Caller;
 use super::pattern::brief;
 use super::request::{Credential, Tree};
 use super::state::{Cut, revision, text};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 
 /// A response with an index.
@@ -36,7 +37,10 @@ impl Model {
         let (Model { state, logs, .. }, request) = (self, &exchange.request);
         let caller = match (self.secrets.caller(&request.credential), told.status.as_u16()) {
             _ if told.is_unavailable() || text(&told.body).contains("is damaged") => return Ok(()),
-            (_, 403) if request.credential != Credential::Admin => return Ok(()),
+            (_, 403) if request.credential != Credential::Admin => {
+                self.excuses().grant(Exemption::ConsulRefusals);
+                return Ok(());
+            }
             (Some(caller), 200 | 404) => caller,
             _ => return Err("it cannot have this status".to_owned()),
         };

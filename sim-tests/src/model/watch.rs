@@ -14,6 +14,7 @@ use super::pattern::brief;
 use super::reads::Reading;
 use super::request::Name;
 use super::state::{Change, Id, revision, text};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, versions};
 
 fn events(told: &Answered) -> &[Value] {
@@ -37,7 +38,11 @@ impl<'a> Reading<'a> {
     /// The oldest index that a watch may need. One that begins now can also lag.
     pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
         let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
-        from.iter().map(|position| position.index.0).min().filter(|_| is_complete).unwrap_or(0)
+        let oldest = from.iter().map(|position| position.index.0).min().filter(|_| is_complete);
+        if oldest.is_none() {
+            self.excuse(Exemption::UnknownPosition);
+        }
+        oldest.unwrap_or(0)
     }
 
     /// The index of a position in the lineage of a group. `None` if the position says nothing about it.

@@ -12,6 +12,7 @@ use super::logs::{Checked, Floor, Logs};
 use super::pattern::{any, optional};
 use super::request::{Condition, Content, Grant, Name, Role, Write, is_within};
 use super::state::{Cut, Id, Stamp, State, revision, text};
+use crate::exemptions::Exemption;
 
 /// A log entry with a write that its caller may make.
 pub struct Writing<'a> {
@@ -242,7 +243,7 @@ impl Writing<'_> {
             (Ok(was), most) if most.is_ok() || self.took_effect => Ok(was.after.as_deref().map(content_of)),
             (Err(true), _) => Err(Expected::problem(410, "compacted")),
             (_, Err(false)) => Err(Expected::absent()),
-            _ => Err(Expected { status: Expected::REFUSED, ..Expected::absent() }),
+            _ => Err(Expected::refused(Exemption::UncertainFloor)),
         }
     }
 
@@ -277,7 +278,7 @@ impl Writing<'_> {
         let status = if created.is_some() { 200 } else { 201 };
         row["createdAt"] = created.unwrap_or_else(|| self.stamp.time());
         self.state.change(self.stamp, action, namespace, id.clone(), Some(row));
-        Expected { status, body: self.state.latest(&id).cloned().into(), etag: Some(self.stamp.at) }
+        Expected { status, etag: Some(self.stamp.at), ..Expected::ok(self.state.latest(&id).cloned().into()) }
     }
 
     /// The members that are `null` keep their values.

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::clients::Plain;
 use crate::cluster::Cluster;
+use crate::exemptions::not_drawn;
 use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
 use crate::nodes::RealNodes;
@@ -19,41 +20,6 @@ use crate::schedule::generate;
 use crate::seed::stream;
 use crate::trace::Trace;
 use crate::world::World;
-
-/// The operations that no client draws, with the reason.
-const OPERATIONS_EXEMPT: &[(&str, &[&str])] = &[
-    (
-        "they are of the whole cluster, and the operator sends them",
-        &["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"],
-    ),
-    ("clients run the same planner themselves, as the commands do", &["/api/v1/plans"]),
-    (
-        "a drill erases with crashes; the black-box tests have a receiver that refuses messages and checks signatures",
-        &["/api/v1/config/{namespace}/{key}/erase", "/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"],
-    ),
-    ("the auditor verifies the chain", &["/api/v1/audit/verify"]),
-    ("a check after the faults uses tickets", &["/api/v1/watch/ticket"]),
-    ("a check after the faults reads the reports of the nodes", &["/api/v1/debug"]),
-    ("a check at rest replaces the master key", &["/api/v1/keyring"]),
-    (
-        "they have no replicated state",
-        &["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me", "/api/v1/sign-in"],
-    ),
-];
-/// The parameters that no client draws, with the reason.
-const PARAMETERS_EXEMPT: &[(&str, &str)] = &[
-    ("nested", "it only changes the text of a file: property tests cover it"),
-    ("separator", "the same"),
-    ("indexed", "the same"),
-    ("resolve", "the model has no references: black-box tests cover them"),
-    ("required", "it only adds the read of a namespace, which is drawn"),
-    ("cursor", "it comes from the page before"),
-    ("hop", "it comes from a redirect"),
-    ("ticket", "a check after the faults uses tickets"),
-    ("duplicates", "only imports use it"),
-    ("dryRun of POST /api/v1/changes", "only the checks of plans use it; clients draw the dry runs of entries"),
-    ("dryRun of PUT /api/v1/namespaces/{namespace}", "the same"),
-];
 
 fn openapi_document() -> Value {
     let schedule = generate(1);
@@ -94,10 +60,7 @@ fn the_model_knows_every_request_that_is_drawn() {
 #[test]
 fn every_operation_and_parameter_of_the_rest_api_is_drawn_or_exempt() {
     let (document, drawn, mut missing) = (openapi_document(), drawn(), BTreeSet::new());
-    let is_exempt = |path: &str| {
-        let mut prefixes = OPERATIONS_EXEMPT.iter().flat_map(|(_, prefixes)| *prefixes);
-        path == "/" || prefixes.any(|prefix| path.starts_with(prefix))
-    };
+    let is_exempt = |path: &str| path == "/" || not_drawn().any(|prefix| path.starts_with(prefix));
     let paths = Vec::from_iter(document["paths"].as_object().unwrap().iter().filter(|(path, _)| !is_exempt(path)));
     assert!(paths.len() > 10, "{document}");
     for (template, operations) in paths {
@@ -120,12 +83,12 @@ fn every_operation_and_parameter_of_the_rest_api_is_drawn_or_exempt() {
                         || plain.headers.iter().any(|(header, _)| header.eq_ignore_ascii_case(name))
                 };
                 let full_name = format!("{name} of {method} {template}");
-                let is_exempt = PARAMETERS_EXEMPT.iter().any(|(exempt, _)| [name, &full_name].contains(exempt));
+                let is_exempt = not_drawn().any(|exempt| exempt == name || exempt == full_name);
                 if parameter["in"] != "path" && !is_exempt && !sent.iter().any(has) {
                     missing.insert(full_name);
                 }
             }
         }
     }
-    assert!(missing.is_empty(), "draw these in kinds.rs, or say why they are exempt: {missing:#?}");
+    assert!(missing.is_empty(), "draw these in kinds.rs, or add a row to exemptions.rs: {missing:#?}");
 }

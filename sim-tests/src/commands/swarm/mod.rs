@@ -1,5 +1,6 @@
 //! `sim swarm`: runs many seeds, each in its own process.
 
+mod excuses;
 mod pairs;
 pub mod progress;
 pub mod seeds;

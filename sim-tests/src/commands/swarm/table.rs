@@ -2,6 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use super::excuses;
 use super::progress::span;
 use super::tally::Tally;
 
@@ -49,6 +50,7 @@ fn write(text: &mut String, tally: &Tally, took: Duration, all_cold: bool) -> st
     let mut right = vec![heading("faults")];
     right.extend(cells(&tally.faults));
     columns(text, &left, &right)?;
+    excuses::write(text, &tally.responses)?;
     covered(text, "points warm", tally.coverage.len(), &tally.cold(), all_cold)?;
     if !tally.statements.is_empty() {
         covered(text, "log statements reached", tally.statements.len(), &tally.unreached(), all_cold)?;
@@ -94,7 +96,7 @@ fn columns(text: &mut String, left: &[String], right: &[String]) -> std::fmt::Re
 }
 
 /// Formats a number with thousands separators.
-fn grouped(number: u64) -> String {
+pub(super) fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (at, digit) in digits.chars().enumerate() {

@@ -6,6 +6,7 @@ use super::pairs;
 use crate::commands::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
 use crate::coverage::Point;
 use crate::coverage::sites::Site;
+use crate::exemptions::Counts;
 
 /// The prefixes of the counts of client operations.
 const OPERATIONS: [&str; 2] = ["writes ", "reads "];
@@ -24,6 +25,8 @@ pub struct Tally {
     pub operations: BTreeMap<String, u64>,
     /// The other counts.
     pub others: BTreeMap<String, u64>,
+    /// The responses by kind, with their excuses.
+    pub responses: Counts,
     /// The number of times each coverage point was reached. 0 if it never was.
     pub coverage: BTreeMap<String, u64>,
     /// The number of seeds that reached each log statement of the product.
@@ -86,6 +89,7 @@ impl Tally {
         for (what, count) in &summary.faults {
             *self.faults.entry(what.clone()).or_default() += count;
         }
+        self.responses.add(&summary.responses);
         for (point, count) in &summary.warm {
             *self.coverage.entry(point.clone()).or_default() += count;
         }

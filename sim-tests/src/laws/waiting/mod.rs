@@ -17,6 +17,7 @@ pub use questions::Questions;
 pub use replicas::{Leadership, Progress, Replicas};
 use replicas::{REPORTS_WITHIN, Stretch};
 
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 use crate::host::net::Disturbed;
 use crate::model::{Model, Needs, Op, Read};
@@ -93,13 +94,19 @@ impl Abilities {
         }
         let mut judged = Vec::new();
         for (wait, needs) in waits {
+            let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN) else { continue };
+            let Some(last) = applied(wait.until + REPORTS_WITHIN) else { continue };
             // After a split, a request begins again in a group that may not have started.
-            let is_split = applied(wait.until + REPORTS_WITHIN).is_none_or(|last| model.has_split(known, last));
-            if let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN && !is_split) {
-                let late = |what| {
-                    format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status)
-                };
-                judged.extend(self.judge(wait, &needs).map_err(late)?);
+            if model.has_split(known, last) {
+                model.excuses().grant(Exemption::WaitAcrossSplit);
+                continue;
+            }
+            let late =
+                |what| format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status);
+            match self.judge(wait, &needs).map_err(late)? {
+                Some(kind) => judged.push(kind),
+                None if wait.until > self.calm_from => model.excuses().grant(Exemption::WaitAfterClients),
+                None => {}
             }
         }
         Ok(judged)

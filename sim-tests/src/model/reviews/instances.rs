@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::reads::rows_of;
 use super::rollouts::{fate, is_rolling};
 use super::{changes, items};
+use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
@@ -121,6 +122,7 @@ impl Reading<'_> {
 
     fn check_listed(&self, may_have: impl Fn(&Value) -> bool) -> Result<(), String> {
         self.check_status(200)?;
+        self.excuse(Exemption::InstanceLists);
         let is_wrong = |(n, it): &(usize, &Value)| {
             *n >= self.request.limit || !may_have(it) || !self.caller.reads(text(&it["namespace"]))
         };

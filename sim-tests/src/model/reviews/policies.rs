@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::required::is_weaker;
 use super::{items, matches};
+use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::logs::Checked;
 use crate::model::pattern::{any, some_text};
@@ -138,7 +139,9 @@ impl Writing<'_> {
             Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
                 match self.content_at(&Id::Entry(name.clone()), *to) {
                     Ok(content) => self.obeys_rules(&[(name.clone(), content)], Some(*to))?,
-                    Err(refusal) if refusal.status == Expected::REFUSED => return Err(Expected::unsure()),
+                    Err(refusal) if refusal.status == Expected::REFUSED => {
+                        return Err(Expected::unsure(Exemption::UncertainFloor));
+                    }
                     _ => {}
                 }
             }

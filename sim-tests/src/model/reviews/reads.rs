@@ -8,6 +8,7 @@ use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{changes, hooks};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
 use crate::model::access::Caller;
 use crate::model::pattern::some_text;
@@ -137,26 +138,33 @@ impl Model {
             return false;
         };
         let rows = |id: &Id| Vec::from_iter(self.state.changes(id).map(|change| change.after.as_deref()));
-        match (write, told.status.as_u16()) {
+        let (is_accepted, excuse) = match (write, told.status.as_u16()) {
             // Clients know only the ids of committed change requests.
             (Write::Step(id, _), 404) => {
                 let id = Id::Change(id.clone());
-                let is_hidden = |row| !is_visible(&id, row, caller) || may_be_removed(&self.logs, &id, row, u64::MAX);
-                rows(&id).is_empty() || rows(&id).into_iter().flatten().any(is_hidden)
+                if rows(&id).is_empty() || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller)) {
+                    return true;
+                }
+                let is_removable = |row| may_be_removed(&self.logs, &id, row, u64::MAX);
+                (rows(&id).into_iter().flatten().any(is_removable), Exemption::UncertainFloor)
             }
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
-                self.may_violate(write, told)
+                (self.may_violate(write, told), Exemption::ViolationsOfThePast)
             }
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
                 let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
-                status == 404 || hooks.any(|hook| hooks::manages(caller, hook))
+                (status == 404 || hooks.any(|hook| hooks::manages(caller, hook)), Exemption::TestsOfHooks)
             }
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
-            (Write::RotateKeyring, 409) => {
-                told.slug() == "secret-conflict" && self.secrets.refusals(&exchange.request).is_empty()
+            (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
+                (self.secrets.refusals(&exchange.request).is_empty(), Exemption::Keyring)
             }
-            _ => false,
+            _ => return false,
+        };
+        if is_accepted {
+            self.excuses().grant(excuse);
         }
+        is_accepted
     }
 
     /// Checks that a restored cluster has the open change requests without their timers, and its hooks paused.

@@ -13,6 +13,7 @@ use super::items;
 use super::policies::Policies;
 use super::rollouts::bake;
 use super::steps::require;
+use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::request::{Content, Name, Role};
 use crate::model::state::{Change, Id, text};
@@ -122,7 +123,7 @@ impl Writing<'_> {
             index if index > self.floor.most => Ok(true),
             index if index <= self.floor.least => Ok(false),
             _ if self.took_effect => Ok(self.events.iter().all(|event| event["override"].is_null())),
-            _ => Err(Expected::unsure()),
+            _ => Err(Expected::unsure(Exemption::UncertainFloor)),
         }
     }
 

@@ -12,6 +12,7 @@ use super::changes::{self, changed, is_in, namespaces};
 use super::policies::{Policies, values};
 use super::rollouts::is_rolling;
 use super::{edits, items};
+use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::access::key_id;
 use crate::model::pattern::{some_text, variable};
@@ -57,7 +58,7 @@ impl Writing<'_> {
     pub(in crate::model) fn step(&mut self, id: &str, step: &Step) -> Result<Expected, Expected> {
         let before = self.existing(&Id::Change(id.to_owned()))?.clone();
         if changes::may_be_removed(&before, self.floor.most) && !self.took_effect {
-            return Err(Expected::unsure());
+            return Err(Expected::unsure(Exemption::UncertainFloor));
         }
         require(changes::is_readable(&before, self.caller), 404, "not-found")?;
         let (actor, now, mut change) = (json!(self.stamp.actor), self.stamp.time(), before.clone());
@@ -173,7 +174,7 @@ impl Writing<'_> {
         let due = changes::due(&before).filter(|due| *due <= agreed && *due <= self.stamp.time)?;
         let (mut change, is_scheduled) = (before.clone(), is_in(&before, &["scheduled"]));
         let done = match is_scheduled {
-            true if agreed > due.after(LATE_MAX) => Err(Expected::unsure()),
+            true if agreed > due.after(LATE_MAX) => Err(Expected::problem(409, "change-conflict")),
             true => self.roll_or_publish(&mut change),
             false => self.revert(&mut change),
         };
@@ -292,7 +293,11 @@ impl Writing<'_> {
             _ => prefixes.iter().any(|prefix| is_within(home, prefix) != is_within(other, prefix)),
         };
         let may_be_cut = self.splitting.iter().any(|split| namespaces.iter().any(|it| separates(split, it)));
-        if may_be_cut && at.group() == GroupId::MAIN && !self.took_effect { Err(Expected::unsure()) } else { Ok(()) }
+        if may_be_cut && at.group() == GroupId::MAIN && !self.took_effect {
+            Err(Expected::unsure(Exemption::SplitInProgress))
+        } else {
+            Ok(())
+        }
     }
 
     /// A split can cut only through a closed change request.

@@ -1,0 +1,302 @@
+//! The table of all that the simulator does not draw, or does not check.
+//!
+//! Each row has its reason, and a test that covers the gap. Code that accepts a response without computing it
+//! [grants](Excuses::grant) an excuse, and a swarm prints how many responses each row has excused. `tests/tidy.rs` fails
+//! if the table grows, or if a test does not exist.
+//!
+//! This module imports nothing of the simulator.
+
+mod counts;
+
+pub use counts::{Cases, Counts, Excuses};
+
+/// What a row leaves out.
+pub enum Gap {
+    /// No client draws these. Each is the beginning of a path, the name of a parameter, or a text like
+    /// `dryRun of POST /api/v1/changes`.
+    Requests(&'static [&'static str]),
+    /// The model or a law accepts some responses without computing them. They are counted.
+    Responses,
+    /// The model accepts any value of these members.
+    Members(&'static [&'static str]),
+}
+
+/// A row of the table.
+pub struct Row {
+    pub name: &'static str,
+    pub gap: Gap,
+    pub reason: &'static str,
+    /// The file of the test that covers the gap.
+    pub file: &'static str,
+    /// The name of that test.
+    pub test: &'static str,
+}
+
+macro_rules! table {
+    ($($name:ident { gap: $gap:expr, reason: $reason:literal, file: $file:literal, test: $test:literal, })*) => {
+        /// The name of a row of [`TABLE`].
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Exemption {
+            $(#[doc = $reason] $name,)*
+        }
+
+        /// All rows, in the order of [`Exemption`].
+        pub const TABLE: &[Row] = {
+            use Gap::*;
+            &[$(Row { name: stringify!($name), gap: $gap, reason: $reason, file: $file, test: $test },)*]
+        };
+    };
+}
+
+table! {
+    // Requests that the workload does not draw.
+    Administration {
+        gap: Requests(&["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"]),
+        reason: "They concern the whole cluster. The operator sends them, and other laws check their effects.",
+        file: "tests/black_box/groups.rs",
+        test: "changes_of_the_cluster_act_on_all_groups_of_a_node",
+    }
+    Plans {
+        gap: Requests(&["/api/v1/plans"]),
+        reason: "Clients run the same planner themselves, as the commands do.",
+        file: "tests/black_box/environments/plans.rs",
+        test: "a_node_makes_plans_with_the_rights_of_the_caller",
+    }
+    Erasure {
+        gap: Requests(&["/api/v1/config/{namespace}/{key}/erase"]),
+        reason: "Only a drill erases values.",
+        file: "tests/black_box/environments/erasure.rs",
+        test: "an_erased_value_leaves_all_responses_the_data_directories_and_new_backups",
+    }
+    HookSteps {
+        gap: Requests(&["/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"]),
+        reason: "The simulated receivers refuse no message for good, and check no signature.",
+        file: "tests/black_box/reviews/hooks.rs",
+        test: "no_message_blocks_a_hook_for_good",
+    }
+    Tickets {
+        gap: Requests(&["/api/v1/watch/ticket", "ticket"]),
+        reason: "Only a check after the faults uses tickets.",
+        file: "tests/black_box/watch/browser.rs",
+        test: "a_browser_watches_with_a_ticket_and_goes_on_after_a_restart",
+    }
+    Tokens {
+        gap: Requests(&["/api/v1/sign-in"]),
+        reason: "No simulated node has an issuer of tokens.",
+        file: "tests/black_box/oidc.rs",
+        test: "a_token_works_on_all_nodes",
+    }
+    NestedFiles {
+        gap: Requests(&["nested", "separator", "indexed"]),
+        reason: "They only change the text of a file.",
+        file: "src/formats/round_trips.rs",
+        test: "an_import_restores_a_nested_file",
+    }
+    References {
+        gap: Requests(&["resolve"]),
+        reason: "The model has no references.",
+        file: "tests/black_box/environments/programs.rs",
+        test: "references_resolve_in_the_effective_namespace_within_the_rights_of_the_reader",
+    }
+    RequiredNamespace {
+        gap: Requests(&["required"]),
+        reason: "It only adds the read of a namespace, which is drawn.",
+        file: "tests/black_box/environments/programs.rs",
+        test: "the_command_that_an_import_names_gives_the_file_back",
+    }
+    Duplicates {
+        gap: Requests(&["duplicates"]),
+        reason: "Only imports use it.",
+        file: "tests/black_box/import.rs",
+        test: "only_exported_entries_may_have_duplicate_keys",
+    }
+    DryRunsOfPlans {
+        gap: Requests(&["dryRun of POST /api/v1/changes", "dryRun of PUT /api/v1/namespaces/{namespace}"]),
+        reason: "Only the checks of plans send them. Clients draw the dry runs of entries.",
+        file: "tests/black_box/environments/plans.rs",
+        test: "a_check_refuses_what_the_cluster_would_refuse",
+    }
+    Reports {
+        gap: Requests(&["/api/v1/audit/verify", "/api/v1/debug", "/api/v1/keyring"]),
+        reason: "The auditor and the checks after the faults send them, and have laws of their own.",
+        file: "tests/black_box/debug.rs",
+        test: "the_archive_has_all_nodes_that_respond_and_no_value_or_credential",
+    }
+    Stateless {
+        gap: Requests(&["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me"]),
+        reason: "They have no replicated state.",
+        file: "tests/black_box/roles.rs",
+        test: "every_route_of_the_document_is_closed_to_those_it_is_not_for",
+    }
+    Continuations {
+        gap: Requests(&["cursor", "hop"]),
+        reason: "Clients take them from the page before, or from a redirect.",
+        file: "tests/black_box/cli.rs",
+        test: "lists_with_several_pages_are_complete",
+    }
+
+    // Responses that the model accepts without computing them.
+    Unavailable {
+        gap: Responses,
+        reason: "Any request may fail with 307, 503 or 507 if it has no effect, and a write with 504. Only the laws \
+                 of availability say when it must not.",
+        file: "tests/black_box/no_quorum.rs",
+        test: "without_a_quorum_nothing_is_acknowledged_and_it_heals_by_itself",
+    }
+    Damage {
+        gap: Responses,
+        reason: "The model does not know the disks. The law of damage checks that only damage is reported as damage.",
+        file: "tests/black_box/damage.rs",
+        test: "damaged_files_never_give_wrong_data",
+    }
+    Upgrade {
+        gap: Responses,
+        reason: "The model does not know which node has refused a request during an upgrade, and what that node had \
+                 applied.",
+        file: "tests/black_box/released/teams.rs",
+        test: "what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features",
+    }
+    ClockOfNode {
+        gap: Responses,
+        reason: "The clock of a node decides whether an API key has expired, or would have.",
+        file: "tests/black_box/keys.rs",
+        test: "a_key_expires_where_nobody_writes",
+    }
+    OrderOfRefusals {
+        gap: Responses,
+        reason: "The manual does not say which refusal a request with several mistakes gets.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+    SplitInProgress {
+        gap: Responses,
+        reason: "The log does not say whether a split was refused. After one was requested, a write that it could \
+                 separate may be refused.",
+        file: "tests/black_box/reviews.rs",
+        test: "a_split_takes_policies_and_open_changes_whole",
+    }
+    UncertainFloor {
+        gap: Responses,
+        reason: "The log does not say whether a split has stopped the removal of history, or when a closed change is \
+                 removed.",
+        file: "tests/black_box/environments/teams.rs",
+        test: "closed_changes_count_as_history",
+    }
+    UnknownPosition {
+        gap: Responses,
+        reason: "A response with 410 does not name the state from which a watch or a read of several steps has begun.",
+        file: "tests/black_box/watch/trimmed.rs",
+        test: "each_change_is_heard_once_or_told_to_be_gone_while_history_is_trimmed_and_leaders_are_killed",
+    }
+    FormerParents {
+        gap: Responses,
+        reason: "A split can take a former parent away. So any effective read of a cluster with groups may be \
+                 compacted.",
+        file: "tests/black_box/environments/inheritance.rs",
+        test: "effective_reads_and_watches_equal_a_model_also_on_a_gateway",
+    }
+    EffectiveAudit {
+        gap: Responses,
+        reason: "The state at the floor decides about older events, and a split can take a former parent away.",
+        file: "tests/black_box/environments/inheritance.rs",
+        test: "effective_reads_and_watches_equal_a_model_also_on_a_gateway",
+    }
+    EtagsOfThePast {
+        gap: Responses,
+        reason: "Old plain values are hidden once their entries are secrets, and the ETag stays the same.",
+        file: "tests/black_box/environments/secrets.rs",
+        test: "a_secret_never_becomes_plain",
+    }
+    UnseenEtag {
+        gap: Responses,
+        reason: "An ETag is opaque. The model does not know what a 304 stands for unless it has seen a complete list \
+                 with that ETag.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+    ConsulRefusals {
+        gap: Responses,
+        reason: "The model accepts any refusal of a key with few rights, and of a write in a run with a policy or a \
+                 quota.",
+        file: "tests/black_box/environments/consul.rs",
+        test: "grants_policies_quotas_and_secrets_hold",
+    }
+    SpringRefusals {
+        gap: Responses,
+        reason: "The model accepts any refusal of a key with few rights, and of a label once history was removed or \
+                 split.",
+        file: "tests/black_box/spring.rs",
+        test: "credentials_grants_and_secrets_hold",
+    }
+    Keyring {
+        gap: Responses,
+        reason: "The model does not know the master keys of the nodes, or which of two rotations at once is refused.",
+        file: "tests/black_box/environments/secrets.rs",
+        test: "keys_are_rotated_and_a_node_without_one_still_lists_and_deletes",
+    }
+    TestsOfHooks {
+        gap: Responses,
+        reason: "A test is not in the log, and its response does not name the state that the node has read.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+    ViolationsOfThePast {
+        gap: Responses,
+        reason: "A refusal for current values does not name their state. It may have any violation that ever existed.",
+        file: "tests/black_box/environments/inheritance.rs",
+        test: "approvals_and_schemas_hold_for_what_is_inherited",
+    }
+    InstanceLists {
+        gap: Responses,
+        reason: "Reports are not replicated. The model knows only which instances a list may have.",
+        file: "tests/black_box/rollouts.rs",
+        test: "reports_are_checked_and_cost_no_log_entry",
+    }
+    OpaqueMembers {
+        gap: Members(&["secrets of keys and hooks", "ids and digests", "patch", "warnings", "messages", "lag of a hook"]),
+        reason: "They are random, or the manual does not define their text. The model checks the other members of \
+                 these responses.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+
+    // Responses after more than 50 ms whose wait the law of waiting does not limit.
+    WaitAcrossSplit {
+        gap: Responses,
+        reason: "After a split, a request begins again in a group that may not have started.",
+        file: "tests/black_box/groups/load.rs",
+        test: "groups_are_split_and_moved_under_load_while_leaders_are_killed",
+    }
+    WaitAfterClients {
+        gap: Responses,
+        reason: "The checks after the faults disturb the cluster in ways that are not recorded. They have their own \
+                 limits.",
+        file: "tests/black_box/rolling.rs",
+        test: "a_rolling_restart_fails_no_write",
+    }
+    WaitOfManySteps {
+        gap: Responses,
+        reason: "The request asks leaders or receivers a number of times that the model does not know.",
+        file: "tests/black_box/environments/commands.rs",
+        test: "comparison_and_search_turn_their_pages_over_groups",
+    }
+    WaitOfProtocols {
+        gap: Responses,
+        reason: "A read of Consul or Spring has several steps, and a blocking query waits as long as it was asked to.",
+        file: "tests/black_box/environments/consul.rs",
+        test: "a_query_wakes_only_for_what_it_covers_in_any_group",
+    }
+    WaitForReports {
+        gap: Responses,
+        reason: "Publishing with stages and lists of instances wait for all nodes. The laws of applications limit the \
+                 time of polls.",
+        file: "tests/black_box/rollouts/cases.rs",
+        test: "g1_the_leader_is_killed_a_node_is_cut_off_and_the_fleet_grows",
+    }
+}
+
+/// The paths and parameters that no client draws. See [`Gap::Requests`].
+pub fn not_drawn() -> impl Iterator<Item = &'static str> {
+    let names = |row: &Row| if let Gap::Requests(names) = row.gap { names } else { &[] };
+    TABLE.iter().flat_map(names).copied()
+}
