@@ -168,51 +168,12 @@ table! {
         file: "tests/black_box/golden.rs",
         test: "the_contract_is_what_the_stories_say",
     }
-    SplitInProgress {
+    ClosedChanges {
         gap: Responses,
-        reason: "The log does not say whether a split was refused. After one was requested, a write that it could \
-                 separate may be refused.",
-        file: "tests/black_box/reviews.rs",
-        test: "a_split_takes_policies_and_open_changes_whole",
-    }
-    UncertainFloor {
-        gap: Responses,
-        reason: "The log does not say whether a split has stopped the removal of history, or when a closed change is \
-                 removed.",
+        reason: "Closed changes are removed in steps. If a run has more than fit into one, a step on an old one may \
+                 get any refusal.",
         file: "tests/black_box/environments/teams.rs",
         test: "closed_changes_count_as_history",
-    }
-    UnknownPosition {
-        gap: Responses,
-        reason: "A response with 410 does not name the state from which a watch or a read of several steps has begun.",
-        file: "tests/black_box/watch/trimmed.rs",
-        test: "each_change_is_heard_once_or_told_to_be_gone_while_history_is_trimmed_and_leaders_are_killed",
-    }
-    FormerParents {
-        gap: Responses,
-        reason: "A split can take a former parent away. So any effective read of a cluster with groups may be \
-                 compacted.",
-        file: "tests/black_box/environments/inheritance.rs",
-        test: "effective_reads_and_watches_equal_a_model_also_on_a_gateway",
-    }
-    EffectiveAudit {
-        gap: Responses,
-        reason: "The state at the floor decides about older events, and a split can take a former parent away.",
-        file: "tests/black_box/environments/inheritance.rs",
-        test: "effective_reads_and_watches_equal_a_model_also_on_a_gateway",
-    }
-    EtagsOfThePast {
-        gap: Responses,
-        reason: "Old plain values are hidden once their entries are secrets, and the ETag stays the same.",
-        file: "tests/black_box/environments/secrets.rs",
-        test: "a_secret_never_becomes_plain",
-    }
-    UnseenEtag {
-        gap: Responses,
-        reason: "An ETag is opaque. The model does not know what a 304 stands for unless it has seen a complete list \
-                 with that ETag.",
-        file: "tests/black_box/golden.rs",
-        test: "the_contract_is_what_the_stories_say",
     }
     ConsulRefusals {
         gap: Responses,

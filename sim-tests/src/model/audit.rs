@@ -11,13 +11,13 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::access::grants_of;
 use super::environments::is_secret;
+use super::inherited::Inheritance;
 use super::logs::Logs;
 use super::pages::{Item, Position};
 use super::pattern::{any, optional, variable};
 use super::reads::Reading;
 use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
-use crate::exemptions::Exemption;
 
 /// The members of an event that its hash covers.
 const HASHED: [&str; 13] = [
@@ -53,6 +53,13 @@ impl Audit<'_> {
         self.state.by_time.iter().copied().rev().enumerate().skip(from)
     }
 
+    /// The revision of an event, and its place among the events of that revision.
+    fn id(&self, number: usize) -> String {
+        let at = self.state.changes[number].stamp.at;
+        let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == at).count();
+        format!("{at}:{earlier}")
+    }
+
     pub fn event(&self, number: usize) -> Value {
         let change = &self.state.changes[number];
         let Change { stamp, action, namespace, id, before, after, notes, .. } = change;
@@ -61,7 +68,6 @@ impl Audit<'_> {
             Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) | Id::Keyring => None,
             Id::Event(key) => key.as_ref(),
         };
-        let earlier = self.state.changes[..number].iter().rev().take_while(|it| it.stamp.at == stamp.at).count();
         let hash = |number| variable(format_args!("hash {number}"));
         let group = stamp.at.group();
         let previous = match number.checked_sub(1) {
@@ -71,7 +77,7 @@ impl Audit<'_> {
         };
         let replaced_at = self.state.changes(id).map(|it| it.stamp.at).find(|at| *at > stamp.at);
         let mut event = json!({
-            "id": format!("{}:{earlier}", stamp.at), "timestamp": stamp.time(), "action": action, "actor": stamp.actor,
+            "id": self.id(number), "timestamp": stamp.time(), "action": action, "actor": stamp.actor,
             "namespace": namespace, "key": key, "revision": stamp.at.to_string(), "requestId": stamp.request,
             "oldDigest": digest(id, before), "newDigest": digest(id, after),
             "previousHash": previous, "hash": hash(number),
@@ -96,7 +102,7 @@ impl Audit<'_> {
         let floor = self.logs.floor(self.logs.owner(&change.namespace), self.version.map_or(u64::MAX, |it| it.index.0));
         match (&change.id, row) {
             (Id::Entry(_), Some(entry)) if is_secret(entry) => Value::Null,
-            (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.most.max(self.own_floor)) => {
+            (Id::Entry(_), Some(entry)) if replaced_at.is_none_or(|at| at.index.0 > floor.max(self.own_floor)) => {
                 entry["value"].clone()
             }
             (Id::Entry(_), Some(entry)) => optional(text(&entry["value"])),
@@ -170,15 +176,9 @@ impl Reading<'_> {
         let (state, logs, caller, told) = (self.state, self.logs, self.caller, self.told);
         self.check_status(200)?;
         let heir = namespace.filter(|_| self.request.is_effective);
-        // The state at the floor decides about older events, and a split may take a former parent away.
-        if heir.is_some() && (logs.has_groups() || logs.floor(GroupId::MAIN, u64::MAX).most > 0) {
-            self.excuse(Exemption::EffectiveAudit);
-            let cut = Cut::from_iter([version]);
-            self.skip_page(Position { read: read.clone(), from: cut.clone(), cut, next: 0 });
-            return Ok(());
-        }
         let is_own = |it: &Change| namespace.is_none_or(|only| only == it.namespace) && caller.reads(&it.namespace);
-        let is_shown = |it: &Change| is_own(it) || heir.is_some_and(|heir| state.has_inherited(heir, it, logs));
+        let ended = self.exchange.ended();
+        let inheritance = |cut: &Cut| heir.map(|heir| Inheritance::new(state, logs, heir, cut, ended));
         let position = match self.continued() {
             Some(position) => position,
             None if self.request.is_head => return Ok(()),
@@ -187,7 +187,9 @@ impl Reading<'_> {
                     Some(time) => Cut(logs.groups().map(|group| (group, state.index_at(logs, group, time))).collect()),
                     None => Cut::from_iter([version]),
                 };
-                self.check_fresh(&cut, is_shown)?;
+                let inheritance = inheritance(&cut);
+                let is_inherited = |change: &Change| inheritance.as_ref().and_then(|it| it.has(change)) == Some(true);
+                self.check_fresh(&cut, |change| is_own(change) || is_inherited(change))?;
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
             }
         };
@@ -196,9 +198,15 @@ impl Reading<'_> {
             position.cut.clone(),
         );
         let filters = if let Read::Audit(_, filters) = read { &filters[..] } else { &[] };
+        let inheritance = inheritance(&cut);
+        let is_shown = |number: usize| {
+            let change = &state.changes[number];
+            let is_on_page = || told.items().iter().any(|item| item["id"] == audit.id(number));
+            is_own(change) || inheritance.as_ref().is_some_and(|it| it.has(change).unwrap_or_else(is_on_page))
+        };
         let is_listed = |(_, number): &(usize, usize)| {
             cut.has(state.changes[*number].stamp.at)
-                && is_shown(&state.changes[*number])
+                && is_shown(*number)
                 && filters.iter().all(|filter| passes(&audit.event(*number), filter))
         };
         let (next, events) = (position.next, |next| audit.newest_first(next).filter(is_listed));

@@ -12,7 +12,6 @@ use super::request::{Content, Name, Ops, Role};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
 use super::{Expected, Logs};
-use crate::exemptions::Exemption;
 
 /// The maximum number of namespaces in a line from a child to an ancestor.
 const LEVELS_MAX: usize = 8;
@@ -111,9 +110,8 @@ impl Writing<'_> {
         if !self.caller.has(Role::Admin, Some(path)) || !after.iter().all(may_read) {
             return Err(Expected::problem(403, "forbidden"));
         }
-        // A split that is in progress may separate them.
-        if !parents.is_empty() && !self.splitting.is_empty() && !self.took_effect {
-            return Err(Expected::unsure(Exemption::SplitInProgress));
+        if self.planned.separate(after.iter().map(String::as_str).chain([path])) {
+            return Err(Expected::problem(422, "different-groups"));
         }
         let above = parents.iter().map(|parent| levels(parent, &|it| state.parents(it, now))).max().unwrap_or(0);
         if after.iter().any(|ancestor| ancestor == path)
@@ -213,11 +211,6 @@ impl Reading<'_> {
                 || body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
                 || items.chain([body]).any(|it| is_same(it) && is_secret(it))
         })
-    }
-
-    /// Whether a split may have taken a former parent away, so that the past cannot be read.
-    pub(super) fn may_lack_a_parent(&self) -> bool {
-        self.request.is_effective && self.logs.has_groups()
     }
 }
 

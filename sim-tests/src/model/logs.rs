@@ -3,15 +3,17 @@
 //! A namespace has one *lineage*: the log of group 0 up to the split of its group, and then the log of that group.
 //! Within a lineage, indexes have one order.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use confman::base::{GroupId, Level, LogId, WallTime};
-use confman::model::{ClusterEvent, Namespace, Registry, RolloutStep};
+use confman::model::{ClusterEvent, Registry, RolloutStep};
 
 use super::members::Members;
 use super::request::{Content, Name};
+use super::routes::{Routes, Take};
 use super::state::Cut;
 
 /// What the model takes from a log entry. What a request means, it takes from the request.
@@ -19,6 +21,8 @@ use super::state::Cut;
 pub struct Logged {
     /// The time of the leader.
     pub stamp: WallTime,
+    /// The time of the run at which it was first on a disk.
+    pub seen: Duration,
     pub does: Does,
     pub checked: Option<Box<Checked>>,
     /// The entries whose values a node has encrypted.
@@ -68,22 +72,28 @@ pub enum Does {
     },
     /// Creates or rotates the keys of secrets.
     Keyring,
-    /// Begins a split of these prefixes, unless it is refused.
-    Prepare(Vec<String>),
+    /// Begins a split, unless it is refused.
+    Prepare {
+        take: Take,
+        request: String,
+    },
+    /// Ends the split of this group, unless it has switched the routes.
+    Cancel(GroupId),
     /// Ends the copying for this group.
     Born(GroupId),
+    /// Removes some of the rows that a split has taken from group 0.
+    Sweep,
     /// A node reports to another group that these keys are revoked.
     Void {
         change: String,
         keys: Vec<String>,
         request: String,
     },
-    /// A decision of the leader about a rollout, with the time of the run at which it was first on a disk.
+    /// A decision of the leader about a rollout.
     Roll {
         change: String,
         step: RolloutStep,
         request: String,
-        seen: Duration,
     },
     /// The leader fires the timer of a change request, because the clocks of a majority have passed `agreed`.
     Fire {
@@ -93,44 +103,35 @@ pub enum Does {
     },
 }
 
-/// The oldest index of the history is between these two. They differ after a split may have begun, which stops the
-/// removal: the log does not say whether it was refused.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Floor {
-    pub least: u64,
-    pub most: u64,
+/// An entry that has raised the floor, which is the oldest index of the history.
+struct Trim {
+    index: u64,
+    seen: Duration,
+    floor: u64,
 }
 
 /// See the module.
 pub struct Logs {
     registry: Arc<Registry>,
+    /// The routes in the end. The replay checks that they are those of the requested splits.
+    pub(super) routes: Routes,
     pub(super) entries: BTreeMap<GroupId, Vec<(LogId, Logged)>>,
-    /// The floor from each of these indexes on.
-    floors: BTreeMap<GroupId, Vec<(u64, Floor)>>,
+    /// The replay adds them, because it knows when a split stops the removal of history.
+    trims: RefCell<BTreeMap<GroupId, Vec<Trim>>>,
 }
 
 impl Logs {
     /// `entries` has the own entries of each group in their order. `registry` has all splits in them.
     pub fn new(registry: Arc<Registry>, entries: BTreeMap<GroupId, Vec<(LogId, Logged)>>) -> Logs {
-        let mut logs = Logs { registry, entries, floors: BTreeMap::new() };
-        for (group, entries) in &logs.entries {
-            let mut floor = logs.floor(GroupId::MAIN, logs.birth(*group));
-            let (mut floors, mut may_copy, mut born) = (vec![(0, floor)], false, BTreeSet::new());
-            for (id, logged) in entries {
-                match logged.does {
-                    Does::Prepare(_) => may_copy = true,
-                    Does::Born(group) if born.insert(group) => may_copy = false,
-                    Does::Trim(index) => {
-                        floor.most = floor.most.max(index);
-                        floor.least = floor.least.max(if may_copy { 0 } else { index });
-                        floors.push((id.index.0, floor));
-                    }
-                    _ => {}
-                }
-            }
-            logs.floors.insert(*group, floors);
+        let routes = registry.groups.keys().map(|group| (*group, Take::from(&registry.routes.of(*group))));
+        Logs { routes: Routes(routes.collect()), registry, entries, trims: RefCell::default() }
+    }
+
+    /// Records that an entry has removed the history before an index. Entries come in their order.
+    pub(super) fn trim(&self, at: LogId, seen: Duration, floor: u64) {
+        if floor > self.floor(at.group(), at.index.0) {
+            self.trims.borrow_mut().entry(at.group()).or_default().push(Trim { index: at.index.0, seen, floor });
         }
-        logs
     }
 
     pub(super) fn has_groups(&self) -> bool {
@@ -148,15 +149,12 @@ impl Logs {
 
     /// The group that has a namespace in the end.
     pub(super) fn owner(&self, namespace: &str) -> GroupId {
-        Namespace::parse(namespace).map_or(GroupId::MAIN, |namespace| self.registry.routes.group_of(&namespace))
+        self.routes.group_of(namespace)
     }
 
     /// The groups that have a namespace, and with `below` all below it, when a log entry is applied.
     pub(super) fn owners(&self, namespace: &str, below: bool, at: LogId) -> Vec<GroupId> {
-        let all = match Namespace::parse(namespace) {
-            Ok(top) if below => Vec::from_iter(self.registry.routes.groups_under(&top)),
-            _ => vec![self.owner(namespace)],
-        };
+        let all = if below { Vec::from_iter(self.routes.groups_under(namespace)) } else { vec![self.owner(namespace)] };
         let is_later = |group| at.group() == GroupId::MAIN && self.birth(group) >= at.index.0;
         all.into_iter().map(|group| if is_later(group) { GroupId::MAIN } else { group }).collect()
     }
@@ -185,9 +183,31 @@ impl Logs {
     }
 
     /// The floor at an index of the lineage of a group.
-    pub(super) fn floor(&self, group: GroupId, index: u64) -> Floor {
-        let group = if index <= self.birth(group) { GroupId::MAIN } else { group };
-        let floors = self.floors.get(&group).map_or(&[][..], Vec::as_slice);
-        floors[..floors.partition_point(|(from, _)| *from <= index)].last().map(|(_, floor)| *floor).unwrap_or_default()
+    pub(super) fn floor(&self, group: GroupId, index: u64) -> u64 {
+        let trims = self.trims.borrow();
+        let last = |group, index| {
+            let all = trims.get(&group)?;
+            all[..all.partition_point(|trim| trim.index <= index)].last().map(|trim| trim.floor)
+        };
+        last(group, index).or_else(|| last(GroupId::MAIN, index.min(self.birth(group)))).unwrap_or(0)
+    }
+
+    /// The floors that a replica can have had from an index of a lineage on, up to a time of the run. They ascend.
+    pub(super) fn floors(&self, group: GroupId, from: u64, until: Duration) -> Vec<u64> {
+        let trims = self.trims.borrow();
+        let of = |group| trims.get(&group).into_iter().flatten();
+        let inherited = of(GroupId::MAIN).filter(|trim| trim.index <= self.birth(group));
+        let later = inherited.chain(of(group)).filter(|trim| trim.index > from && trim.seen <= until);
+        [self.floor(group, from)].into_iter().chain(later.map(|trim| trim.floor)).collect()
+    }
+
+    /// The highest floor that a replica of a group can have had at a time of the run.
+    pub(super) fn floor_by(&self, group: GroupId, time: Duration) -> u64 {
+        self.floors(group, 0, time).pop().unwrap_or(0)
+    }
+
+    /// Whether a node can have applied the split of a group at a time of the run.
+    pub(super) fn is_split_by(&self, group: GroupId, time: Duration) -> bool {
+        self.registry.birth(group).and_then(|birth| self.entry(birth)).is_some_and(|logged| logged.seen <= time)
     }
 }

@@ -7,14 +7,16 @@
 //! |---|---|
 //! | `request.rs`, `parse.rs`, `rules.rs` | requests as plain data, their forms in HTTP, and their limits |
 //! | `logs.rs` | the committed entries of all groups, and the limits of their histories |
+//! | `routes.rs`, `splits.rs` | the groups of namespaces, and the splits that change them |
 //! | `state.rs` | all changes, and the rows at any revision |
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
-//! | `environments.rs` | parents and secrets |
+//! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
 //! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
@@ -29,21 +31,26 @@ mod causes;
 mod consul;
 mod diffs;
 mod environments;
+mod etags;
 mod files;
+mod inherited;
 mod kinds;
 mod logs;
 mod members;
 mod needs;
 mod pages;
 mod parse;
+mod past;
 mod pattern;
 mod reads;
 mod real_time;
 mod replay;
 mod request;
 mod reviews;
+mod routes;
 mod rules;
 mod search;
+mod splits;
 mod spring;
 mod state;
 #[cfg(test)]
@@ -75,6 +82,7 @@ pub use replay::Audited;
 use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
 pub use reviews::Polls;
+pub use routes::Take;
 use serde_json::{Value, json};
 use state::{Cut, State};
 pub use tree::consul_name;
@@ -103,6 +111,7 @@ struct Learned {
     /// The versions of the first response with each cursor.
     issued: Lookup<String, Vec<LogId>>,
     copies: Copies,
+    etags: etags::Etags,
     /// By the query and its credential.
     trees: Lookup<String, Vec<tree::ReadTree>>,
     /// The audit events whose hashes were checked.
@@ -143,19 +152,13 @@ struct Expected {
 }
 
 impl Expected {
-    /// The status of any refusal.
-    const REFUSED: u16 = 0;
     /// Any refusal, which may or may not be kept for its idempotency key.
     const UNSURE: u16 = 1;
     /// The values were not checked against the current schemas, or not encrypted. The log entry decides nothing.
     const UNCHECKED: u16 = 2;
 
-    fn refused(excuse: Exemption) -> Expected {
-        Expected { status: Expected::REFUSED, excuse: Some(excuse), ..Expected::absent() }
-    }
-
     fn unsure(excuse: Exemption) -> Expected {
-        Expected { status: Expected::UNSURE, ..Expected::refused(excuse) }
+        Expected { status: Expected::UNSURE, excuse: Some(excuse), ..Expected::absent() }
     }
 
     fn ok(body: Value) -> Expected {
@@ -176,7 +179,7 @@ impl Expected {
     }
 
     fn check(&self, request: &Request, told: &Answered, variables: &mut Variables) -> Result<(), String> {
-        if [Expected::REFUSED, Expected::UNSURE].contains(&self.status) {
+        if self.status == Expected::UNSURE {
             return if told.status.is_client_error() { Ok(()) } else { Err("it must be refused".to_owned()) };
         }
         if self.status != told.status {

@@ -8,7 +8,6 @@ use super::environments::is_secret;
 use super::reads::Reading;
 use super::request::{Op, Read};
 use super::state::Cut;
-use crate::exemptions::Exemption;
 use crate::lookup::Lookup;
 
 /// What each cursor of a response stands for, by its text and principal.
@@ -33,8 +32,6 @@ pub struct Item<'a> {
     /// Its number among the candidates.
     pub number: usize,
     pub json: Cow<'a, Value>,
-    /// Otherwise, the list may end before it.
-    pub is_required: bool,
     pub place: Place,
 }
 
@@ -50,7 +47,7 @@ pub enum Place {
 
 impl<'a> Item<'a> {
     pub fn new(number: usize, json: Cow<'a, Value>) -> Item<'a> {
-        Item { number, json, is_required: true, place: Place::Items }
+        Item { number, json, place: Place::Items }
     }
 
     /// An item of which only the key is known.
@@ -73,13 +70,6 @@ impl Reading<'_> {
 
     fn cursor_key(&self, cursor: &str) -> (String, String) {
         (cursor.to_owned(), format!("{:?}", self.request.credential))
-    }
-
-    /// Only remembers the cursor of a page.
-    pub(super) fn skip_page(&mut self, position: Position) {
-        if let Some(cursor) = self.told.next_cursor() {
-            self.learned.cursors.insert(self.cursor_key(cursor), position);
-        }
     }
 
     /// Checks that a page has the next items, and says correctly whether more follow.
@@ -127,7 +117,7 @@ impl Reading<'_> {
         // Other lists also skip what their caller may not read, and what other groups have.
         let mut is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
         match items.inspect(|item| is_exact &= item.place != Place::Unknown).find(|it| it.place != Place::Unknown) {
-            Some(item) if !more && item.is_required => return Err(format!("it lacks {}", super::brief(&item.json))),
+            Some(item) if !more => return Err(format!("it lacks {}", super::brief(&item.json))),
             next if more && (next.is_none() || is_empty) && is_exact && !pages_may_end_early() => {
                 return Err("the page says that more items follow, but it is empty or the last one".to_owned());
             }
@@ -151,20 +141,16 @@ impl Reading<'_> {
 
     /// What the response "not modified" stands for.
     pub(super) fn copy(&self) -> Option<Value> {
-        let copy = self.learned.copies.get(&self.copy_key()).filter(|(etag, _)| self.told.etag.as_ref() == Some(etag));
-        if copy.is_none() {
-            self.excuse(Exemption::UnseenEtag);
-        }
-        copy.map(|(_, content)| content.clone())
+        let (etag, copy) = self.learned.copies.get(&self.copy_key())?;
+        (self.told.etag.as_ref() == Some(etag)).then(|| copy.clone())
     }
 
     /// Fails if another content has had the same ETag.
     pub(super) fn keep_copy(&mut self, content: &Value) -> Result<(), String> {
         let Some(etag) = &self.told.etag else { return Ok(()) };
-        // Old plain values are hidden once their entries are secrets. Who has read them before may keep them.
+        // Old plain values are hidden once their entries are secrets. `check_etag` compares their revisions.
         let has_moment = matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some());
         if has_moment || self.request.cursor.is_some() && self.told.items().iter().any(is_secret) {
-            self.excuse(Exemption::EtagsOfThePast);
             return Ok(());
         }
         match self.learned.copies.insert(self.copy_key(), (etag.clone(), content.clone())) {

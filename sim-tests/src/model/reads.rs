@@ -113,27 +113,12 @@ impl Reading<'_> {
             let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
-        if told.status == 410 && self.may_lack_a_parent() {
-            self.excuse(Exemption::FormerParents);
-            return Ok(true);
-        }
         if is(410, "cursor-expired") && request.cursor.is_some() {
-            let position = self.continued();
-            let oldest = |group| position.as_ref().map_or(0, |it| it.cut.index(group).min(it.from.index(group)));
-            return Ok(self.logs.groups().any(|group| oldest(group) < self.logs.floor(group, u64::MAX).most));
+            return Ok(self.may_have_expired());
         }
         if is(410, "compacted") {
-            let needed = match read {
-                Read::Watch { from, .. } => Some(self.oldest_watched(from)),
-                // It reads in several steps, between which the floor can pass the state that was current.
-                Read::Comparison(sides) if sides.iter().any(|(_, at)| at.is_none()) => {
-                    self.excuse(Exemption::UnknownPosition);
-                    Some(0)
-                }
-                // A request can also name another group.
-                _ => moments.iter().map(|index| index.unwrap_or(0)).min(),
-            };
-            return self.check_compacted(&told.body, needed).map(|()| true);
+            let position = if let Read::Watch { from, .. } = read { &from[..] } else { &[] };
+            return self.check_compacted(&told.body, position).map(|()| true);
         }
         let is_foreign = moments.contains(&None) || matches!(read, Read::Watch { .. }) && self.logs.has_groups();
         Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.has_foreign_cursor(read))
@@ -145,26 +130,6 @@ impl Reading<'_> {
             && self.continued().is_none()
             && !matches!(read, Read::Resources { .. })
             && !self.request.op.is_of_instances()
-    }
-
-    /// Checks that the history no longer has an index, as a problem says.
-    pub(super) fn check_compacted(&self, problem: &Value, needed: Option<u64>) -> Result<(), String> {
-        let needed = needed.ok_or("it needs no history")?;
-        // An effective watch reads the state before each revision, and names that revision if it cannot.
-        let is_below = self.request.is_effective && needed < self.logs.floor(GroupId::MAIN, u64::MAX).most;
-        if self.request.is_head || is_below {
-            return Ok(());
-        } else if self.may_lack_a_parent() {
-            self.excuse(Exemption::FormerParents);
-            return Ok(());
-        }
-        let [oldest, current] = ["oldest", "current"].map(|member| text(&problem[member]).parse::<LogId>().ok());
-        let (oldest, current) = oldest.zip(current).ok_or("it must name the oldest and the current revision")?;
-        match self.logs.floor(current.group(), current.index.0) {
-            floor if !(floor.least..=floor.most).contains(&oldest.index.0) => Err(format!("the floor is {floor:?}")),
-            _ if needed >= oldest.index.0 => Err(format!("the history still has index {needed}")),
-            _ => Ok(()),
-        }
     }
 
     /// `None` for a revision of another group.
@@ -182,7 +147,7 @@ impl Reading<'_> {
         let index = moment.map_or(Some(applied), |moment| self.index_of(group, moment));
         match index.ok_or("it must be refused, because it names a revision of another group")? {
             index if index > applied => Err(format!("the node has not applied index {index} yet")),
-            index if index < self.logs.floor(group, applied).least => Err(format!("index {index} is no longer kept")),
+            index if index < self.logs.floor(group, applied) => Err(format!("index {index} is no longer kept")),
             index => Ok(self.logs.cut(group, index)),
         }
     }
@@ -225,6 +190,7 @@ impl Reading<'_> {
             Read::List { filter, fields } => {
                 self.check_condition()?;
                 self.check_named("revision", group, cut)?;
+                self.check_etag(&filter.namespace, cut)?;
                 let is_masked = self.request.is_masked || fields.as_ref().is_some_and(|it| !it.contains("value"));
                 let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
                 let entries = Vec::from_iter(entries.into_iter().map(|entry| self.veiled(entry)));
@@ -238,6 +204,7 @@ impl Reading<'_> {
                 self.check_page(position, entries.iter().map(Cow::as_ref).enumerate().skip(*next).map(item))
             }
             Read::File(filter, format) => {
+                self.check_etag(&filter.namespace, cut)?;
                 self.check_file(format, selected(state, filter, &self.sources(&filter.namespace, cut), cut))
             }
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
@@ -252,17 +219,14 @@ impl Reading<'_> {
         let status = if *read == Read::Quotas { self.check_status(200) } else { self.check_condition() };
         let named = versions(text(&self.told.body["revision"]));
         status?;
-        if named.is_empty() && self.logs.has_groups() {
-            if self.told.status == 304 {
-                self.excuse(Exemption::UnseenEtag);
-            }
-            return Ok(());
-        }
         let is_listed = |id: &Id| match (read, id) {
             (Read::Namespaces { prefix }, Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),
             (Read::Quotas, Id::Quota(path)) => caller.reads(path),
             _ => false,
         };
+        if named.is_empty() && self.logs.has_groups() {
+            return self.check_etag_of_namespaces(is_listed);
+        }
         let position = match self.continued() {
             Some(position) => position,
             None => {
@@ -270,6 +234,7 @@ impl Reading<'_> {
                 self.check_fresh(&cut, |change| is_listed(&change.id))?;
                 if *read != Read::Quotas {
                     state.check_moment(&cut, |change| is_listed(&change.id))?;
+                    self.note_etag_of_namespaces(&cut);
                 }
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
             }
@@ -332,18 +297,15 @@ impl Reading<'_> {
     fn check_history(&mut self, id: &Id, position: Position, group: GroupId, applied: u64) -> Result<(), String> {
         let changes = Vec::from_iter(self.state.changes(id).rev().filter(|change| position.cut.has(change.stamp.at)));
         // The history ends with the state at the floor, unless that is a delete.
-        let kept = |floor| {
-            let later = changes.iter().take_while(|change| change.stamp.at.index.0 > floor).count();
-            later + usize::from(changes.get(later).is_some_and(|change| change.after.is_some()))
-        };
         let floor = self.logs.floor(group, applied);
-        let (least, most) = (kept(floor.most), kept(floor.least));
-        if position.next == 0 && (most == 0 || least == 0 && self.told.status == 404) {
+        let later = changes.iter().take_while(|change| change.stamp.at.index.0 > floor).count();
+        let kept = later + usize::from(changes.get(later).is_some_and(|change| change.after.is_some()));
+        if position.next == 0 && kept == 0 {
             return self.check_all(&Expected::absent());
         }
         self.check_status(200)?;
         let (caller, is_masked) = (self.caller, self.request.is_masked);
-        let items = changes[..most].iter().enumerate().skip(position.next).map(|(number, change)| {
+        let items = changes[..kept].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
                 let before = before.as_deref().unwrap_or(&Value::Null);
@@ -356,7 +318,7 @@ impl Reading<'_> {
             if is_secret(&item) && (is_masked || !caller.may_see(&item)) {
                 item["value"] = Value::Null;
             }
-            Item { is_required: number < least, ..Item::new(number, Cow::Owned(item)) }
+            Item::new(number, Cow::Owned(item))
         });
         self.check_page(position, items)
     }

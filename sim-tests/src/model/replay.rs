@@ -11,11 +11,12 @@ use super::access::{Caller, Secrets};
 use super::logs::{Checked, Does, Logged, Logs};
 use super::members::MemberAudit;
 use super::pattern::Variables;
-use super::request::{Condition, Op, Request, Step, Write, is_within};
+use super::request::{Condition, Op, Request, Step, Write};
+use super::splits::{self, Splits};
 use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
-use crate::exemptions::{Excuses, Exemption};
+use crate::exemptions::Excuses;
 use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
 
@@ -45,8 +46,7 @@ struct Replay<'a> {
     executions: Executions,
     /// The first request and response, by principal and idempotency key. Each group has its own.
     receipts: BTreeMap<(String, String), Vec<Receipt<'a>>>,
-    /// The prefixes of each split that was asked for so far.
-    splitting: Vec<&'a [String]>,
+    splits: Splits,
 }
 
 type Receipt<'a> = (LogId, &'a Request, Expected);
@@ -90,8 +90,8 @@ impl Model {
     ) -> Result<Model, (Option<&'a Exchange>, String)> {
         let by_id: Lookup<&str, &Exchange> =
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
-        let (state, secrets, executions, receipts, splitting) = Default::default();
-        let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splitting };
+        let (state, secrets, executions, receipts, splits) = Default::default();
+        let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splits };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
         let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
@@ -116,9 +116,9 @@ impl Model {
                 let checked = logged.checked.as_deref();
                 if *group == GroupId::MAIN {
                     replay.secrets.expire(*at, time);
-                    for born in logs.groups().skip(1).filter(|born| logs.birth(*born) == at.index.0) {
-                        born_at.insert(born, time);
-                        reviews::check_split(&replay.state, &logs, *at).map_err(|what| (None, what))?;
+                    for routes @ (born, _) in logs.routes.0.iter().filter(|(born, _)| logs.birth(*born) == at.index.0) {
+                        born_at.insert(*born, time);
+                        replay.splits.switch(routes, &replay.state, *at).map_err(|what| (None, what))?;
                         replay.state.change(&stamp(""), "group.split", "", Id::Group(born.to_string()), None);
                     }
                 }
@@ -130,7 +130,7 @@ impl Model {
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
-                    Does::Roll { change, step, request, seen } => {
+                    Does::Roll { change, step, request } => {
                         let (caller, stamp) =
                             (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
                         if replay.home(change).is_some_and(|home| logs.owners(home, false, *at) == [*group]) {
@@ -138,7 +138,7 @@ impl Model {
                             replay
                                 .executions
                                 .decisions
-                                .extend(decided.map_err(|what| (None, what))?.map(|it| (*seen, it)));
+                                .extend(decided.map_err(|what| (None, what))?.map(|it| (logged.seen, it)));
                         }
                     }
                     Does::Void { change, keys, request } => {
@@ -164,8 +164,16 @@ impl Model {
                     Does::Members(new) if *group == GroupId::MAIN => {
                         members.change(&mut replay.state, stamp(""), new).map_err(|what| (None, what))?;
                     }
-                    Does::Prepare(prefixes) => replay.splitting.push(prefixes),
-                    Does::Nothing | Does::Members(_) | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
+                    Does::Prepare { take, request } if !splits::is_cleaning(&logs, audited, *at, request) => {
+                        replay.splits.prepare(take, &replay.state, *at);
+                    }
+                    Does::Cancel(split) => replay.splits.cancel(*split),
+                    Does::Born(split) => replay.splits.born(*split),
+                    Does::Trim(floor) if *group != GroupId::MAIN || !replay.splits.is_copying() => {
+                        logs.trim(*at, logged.seen, *floor);
+                    }
+                    Does::Nothing | Does::Members(_) | Does::Keyring => {}
+                    Does::Trim(_) | Does::Prepare { .. } | Does::Sweep => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });
@@ -229,7 +237,7 @@ impl<'a> Replay<'a> {
     }
 
     fn writing<'w>(&'w mut self, caller: &'w Caller, stamp: &'w Stamp, checked: Option<&'w Checked>) -> Writing<'w> {
-        let Replay { state, logs, audited, splitting, .. } = self;
+        let Replay { state, logs, audited, splits, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
         Writing {
@@ -241,7 +249,7 @@ impl<'a> Replay<'a> {
             events,
             checked,
             logs,
-            splitting,
+            planned: &splits.planned,
             override_reason: None,
             condition: Condition::default(),
         }
@@ -280,7 +288,7 @@ impl<'a> Replay<'a> {
             }
             return Some(if is_same || expected.status == Expected::UNSURE { (*first, again) } else { mismatch });
         }
-        if let Err(refusal) = self.check_group(request, at, took_effect) {
+        if let Err(refusal) = self.check_group(request, at) {
             return refusal.map(|refusal| (at, refusal));
         }
         let writing = Writing {
@@ -302,7 +310,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that a write is in the group of its namespaces. Fails without a response if another group decides.
-    fn check_group(&self, request: &Request, at: LogId, took_effect: bool) -> Result<(), Option<Expected>> {
+    fn check_group(&self, request: &Request, at: LogId) -> Result<(), Option<Expected>> {
         let different = || Some(Expected::problem(422, "different-groups"));
         let mut namespaces = request.op.namespaces();
         match &request.op {
@@ -319,20 +327,9 @@ impl<'a> Replay<'a> {
         // A dry run comes after the entry that it names.
         let next = if request.is_dry_run { LogId { index: at.index.next(), ..at } } else { at };
         let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_tree, next)));
-        let is_cut = |prefix: &String| *prefix != namespaces[0] && is_within(prefix, namespaces[0]);
-        let may_be_cut = is_tree
-            && !took_effect
-            && at.group() == GroupId::MAIN
-            && self.splitting.iter().copied().flatten().any(is_cut);
-        if groups.len() > 1 {
+        let will_be_cut = is_tree && self.splits.planned.groups_under(namespaces[0]).len() > 1;
+        if groups.len() > 1 || will_be_cut {
             return Err(different());
-        } else if may_be_cut {
-            // The split may have been refused, and a policy can be refused for other reasons.
-            return Err(if let Op::Write(Write::SetPolicy { .. }) = request.op {
-                Some(Expected::unsure(Exemption::SplitInProgress))
-            } else {
-                different().map(|refusal| Expected { excuse: Some(Exemption::SplitInProgress), ..refusal })
-            });
         }
         let is_here = |group: &GroupId| match request.is_dry_run {
             true => self.logs.index_in(*group, at).is_some(),

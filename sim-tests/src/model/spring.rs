@@ -47,7 +47,7 @@ impl Model {
             Some(logs.cut(group, logs.index_in(group, *own)?))
         };
         // It reads in several steps, between which the floor can pass the state that was current.
-        let may_be_gone = logs.has_groups() || logs.floor(Default::default(), u64::MAX).most > 0;
+        let may_be_gone = logs.has_groups() || logs.floor(Default::default(), u64::MAX) > 0;
         if told.status.is_client_error() {
             self.excuses().grant(Exemption::SpringRefusals);
         }

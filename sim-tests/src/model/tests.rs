@@ -52,6 +52,7 @@ impl Run {
         let (group, routes) = Registry::default().plan(&take, &[]).unwrap();
         let groups = [(group, GroupState { birth: at(10), ..GroupState::default() })].into();
         let run = Run { registry: Registry { routes, groups, ..Registry::default() }, ..Run::new() };
+        let run = run.logs(at(9), Does::Prepare { take: (&take).into(), request: String::new() });
         run.logs(at(10), Does::Nothing).logs(at(11), Does::Nothing)
     }
 

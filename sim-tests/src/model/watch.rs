@@ -14,7 +14,6 @@ use super::pattern::brief;
 use super::reads::Reading;
 use super::request::Name;
 use super::state::{Change, Id, revision, text};
-use crate::exemptions::Exemption;
 use crate::history::{Answered, versions};
 
 fn events(told: &Answered) -> &[Value] {
@@ -35,16 +34,6 @@ struct Watched<'a> {
 }
 
 impl<'a> Reading<'a> {
-    /// The oldest index that a watch may need. One that begins now can also lag.
-    pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
-        let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
-        let oldest = from.iter().map(|position| position.index.0).min().filter(|_| is_complete);
-        if oldest.is_none() {
-            self.excuse(Exemption::UnknownPosition);
-        }
-        oldest.unwrap_or(0)
-    }
-
     /// The index of a position in the lineage of a group. `None` if the position says nothing about it.
     fn index_of_position(&self, position: &[LogId], group: GroupId) -> Option<u64> {
         position.iter().filter_map(|version| self.logs.index_in(group, *version)).max()
@@ -62,7 +51,7 @@ impl<'a> Reading<'a> {
         } else if next.is_empty() || !next.iter().all(|version| logs.has(*version)) {
             return Err("its position must consist of committed entries".to_owned());
         } else if !told.body["reset"].is_null() {
-            self.check_compacted(&told.body["reset"], Some(self.oldest_watched(&next)))?;
+            self.check_compacted(&told.body["reset"], &next)?;
         }
         if !logs.has_groups() && self.exchange.node.is_some() {
             let applied = self.fresh_index(GroupId::MAIN, told.version.ok_or("it must have a version")?)?;

@@ -8,26 +8,27 @@ use serde_json::{Value, json};
 use super::Expected;
 use super::access::{Caller, grants_of, key_id};
 use super::environments::{is_secret, stored_bytes};
-use super::logs::{Checked, Floor, Logs};
+use super::logs::{Checked, Logs};
 use super::pattern::{any, optional};
 use super::request::{Condition, Content, Grant, Name, Role, Write, is_within};
+use super::routes::Routes;
 use super::state::{Cut, Id, Stamp, State, revision, text};
-use crate::exemptions::Exemption;
 
 /// A log entry with a write that its caller may make.
 pub struct Writing<'a> {
     pub state: &'a mut State,
     pub caller: &'a Caller,
     pub stamp: &'a Stamp,
-    pub floor: Floor,
-    /// Whether the cluster has changed anything. It decides only while the floor or a split is uncertain.
+    /// The oldest index of the history.
+    pub floor: u64,
+    /// Whether the cluster has changed anything. It decides only where the manual leaves a choice.
     pub took_effect: bool,
     /// The events that the cluster shows for this entry, for ids and digests.
     pub events: &'a [Value],
     pub checked: Option<&'a Checked>,
     pub logs: &'a Logs,
-    /// The prefixes of each split that was asked for so far.
-    pub splitting: &'a [&'a [String]],
+    /// The routes after the split in progress.
+    pub planned: &'a Routes,
     pub override_reason: Option<&'a str>,
     /// For a policy, a hook or a change request.
     pub condition: Condition,
@@ -234,16 +235,13 @@ impl Writing<'_> {
     pub(super) fn content_at(&self, id: &Id, at: LogId) -> Result<Option<Content>, Expected> {
         let mut changes = self.state.changes(id).skip_while(|change| change.stamp.at != at);
         let (was, next) = (changes.next(), changes.next());
-        let outcome = |floor| match was {
-            Some(was) if at.index.0 > floor => Ok(was),
-            Some(was) if was.after.is_some() && next.is_none_or(|next| next.stamp.at.index.0 > floor) => Ok(was),
-            _ => Err(floor > 0 && at.index.0 <= floor),
-        };
-        match (outcome(self.floor.least), outcome(self.floor.most)) {
-            (Ok(was), most) if most.is_ok() || self.took_effect => Ok(was.after.as_deref().map(content_of)),
-            (Err(true), _) => Err(Expected::problem(410, "compacted")),
-            (_, Err(false)) => Err(Expected::absent()),
-            _ => Err(Expected::refused(Exemption::UncertainFloor)),
+        let is_last_at_floor = next.is_none_or(|next| next.stamp.at.index.0 > self.floor);
+        match was {
+            Some(was) if at.index.0 > self.floor || (was.after.is_some() && is_last_at_floor) => {
+                Ok(was.after.as_deref().map(content_of))
+            }
+            _ if self.floor > 0 && at.index.0 <= self.floor => Err(Expected::problem(410, "compacted")),
+            _ => Err(Expected::absent()),
         }
     }
 

@@ -79,13 +79,15 @@ pub fn logged(payload: &[u8]) -> Logged {
             Does::Void { change: id, keys, request: request_id.to_string() }
         }
         Op::Rollout { id, step, .. } if !matches!(step, RolloutStep::Advance(_) | RolloutStep::Abort(_)) => {
-            Does::Roll { change: id, step, request: request_id.to_string(), seen: elapsed() }
+            Does::Roll { change: id, step, request: request_id.to_string() }
         }
         Op::DeliveredMany(_) | Op::SealHook { .. } => Does::Nothing,
         Op::Trim { floor } => Does::Trim(floor.index.0),
         Op::RaiseLevel { level, .. } => Does::RaiseLevel(level),
         Op::Group(op) => match *op {
-            GroupOp::Prepare(take) => Does::Prepare(take.prefixes.iter().map(ToString::to_string).collect()),
+            GroupOp::Prepare(take) => Does::Prepare { take: (&take).into(), request: request_id.to_string() },
+            GroupOp::Cancel { group } => Does::Cancel(group),
+            GroupOp::Sweep => Does::Sweep,
             GroupOp::Born { group } => Does::Born(group),
             _ => Does::Nothing,
         },
@@ -99,5 +101,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, does, checked, sealed, restored, form, lacks_instances, lacks_evidence }
+    Logged { stamp, seen: elapsed(), does, checked, sealed, restored, form, lacks_instances, lacks_evidence }
 }

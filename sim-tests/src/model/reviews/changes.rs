@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::items;
@@ -16,6 +16,7 @@ use crate::model::logs::Logs;
 use crate::model::parse::content;
 use crate::model::pattern::any;
 use crate::model::request::{Name, Ops};
+use crate::model::routes::Routes;
 use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::writes::content_of;
 
@@ -31,7 +32,7 @@ pub fn is_open(change: &Value) -> bool {
     is_in(change, &["draft", "scheduled", "unconfirmed"])
 }
 
-/// Whether it may have been removed with the history, which begins at this index at most.
+/// Whether it may have been removed with the history, which begins at this index.
 pub fn may_be_removed(change: &Value, floor: u64) -> bool {
     !is_open(change) && revision(change).is_some_and(|closed| closed.index.0 <= floor)
 }
@@ -193,25 +194,15 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     shown
 }
 
-/// Checks that the split at this entry cuts through no policy and no open change request.
-pub fn check_split(state: &State, logs: &Logs, at: LogId) -> Result<(), String> {
-    let (cut, after) = (Cut::from_iter([at]), LogId { index: at.index.next(), ..at });
-    for (id, row) in state.rows(Id::Namespace(String::new()), &cut).filter_map(|(id, row)| Some((id, row?))) {
-        let groups: BTreeSet<GroupId> = match id {
-            Id::Namespace(path) => {
-                let all = super::items(&row["parents"]).iter().map(text).chain([path.as_str()]);
-                all.flat_map(|namespace| logs.owners(namespace, false, after)).collect()
-            }
-            Id::Policy(prefix) => logs.owners(prefix, true, after).into_iter().collect(),
-            Id::Change(_) if is_open(row) => {
-                let all = namespaces(row).into_iter().chain([text(&row["home"])]);
-                all.flat_map(|namespace| logs.owners(namespace, false, after)).collect()
-            }
-            _ => continue,
-        };
-        if groups.len() > 1 {
-            return Err(format!("the split at {at} must be refused, because it cuts through {id:?}"));
-        }
-    }
-    Ok(())
+/// A quota, a policy, an open change request or an heir that these routes would cut through, at an entry of group 0.
+pub fn obstacle_to_split(state: &State, routes: &Routes, at: LogId) -> Option<Id> {
+    let cut = Cut::from_iter([at]);
+    let is_cut = |id: &Id, row: &Value| match id {
+        Id::Namespace(path) => routes.separate(items(&row["parents"]).iter().map(text).chain([path.as_str()])),
+        Id::Quota(prefix) | Id::Policy(prefix) => routes.groups_under(prefix).len() > 1,
+        Id::Change(_) => is_open(row) && routes.separate(namespaces(row).into_iter().chain([text(&row["home"])])),
+        _ => false,
+    };
+    let mut rows = state.rows(Id::Namespace(String::new()), &cut);
+    rows.find(|(id, row)| row.is_some_and(|row| is_cut(id, row))).map(|(id, _)| id.clone())
 }

@@ -110,7 +110,7 @@ impl Model {
         if !has_action || is_own || hook["effective"] != true {
             return Some(has_action && is_own);
         }
-        let is_known = !logs.has_groups() && logs.floor(GroupId::MAIN, u64::MAX).most < change.stamp.at.index.0;
+        let is_known = !logs.has_groups() && logs.floor(GroupId::MAIN, u64::MAX) < change.stamp.at.index.0;
         is_known.then(|| state.namespaces().any(|heir| is_within(heir, top) && state.has_inherited(heir, change, logs)))
     }
 

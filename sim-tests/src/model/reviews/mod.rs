@@ -27,7 +27,7 @@ mod steps;
 mod violations;
 
 pub use canaries::Polls;
-pub(super) use changes::{check_split, show_again};
+pub(super) use changes::{obstacle_to_split, show_again};
 pub(super) use heirs::Heirs;
 pub(super) use rollouts::{Decision, may_have_stages};
 

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 
 use super::required::is_weaker;
 use super::{items, matches};
-use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::logs::Checked;
 use crate::model::pattern::{any, some_text};
@@ -129,7 +128,7 @@ impl Writing<'_> {
             _ => return Ok(None),
         };
         let mut overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
-        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)?) {
+        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)) {
             overridden = overridden.or(self.obeys_stages(names.iter().map(|name| name.0.as_str()))?);
         }
         match write {
@@ -137,12 +136,8 @@ impl Writing<'_> {
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,
             Write::Txn { ops, .. } => self.obeys_rules(ops, None)?,
             Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
-                match self.content_at(&Id::Entry(name.clone()), *to) {
-                    Ok(content) => self.obeys_rules(&[(name.clone(), content)], Some(*to))?,
-                    Err(refusal) if refusal.status == Expected::REFUSED => {
-                        return Err(Expected::unsure(Exemption::UncertainFloor));
-                    }
-                    _ => {}
+                if let Ok(content) = self.content_at(&Id::Entry(name.clone()), *to) {
+                    self.obeys_rules(&[(name.clone(), content)], Some(*to))?;
                 }
             }
             _ => {}

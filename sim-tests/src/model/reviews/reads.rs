@@ -36,7 +36,7 @@ fn group_of(state: &State, logs: &Logs, id: &Id) -> GroupId {
 }
 
 fn may_be_removed(logs: &Logs, id: &Id, row: &Value, index: u64) -> bool {
-    matches!(id, Id::Change(_)) && changes::may_be_removed(row, logs.floor(logs.owner(text(&row["home"])), index).most)
+    matches!(id, Id::Change(_)) && changes::may_be_removed(row, logs.floor(logs.owner(text(&row["home"])), index))
 }
 
 /// The rows of one kind. `first` has an empty name.
@@ -145,8 +145,8 @@ impl Model {
                 if rows(&id).is_empty() || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller)) {
                     return true;
                 }
-                let is_removable = |row| may_be_removed(&self.logs, &id, row, u64::MAX);
-                (rows(&id).into_iter().flatten().any(is_removable), Exemption::UncertainFloor)
+                let floor = self.logs.floor_by(group_of(&self.state, &self.logs, &id), exchange.ended());
+                return self.state.latest(&id).is_some_and(|row| changes::may_be_removed(row, floor));
             }
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
                 (self.may_violate(write, told), Exemption::ViolationsOfThePast)

@@ -13,7 +13,6 @@ use super::items;
 use super::policies::Policies;
 use super::rollouts::bake;
 use super::steps::require;
-use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::request::{Content, Name, Role};
 use crate::model::state::{Change, Id, text};
@@ -94,7 +93,7 @@ impl Writing<'_> {
     /// The same for a publishing without stages.
     pub(super) fn waive_stages(&self, change: &mut Value) -> Result<Option<String>, Expected> {
         change["waived"] = self.requiring_stages(changed(change)).into();
-        let is_repair = self.is_repair(change)?;
+        let is_repair = self.is_repair(change);
         if is_repair && changes::ops(change).iter().all(|(_, content)| content.is_some()) {
             return Ok(None);
         }
@@ -117,43 +116,32 @@ impl Writing<'_> {
         self.state.changes(&Id::Entry(name.clone())).next_back().filter(|it| !it.is_revert)
     }
 
-    /// Whether the history has what a revision has replaced. While the floor is uncertain, the cluster decides.
-    fn is_above_floor(&self, at: LogId) -> Result<bool, Expected> {
-        match at.index.0 {
-            index if index > self.floor.most => Ok(true),
-            index if index <= self.floor.least => Ok(false),
-            _ if self.took_effect => Ok(self.events.iter().all(|event| event["override"].is_null())),
-            _ => Err(Expected::unsure(Exemption::UncertainFloor)),
-        }
+    /// Whether the history has what a revision has replaced.
+    fn is_above_floor(&self, at: LogId) -> bool {
+        at.index.0 > self.floor
     }
 
-    pub(super) fn is_repairing_rollback(&self, name: &Name, to: LogId) -> Result<bool, Expected> {
+    pub(super) fn is_repairing_rollback(&self, name: &Name, to: LogId) -> bool {
         let previous = self.state.changes(&Id::Entry(name.clone())).nth_back(1).filter(|it| it.stamp.at == to);
-        match previous.zip(self.repairable_write(name)) {
-            Some(_) if self.requiring_stages([name.0.as_str()]).is_empty() => Ok(false),
-            Some((previous, latest)) => {
-                self.is_above_floor(if previous.after.is_some() { latest.stamp.at } else { to })
-            }
-            None => Ok(false),
-        }
+        let Some((previous, latest)) = previous.zip(self.repairable_write(name)) else { return false };
+        let needed = if previous.after.is_some() { latest.stamp.at } else { to };
+        !self.requiring_stages([name.0.as_str()]).is_empty() && self.is_above_floor(needed)
     }
 
     /// Whether a change request skips required stages, and restores what the latest writes of its entries have replaced.
-    pub(super) fn is_repair(&self, change: &Value) -> Result<bool, Expected> {
+    pub(super) fn is_repair(&self, change: &Value) -> bool {
         let skips = change["skipped"] == true && !items(&change["waived"]).is_empty();
-        changes::ops(change)
-            .iter()
-            .try_fold(skips, |all, (name, content)| Ok(all && self.restores(name, content.as_ref())?))
+        skips && changes::ops(change).iter().all(|(name, content)| self.restores(name, content.as_ref()))
     }
 
-    fn restores(&self, name: &Name, content: Option<&Content>) -> Result<bool, Expected> {
-        let Some(latest) = self.repairable_write(name) else { return Ok(false) };
+    fn restores(&self, name: &Name, content: Option<&Content>) -> bool {
+        let Some(latest) = self.repairable_write(name) else { return false };
         let (Some(content), Some(previous)) = (content, &latest.before) else {
-            return Ok(content.is_none() && latest.before.is_none());
+            return content.is_none() && latest.before.is_none();
         };
         let row = written(name, content, latest.after.as_deref().unwrap_or(&Value::Null), Value::Null, "");
         let is_same = ["value", "type", "labels", "secret"].iter().all(|it| row[it] == previous[it]);
-        Ok(is_same && row["secret"].is_null() && self.is_above_floor(latest.stamp.at)?)
+        is_same && row["secret"].is_null() && self.is_above_floor(latest.stamp.at)
     }
 
     pub(super) fn revert_needs_stages(&self, change: &Value) -> bool {

@@ -5,11 +5,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::changes::{self, changed, is_in, namespaces};
 use super::policies::{Policies, values};
+use super::reads::rows_of;
 use super::rollouts::is_rolling;
 use super::{edits, items};
 use crate::exemptions::Exemption;
@@ -22,6 +23,8 @@ use crate::model::writes::{Writing, with_parents};
 
 /// A scheduled change request that is later than this is not published.
 const LATE_MAX: Duration = Duration::from_secs(15 * 60);
+/// Each removal of history takes up to this many closed change requests with it.
+const REMOVED_AT_ONCE: usize = 16;
 
 /// The action of the audit event, or the refusal.
 pub(super) type Stepped = Result<&'static str, Expected>;
@@ -57,8 +60,11 @@ impl Writing<'_> {
 
     pub(in crate::model) fn step(&mut self, id: &str, step: &Step) -> Result<Expected, Expected> {
         let before = self.existing(&Id::Change(id.to_owned()))?.clone();
-        if changes::may_be_removed(&before, self.floor.most) && !self.took_effect {
-            return Err(Expected::unsure(Exemption::UncertainFloor));
+        if changes::may_be_removed(&before, self.floor) {
+            require(self.has_many_to_remove(), 404, "not-found")?;
+            if !self.took_effect {
+                return Err(Expected::unsure(Exemption::ClosedChanges));
+            }
         }
         require(changes::is_readable(&before, self.caller), 404, "not-found")?;
         let (actor, now, mut change) = (json!(self.stamp.actor), self.stamp.time(), before.clone());
@@ -247,6 +253,14 @@ impl Writing<'_> {
         Policies::above(self.state, &self.now(), changed(change))
     }
 
+    /// Whether some of the change requests that were closed before the floor may be left for the next removal.
+    fn has_many_to_remove(&self) -> bool {
+        let now = self.now();
+        let first = Id::Change(String::new());
+        let removable = rows_of(self.state, &first, &now).filter(|(_, it)| changes::may_be_removed(it, self.floor));
+        removable.count() > REMOVED_AT_ONCE
+    }
+
     /// The open change requests of this group.
     pub(super) fn open_changes(&self) -> Vec<Value> {
         let (now, at) = (self.now(), self.stamp.at);
@@ -281,23 +295,10 @@ impl Writing<'_> {
         self.store(change, action, None, &before);
     }
 
-    /// The namespaces must be in the group of the change request, also after a split in progress. The log does not say
-    /// whether a split was refused.
+    /// The namespaces must be in the group of the change request, also after a split in progress.
     fn must_be_together(&self, change: &Value, namespaces: BTreeSet<&str>) -> Result<(), Expected> {
-        let (home, at) = (text(&change["home"]), self.stamp.at);
-        let is_elsewhere = |it: &&str| self.logs.owners(it, false, at) != self.logs.owners(home, false, at);
-        require(!namespaces.iter().any(is_elsewhere), 422, "different-groups")?;
-        let separates = |prefixes: &&[String], other: &str| match prefixes {
-            // A split of slots goes by the first part of a namespace.
-            [] => home.split('/').next() != other.split('/').next(),
-            _ => prefixes.iter().any(|prefix| is_within(home, prefix) != is_within(other, prefix)),
-        };
-        let may_be_cut = self.splitting.iter().any(|split| namespaces.iter().any(|it| separates(split, it)));
-        if may_be_cut && at.group() == GroupId::MAIN && !self.took_effect {
-            Err(Expected::unsure(Exemption::SplitInProgress))
-        } else {
-            Ok(())
-        }
+        let all = namespaces.into_iter().chain([text(&change["home"])]);
+        require(!self.planned.separate(all), 422, "different-groups")
     }
 
     /// A split can cut only through a closed change request.
@@ -337,7 +338,7 @@ impl Writing<'_> {
     pub(super) fn publish(&mut self, change: &mut Value) -> Stepped {
         self.must_be_revertible(change)?;
         let first = self.state.changes.len();
-        let is_revert = change["reverts"].is_string() || self.is_repair(change)?;
+        let is_revert = change["reverts"].is_string() || self.is_repair(change);
         self.write_entries(change, &changes::ops(change), true)?;
         if is_rolling(change) && !self.requiring_stages(changed(change)).is_empty() {
             self.state.credit(first, text(&change["author"]));
@@ -350,8 +351,7 @@ impl Writing<'_> {
         change["confirmBy"] = json!(within.map(|within| self.stamp.time.after(within).to_string()));
         (change["publishedAt"], change["publishedRevision"]) = (self.stamp.time(), json!(self.stamp.at.to_string()));
         let reverted = self.state.latest(&Id::Change(text(&change["reverts"]).to_owned()));
-        let is_kept =
-            |it: &&Value| !changes::may_be_removed(it, self.floor.most) || self.event("change.revert").is_some();
+        let is_kept = |it: &&Value| !changes::may_be_removed(it, self.floor) || self.event("change.revert").is_some();
         if let Some(mut reverted) = reverted.filter(|it| is_in(it, &["published"])).filter(is_kept).cloned() {
             reverted["state"] = "reverted".into();
             self.store(reverted, "change.revert", None, &Value::Null);
