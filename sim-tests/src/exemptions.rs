@@ -175,20 +175,6 @@ table! {
         file: "tests/black_box/environments/teams.rs",
         test: "closed_changes_count_as_history",
     }
-    ConsulRefusals {
-        gap: Responses,
-        reason: "The model accepts any refusal of a key with few rights, and of a write in a run with a policy or a \
-                 quota.",
-        file: "tests/black_box/environments/consul.rs",
-        test: "grants_policies_quotas_and_secrets_hold",
-    }
-    SpringRefusals {
-        gap: Responses,
-        reason: "The model accepts any refusal of a key with few rights, and of a label once history was removed or \
-                 split.",
-        file: "tests/black_box/spring.rs",
-        test: "credentials_grants_and_secrets_hold",
-    }
     Keyring {
         gap: Responses,
         reason: "The model does not know the master keys of the nodes, or which of two rotations at once is refused.",

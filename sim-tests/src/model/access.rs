@@ -5,10 +5,10 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
-use super::Model;
 use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
+use super::{Model, consul};
 use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 use crate::host::receivers::is_allowed;
@@ -63,6 +63,12 @@ impl Caller {
 
     pub fn reads(&self, namespace: &str) -> bool {
         self.has(Role::Reader, Some(namespace))
+    }
+
+    /// Whether it reads a namespace that can have a name of Consul that begins with this text.
+    pub fn reads_a_part_of(&self, name: &str) -> bool {
+        let overlaps = |top: &str| top.is_empty() || top.starts_with(name) || name.starts_with(&format!("{top}/"));
+        self.grants.iter().any(|(role, top)| role.includes(Role::Reader) && overlaps(top))
     }
 
     pub fn manages(&self, key: &Value) -> bool {
@@ -198,7 +204,7 @@ impl Model {
                 || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
         let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && names_namespace);
         let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
-        let is_damage = text(&told.body["detail"]).contains("is damaged") || request.is_head;
+        let is_damage = text(told.body.get("detail").unwrap_or(&told.body)).contains("is damaged") || request.is_head;
         let may_have_expired = secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended());
         let allowed = [
             (waits_first, (409, "version-unknown"), Exemption::OrderOfRefusals),
@@ -211,7 +217,11 @@ impl Model {
             (is_damage, (500, "internal"), Exemption::Damage),
             (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress"), Exemption::Upgrade),
         ];
-        let is = |(status, slug): &Refusal| *status == told.status && (request.is_head || *slug == told.slug());
+        let is_of_consul = request.consul.is_some() || matches!(request.op, Op::Read(Read::Tree(_)));
+        let is = |(status, slug): &Refusal| match is_of_consul {
+            true => consul::status_of(*status) == told.status,
+            false => *status == told.status && (request.is_head || *slug == told.slug()),
+        };
         if required.iter().any(is) {
             return Ok(true);
         }

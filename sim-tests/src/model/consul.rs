@@ -2,99 +2,196 @@
 //!
 //! Source: Consul's documentation, "KV Store HTTP API", and the guide on Consul.
 
+use std::collections::BTreeMap;
+
 use axum::http::{Method, Request as HttpRequest};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
-use super::Model;
 use super::logs::Logged;
-use super::parse::{content, translated};
+use super::parse::{content, decoded, translated};
 use super::pattern::brief;
-use super::request::{Consul, Content, Credential, Op, Read, Request, Tree, Write};
-use super::state::{Cut, Id, revision, text};
-use crate::exemptions::Exemption;
+use super::request::{Condition, Consul, Content, Op, Read, Request, Tree, Write};
+use super::state::{Change, Cut, Id, revision};
+use super::tree::entry_named;
+use super::{Model, kinds};
 use crate::history::{Answered, Exchange};
+
+/// The label that has the flags of an entry.
+pub(super) const FLAGS: &str = "consul.flags";
 
 /// A request for this key, or for the keys that begin with it.
 pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<Request> {
-    let query = request.uri().query().unwrap_or_default();
+    let pairs = request.uri().query().unwrap_or_default().split('&').map(|it| it.split_once('=').unwrap_or((it, "")));
+    let query = BTreeMap::from_iter(pairs);
+    let has = |switch| query.contains_key(switch);
+    let number = |name| query.get(name).and_then(|number| number.parse::<u64>().ok());
     if request.method() == Method::GET {
-        let has = |switch| query.split(['&', '=']).any(|it| it == switch);
-        let tree = Tree { name: name.to_owned(), is_list: has("recurse") || has("keys"), is_of_keys: has("keys") };
+        let tree = Tree {
+            name: name.to_owned(),
+            is_list: has("recurse") || has("keys"),
+            is_of_keys: has("keys"),
+            separator: query.get("separator").filter(|_| has("keys")).map(|it| decoded(it)).unwrap_or_default(),
+            after: number("index"),
+        };
         return Some(Request { is_linearizable: !has("stale"), ..translated(request, Op::Read(Read::Tree(tree)))? });
     }
-    let (namespace, key) = name.split_once("/-/").or(name.rsplit_once('/'))?;
-    let new = (request.method() == Method::PUT)
-        .then(|| content(&json!({ "value": String::from_utf8_lossy(request.body()) })));
-    let txn = Write::Txn { compare: Vec::new(), ops: vec![((namespace.to_owned(), key.to_owned()), new)] };
-    let cas = query.strip_prefix("cas=").and_then(|cas| cas.parse().ok());
-    Some(Request { consul: Some(Consul { cas }), ..translated(request, Op::Write(txn))? })
+    let consul = Consul { cas: number("cas"), flags: number("flags").unwrap_or(0) };
+    let write = if has("recurse") {
+        Write::DeleteTree(name.to_owned())
+    } else {
+        let value = String::from_utf8_lossy(request.body());
+        let new = content(&json!({ "value": value, "labels": labels_after(&Value::Null, consul.flags) }));
+        let op = (entry_named(name)?, (request.method() == Method::PUT).then_some(new));
+        Write::Txn { compare: Vec::new(), ops: vec![op] }
+    };
+    Some(Request { consul: Some(consul), ..translated(request, Op::Write(write))? })
 }
 
-/// The write with the type, the labels and the secrecy that the node has chosen. [`Model::check_consul`] checks them.
-pub(super) fn completed(write: &Write, logged: &Logged) -> Write {
-    let mut write = write.clone();
-    if let (Write::Txn { ops, .. }, Some(form)) = (&mut write, &logged.form) {
-        ops[0].1 = ops[0].1.take().map(|it| Content { value: it.value, ..Content::clone(form) });
+/// The status with which Consul's API reports one of the REST API.
+pub(super) fn status_of(status: u16) -> u16 {
+    match status {
+        401 => 403,
+        409 | 413 | 422 => 400,
+        other => other,
     }
-    write
+}
+
+/// The labels of an entry after a write with these flags.
+fn labels_after(before: &Value, flags: u64) -> Value {
+    let mut labels = before.as_object().cloned().unwrap_or_default();
+    labels.remove(FLAGS);
+    if flags != 0 {
+        labels.insert(FLAGS.to_owned(), flags.to_string().into());
+    }
+    if labels.is_empty() { Value::Null } else { labels.into() }
+}
+
+/// The transaction that a node has made of a write. It depends on the state that the node has read, and
+/// [`Model::check_consul`] requires that one of the possible states leads to it.
+pub(super) fn completed(write: &Write, logged: &Logged) -> Write {
+    let ops = match (write, &logged.form) {
+        (Write::DeleteTree(_), _) => logged.deleted.iter().map(|name| (name.clone(), None)).collect(),
+        (Write::Txn { ops, .. }, Some(form)) if let [(name, Some(new))] = &ops[..] => {
+            vec![(name.clone(), Some(Content { value: new.value.clone(), ..Content::clone(form) }))]
+        }
+        _ => return write.clone(),
+    };
+    Write::Txn { compare: Vec::new(), ops }
+}
+
+/// A write of one key, and the entries that its node can have read. A missing one is `null`.
+struct KeyWrite<'a> {
+    request: &'a Request,
+    consul: Consul,
+    namespace: &'a str,
+    /// `None` for a delete.
+    new: Option<&'a Content>,
+    seen: Vec<&'a Value>,
+}
+
+impl KeyWrite<'_> {
+    fn matches(&self, entry: &Value) -> bool {
+        self.consul.cas.is_none_or(|cas| cas == revision(entry).map_or(0, |it| it.index.0))
+    }
+
+    fn is_own(&self, entry: &Value) -> bool {
+        entry["namespace"] == self.namespace
+    }
+
+    /// The type and the labels of the entry that replaces this one.
+    fn kept(&self, old: &Value) -> Value {
+        let labels = if self.is_own(old) { &old["labels"] } else { &Value::Null };
+        json!({ "type": old["type"].as_str().unwrap_or("string"), "labels": labels_after(labels, self.consul.flags) })
+    }
+
+    /// Whether a node refuses it after it has read this entry.
+    fn is_refused_over(&self, old: &Value) -> bool {
+        let Some(new) = self.new else { return !old.is_null() && !self.is_own(old) };
+        let kept = Content { value: new.value.clone(), ..content(&self.kept(old)) };
+        let op = Op::Write(Write::Set(self.request.op.names()[0].clone(), kept, Condition::default()));
+        !op.has_valid_values() || !Request { op, ..self.request.clone() }.is_valid()
+    }
+
+    /// Whether it leads to this change after a node has read this entry.
+    fn leads_to(&self, change: &Change, old: &Value) -> bool {
+        let is_kept = |new: &Value| {
+            let form = json!({ "type": new["type"], "labels": new["labels"] });
+            form == self.kept(old) && (old["secret"] != true || new["secret"] == true)
+        };
+        self.matches(old) && !self.is_refused_over(old) && change.after.as_deref().is_none_or(is_kept)
+    }
+
+    /// An own entry is compared in the same step as it is written. Only after a failed comparison, a write without `cas`
+    /// goes by what its node has read.
+    fn allows(&self, change: &Change, is_first_attempt: bool) -> bool {
+        let is_compared = self.consul.cas.is_some() || (is_first_attempt && self.new.is_some());
+        match change.before.as_deref() {
+            Some(own) if is_compared => self.leads_to(change, own),
+            _ => self.seen.iter().any(|old| self.leads_to(change, old) && !(is_compared && self.is_own(old))),
+        }
+    }
+
+    /// Whether a node can respond like this without a change.
+    fn explains(&self, told: &Answered) -> bool {
+        let mut seen = self.seen.iter();
+        match (told.status.as_u16(), told.body == true) {
+            (200, true) => {
+                let was_deleted = |it: &Value| self.consul.cas.is_none() && !self.is_own(it) && self.seen.len() > 1;
+                self.new.is_none() && seen.any(|it| it.is_null() || was_deleted(it))
+            }
+            (200, false) => seen.any(|it| !self.matches(it)),
+            (400, _) => seen.any(|it| self.matches(it) && self.is_refused_over(it)),
+            _ => false,
+        }
+    }
 }
 
 impl Model {
-    /// A node first reads the effective entry. Only an own entry is then compared in the same step as it is written.
-    pub(super) fn check_consul(
-        &self,
-        exchange: &Exchange,
-        Consul { cas }: Consul,
-        told: &Answered,
-    ) -> Result<(), String> {
+    pub(super) fn check_consul(&self, exchange: &Exchange, consul: Consul, told: &Answered) -> Result<(), String> {
         let (Model { state, logs, .. }, request) = (self, &exchange.request);
-        let Some((_, [(name @ (namespace, key), new)])) = request.op.txn() else { return Ok(()) };
+        if let Op::Write(Write::DeleteTree(prefix)) = &request.op {
+            return self.check_tree_delete(exchange, prefix, told);
+        }
+        let (_, ops) = request.op.txn().expect("each other write of Consul is a transaction");
+        let (name @ (namespace, key), new) = &ops[0];
         let effect = self.executions.effect_of(&exchange.id);
         let mut states = self.shown.during(state, logs, namespace, exchange);
         states.retain(|cut| effect.is_none_or(|at| !cut.has(at)));
         let found = |cut: &Cut| state.winner(&state.sources(namespace, cut), key, cut).unwrap_or(&Value::Null);
-        let seen = Vec::from_iter(states.iter().map(found));
-        let matches = |entry: &Value| cas.is_none_or(|cas| cas == revision(entry).map_or(0, |it| it.index.0));
-        let is_own = |entry: &Value| entry["namespace"] == *namespace;
-        let is_refused = |entry: &&Value| match new {
-            Some(_) => !["", "string"].contains(&text(&entry["type"])),
-            None => !entry.is_null() && !is_own(entry),
-        };
+        let write =
+            KeyWrite { request, consul, namespace, new: new.as_ref(), seen: states.iter().map(found).collect() };
         let written = state.changes(&Id::Entry(name.clone())).find(|change| Some(change.stamp.at) == effect);
-        let is_allowed = match (written, told.status.as_u16(), told.body == true) {
-            (Some(change), _, is_done) if is_done || told.is_in_doubt() => {
-                let kept = |old: &Value| {
-                    let labels = if is_own(old) { &old["labels"] } else { &Value::Null };
-                    json!([old["type"].as_str().unwrap_or("string"), labels])
-                };
-                let fits = |old: &Value| {
-                    let keeps = |it: &Value| kept(it) == kept(old) && (old["secret"] != true || it["secret"] == true);
-                    matches(old) && change.after.as_deref().is_none_or(keeps)
-                };
-                match change.before.as_deref() {
-                    Some(own) if cas.is_some() => fits(own),
-                    _ => seen.iter().any(|old| fits(old) && (cas.is_none() || !is_own(old))),
-                }
+        let is_allowed = match written {
+            Some(change) => {
+                let is_first_attempt = self.executions.statuses_of(&exchange.id).len() == 1;
+                (told.body == true || told.is_in_doubt()) && write.allows(change, is_first_attempt)
             }
-            (Some(_), ..) => false,
-            (None, 200, true) => {
-                new.is_none() && seen.iter().any(|it| it.is_null() || (cas.is_none() && !is_own(it) && seen.len() > 1))
-            }
-            (None, 200, false) => !seen.iter().all(|it| matches(it)),
-            (None, 403, _) if request.credential != Credential::Admin => {
-                self.excuses().grant(Exemption::ConsulRefusals);
-                true
-            }
-            (None, 400..500, _) => {
-                let has_rules = state.changes.iter().any(|it| matches!(it.id, Id::Policy(_) | Id::Quota(_)));
-                self.excuses().grant(Exemption::ConsulRefusals);
-                has_rules || seen.iter().any(is_refused) || !self.is_upgraded(exchange)
-            }
-            (None, status, _) => status > 500 || text(&told.body).contains("is damaged"),
+            None => self.ends_without_effect(exchange, told, write.explains(told))?,
         };
         let done = written.map_or("has no effect".to_owned(), |it| format!("has taken effect at {}", it.stamp.at));
-        let last = || brief(seen.last().unwrap_or(&&Value::Null));
+        let last = || brief(write.seen.last().unwrap_or(&&Value::Null));
         if is_allowed { Ok(()) } else { Err(format!("it {done}, and its entry was {}", last())) }
+    }
+
+    /// Whether a write may end with this response, and change nothing more. `is_explained` if the entries explain it.
+    pub(super) fn ends_without_effect(
+        &self,
+        exchange: &Exchange,
+        told: &Answered,
+        is_explained: bool,
+    ) -> Result<bool, String> {
+        let request = &exchange.request;
+        let is_refused_by_log =
+            |status: &u16| told.status.is_client_error() && status_of(*status) == told.status.as_u16();
+        if kinds::is_failure(request, told)
+            || self.executions.statuses_of(&exchange.id).last().is_some_and(is_refused_by_log)
+        {
+            return Ok(true);
+        }
+        if is_explained && told.status.is_client_error() && self.secrets.refusals(request).is_empty() {
+            return Ok(true);
+        }
+        Ok(self.is_refused(exchange, told, &self.shown.bounds(&self.logs, exchange, told))? || is_explained)
     }
 }

@@ -31,6 +31,8 @@ pub struct Logged {
     pub restored: Vec<Name>,
     /// The first content of a transaction, without its value. For a write of Consul, a node has chosen it.
     pub form: Option<Box<Content>>,
+    /// The entries that a transaction deletes. For a tree of Consul, a node has listed them.
+    pub deleted: Vec<Name>,
     /// The node of a publishing has found no instance.
     pub lacks_instances: bool,
     /// The same for a publishing without stages.

@@ -17,7 +17,7 @@
 //! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
-//! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
+//! | `consul.rs`, `tree_delete.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
@@ -56,6 +56,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 mod tree;
+mod tree_delete;
 mod watch;
 mod writes;
 

@@ -295,7 +295,7 @@ pub fn revision_in(etag: &str) -> Option<LogId> {
 }
 
 /// Clients encode only ASCII.
-fn decoded(text: &str) -> String {
+pub(super) fn decoded(text: &str) -> String {
     let mut parts = text.split('%');
     let mut decoded = parts.next().unwrap_or_default().to_owned();
     for (digits, rest) in parts.filter_map(|part| part.split_at_checked(2)) {

@@ -60,6 +60,11 @@ impl Executions {
         self.of_operations.get(operation).copied()
     }
 
+    /// The statuses with which the log has responded to a request.
+    pub fn statuses_of(&self, request: &str) -> Vec<u16> {
+        self.responses.get(request).into_iter().flatten().map(|(_, expected)| expected.status).collect()
+    }
+
     pub fn check(&self, exchange: &Exchange, told: &Answered, excuses: &Excuses) -> Result<(), String> {
         let check = |(version, expected): &(LogId, Expected)| {
             expected.check(&exchange.request, told, &mut Variables::default())?;
@@ -190,25 +195,31 @@ impl<'a> Replay<'a> {
     fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, logged: &Logged) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
-        // A node chooses the comparisons of a write of Consul, and tries again if they fail.
+        let completed = request.consul.map(|_| consul::completed(write, logged));
+        let write = completed.as_ref().unwrap_or(write);
+        // A node chooses the comparisons of a write of Consul, and tries again if they fail. Such an entry has no effect,
+        // and may be refused for another reason.
         if request.consul.is_some() && !self.audited.contains_key(&at) {
+            let response = self.respond(exchange, write, &mut stamp, logged.checked.as_deref());
+            self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
+            self.state.undo(changes);
             return Ok(());
         }
-        let completed = request.consul.map(|_| consul::completed(write, logged));
         if request.level() > 1 && self.executions.level_raised.is_none() {
             return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }
         if request.is_dry_run {
             return Err(format!("a dry run is in the log, at {at}"));
         }
-        let response =
-            self.respond(exchange, completed.as_ref().unwrap_or(write), &mut stamp, logged.checked.as_deref());
+        let response = self.respond(exchange, write, &mut stamp, logged.checked.as_deref());
         self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
         if self.state.changes.len() == changes {
             return Ok(());
         }
         self.executions.effects.insert(exchange.id.clone(), at);
-        if let Some(first) = self.executions.of_operations.insert(exchange.operation.clone(), at) {
+        let first = self.executions.of_operations.insert(exchange.operation.clone(), at);
+        // A tree is deleted in parts, which `check_tree_delete` counts.
+        if let Some(first) = first.filter(|_| !matches!(request.op, Op::Write(Write::DeleteTree(_)))) {
             return Err(format!("{} has taken effect twice: at {first} and at {at}", exchange.operation));
         }
         Ok(())
@@ -288,7 +299,8 @@ impl<'a> Replay<'a> {
             }
             return Some(if is_same || expected.status == Expected::UNSURE { (*first, again) } else { mismatch });
         }
-        if let Err(refusal) = self.check_group(request, at) {
+        let completed = request.consul.map(|_| Op::Write(write.clone()));
+        if let Err(refusal) = self.check_group(request, completed.as_ref().unwrap_or(&request.op), at) {
             return refusal.map(|refusal| (at, refusal));
         }
         let writing = Writing {
@@ -310,10 +322,10 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that a write is in the group of its namespaces. Fails without a response if another group decides.
-    fn check_group(&self, request: &Request, at: LogId) -> Result<(), Option<Expected>> {
+    fn check_group(&self, request: &Request, op: &Op, at: LogId) -> Result<(), Option<Expected>> {
         let different = || Some(Expected::problem(422, "different-groups"));
-        let mut namespaces = request.op.namespaces();
-        match &request.op {
+        let mut namespaces = op.namespaces();
+        match op {
             Op::Write(Write::CreateKey { .. } | Write::SetHook(..)) => namespaces.clear(),
             // A change request that the model does not have yet is from a later group.
             Op::Write(Write::Step(id, step)) => {
@@ -323,7 +335,7 @@ impl<'a> Replay<'a> {
             }
             _ => {}
         }
-        let is_tree = matches!(request.op, Op::Write(Write::SetQuota { .. } | Write::SetPolicy { .. }));
+        let is_tree = matches!(op, Op::Write(Write::SetQuota { .. } | Write::SetPolicy { .. }));
         // A dry run comes after the entry that it names.
         let next = if request.is_dry_run { LogId { index: at.index.next(), ..at } } else { at };
         let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_tree, next)));

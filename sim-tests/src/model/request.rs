@@ -39,7 +39,7 @@ pub struct Request {
     pub is_effective: bool,
     /// It reads secrets without their values.
     pub is_masked: bool,
-    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons.
+    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or deletes a tree.
     pub consul: Option<Consul>,
 }
 
@@ -48,6 +48,7 @@ pub struct Request {
 pub struct Consul {
     /// The `ModifyIndex` that the entry must have.
     pub cas: Option<u64>,
+    pub flags: u64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -108,6 +109,8 @@ pub enum Write {
     DeleteHook(String),
     TestHook(String),
     RotateKeyring,
+    /// Deletes the entries whose names in Consul's KV API begin with this text.
+    DeleteTree(String),
 }
 
 /// What the author of a change request writes.
@@ -212,6 +215,10 @@ pub struct Tree {
     pub is_list: bool,
     /// It wants no values.
     pub is_of_keys: bool,
+    /// Each name ends with the first one after the prefix. Empty if the names are whole.
+    pub separator: String,
+    /// A blocking query waits for a change after this index.
+    pub after: Option<u64>,
 }
 
 /// What a client of Spring Cloud Config reads.

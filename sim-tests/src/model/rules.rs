@@ -83,7 +83,7 @@ impl Op {
                 W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
                 W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
                 W::Step(_, Step::Approve(_) | Step::Advance(_)) => vec![(Role::Publisher, None)],
-                W::Step(..) => vec![(Role::Writer, None)],
+                W::Step(..) | W::DeleteTree(_) => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
                 W::RotateKeyring => vec![(Role::Admin, Some(""))],
@@ -92,6 +92,7 @@ impl Op {
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
+            Op::Read(R::Spring(it)) => it.named.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }
@@ -214,6 +215,8 @@ impl Op {
         ) = self
         {
             return 3;
+        } else if let Op::Write(W::DeleteTree(_)) = self {
+            return 1;
         }
         let grants = if let Op::Write(W::CreateKey { grants, .. }) = self { &grants[..] } else { &[] };
         if self.contents().iter().any(|it| it.secret.is_some()) || grants.iter().any(|it| it.0 == Role::Secrets) {

@@ -4,11 +4,13 @@ use confman::base::LogId;
 use serde_json::{Map, Value, json};
 
 use super::pattern::Variables;
-use super::request::{Credential, Spring};
+use super::request::Spring;
 use super::state::{Cut, text};
 use super::{Model, files};
-use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
+
+/// The name and the entries of each source, the strongest first.
+type Sources<'a> = Vec<(String, Vec<&'a Value>)>;
 
 /// A path after `/spring/`, with one application and one profile.
 pub(super) fn parse_path(path: &str) -> Option<Spring> {
@@ -40,29 +42,37 @@ fn flatten(key: &str, value: &Value, into: &mut Map<String, Value>) {
 
 impl Model {
     pub(super) fn check_spring(&self, exchange: &Exchange, spring: &Spring, told: &Answered) -> Result<(), String> {
-        let (Model { state, logs, .. }, credential) = (self, &exchange.request.credential);
+        let Model { state, logs, .. } = self;
+        let request = &exchange.request;
+        if told.is_unavailable() || self.is_refused(exchange, told, &self.shown.bounds(logs, exchange, told))? {
+            return Ok(());
+        }
+        let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
         let at = |versions: &[LogId], namespace: &str| {
             let group = logs.owner(namespace);
             let own = versions.iter().find(|it| it.group() == group).or(versions.first())?;
-            Some(logs.cut(group, logs.index_in(group, *own)?))
-        };
-        // It reads in several steps, between which the floor can pass the state that was current.
-        let may_be_gone = logs.has_groups() || logs.floor(Default::default(), u64::MAX) > 0;
-        if told.status.is_client_error() {
-            self.excuses().grant(Exemption::SpringRefusals);
-        }
-        let caller = match (self.secrets.caller(credential), told.status.as_u16()) {
-            _ if told.is_unavailable() || told.body.to_string().contains("is damaged") => return Ok(()),
-            (_, 401 | 403) if *credential != Credential::Admin => return Ok(()),
-            (_, 410) if may_be_gone => return Ok(()),
-            (_, 404) if spring.label.iter().any(|it| may_be_gone || !logs.has(*it)) => return Ok(()),
-            (Some(caller), 200) if spring.named.iter().all(|(namespace, _)| caller.reads(namespace)) => caller,
-            _ => return Err("it cannot have this status".to_owned()),
+            Some(logs.cut(group, logs.index_in(group, *own).filter(|_| logs.has(*own))?))
         };
         let [inner, outer] = spring.named.each_ref().map(|(namespace, _)| match &spring.label[..] {
             [] => self.shown.during(state, logs, namespace, exchange),
             label => Vec::from_iter(at(label, namespace)),
         });
+        let is_one_group = logs.owner(&spring.named[0].0) == logs.owner(&spring.named[1].0);
+        let pairs = inner.iter().flat_map(|one| outer.iter().map(move |other| [one, other]));
+        let mut pairs = pairs.filter(|[one, other]| !is_one_group || one.0 == other.0);
+        let has_secret = |sources: &Sources<'_>| sources.iter().flat_map(|(_, all)| all).any(|it| !caller.may_see(it));
+        let may_be_gone = || {
+            let mut named = spring.named.iter().zip([&inner, &outer]);
+            named.any(|((namespace, _), states)| self.may_lack_one_of(states, namespace, exchange))
+        };
+        match (told.status.as_u16(), told.slug()) {
+            (200, _) => {}
+            (403, "forbidden") if pairs.any(|cuts| has_secret(&self.sources_of(spring, cuts))) => return Ok(()),
+            (404, "not-found") if !spring.label.is_empty() && may_be_gone() => return Ok(()),
+            // It reads in several steps, between which the floor can pass the state that was current.
+            (410, "compacted") if spring.label.is_empty() && may_be_gone() => return Ok(()),
+            _ => return Err("it cannot have this status".to_owned()),
+        }
         let mut found = told.body["propertySources"].clone();
         if !spring.format.is_empty() {
             let mut properties = Map::new();
@@ -71,7 +81,7 @@ impl Model {
         }
         let check = |cuts: [&Cut; 2]| {
             let sources = self.sources_of(spring, cuts);
-            if !sources.iter().flat_map(|(_, entries)| entries).all(|entry| caller.may_see(entry)) {
+            if has_secret(&sources) {
                 return Err("it must be refused, because it has a secret".to_owned());
             }
             Variables::default().check("its properties", &rendered(&spring.format, &sources), &found)
@@ -80,15 +90,23 @@ impl Model {
         if let [Some(inner), Some(outer)] = &shown {
             check([inner, outer])?;
         }
-        let is_one_group = logs.owner(&spring.named[0].0) == logs.owner(&spring.named[1].0);
-        let pairs = inner.iter().flat_map(|one| outer.iter().map(move |other| [one, other]));
-        let mut all = pairs.filter(|[one, other]| !is_one_group || one.0 == other.0).map(check);
-        let first = all.next().ok_or("it must be refused, because its label is of another group")?;
+        let mut all = pairs.map(check);
+        let first = all.next().ok_or("it must be refused, because its label is not in the history")?;
         first.or_else(|what| all.find(Result::is_ok).unwrap_or(Err(what)))
     }
 
-    /// The name and the entries of each source, the strongest first. An ancestor has only what its heirs show of it.
-    fn sources_of<'a>(&'a self, spring: &Spring, cuts: [&'a Cut; 2]) -> Vec<(String, Vec<&'a Value>)> {
+    /// Whether the history can lack the state that a read of a namespace has, which is one of these.
+    fn may_lack_one_of(&self, states: &[Cut], namespace: &str, exchange: &Exchange) -> bool {
+        let Model { state, logs, .. } = self;
+        let group = logs.owner(namespace);
+        let floor = logs.floor_by(group, exchange.ended());
+        let is_gone =
+            |cut: &Cut| cut.index(group) < floor || state.may_lack_a_parent(logs, namespace, cut, exchange.ended());
+        states.is_empty() || states.iter().any(is_gone)
+    }
+
+    /// An ancestor has only what its heirs show of it.
+    fn sources_of<'a>(&'a self, spring: &Spring, cuts: [&'a Cut; 2]) -> Sources<'a> {
         let (mut names, mut entries) = (spring.named.to_vec(), Vec::new());
         for ((namespace, _), cut) in spring.named.iter().zip(cuts) {
             let lineage = self.state.sources(namespace, cut);

@@ -1,17 +1,23 @@
 //! The reads of Consul's KV API. They have no version, and show each namespace with what it inherits.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use confman::base::GroupId;
 use serde_json::{Value, json};
 
 use super::Model;
 use super::access::Caller;
+use super::consul::FLAGS;
 use super::pattern::brief;
-use super::request::{Credential, Tree};
+use super::request::{Name, Tree};
 use super::state::{Cut, revision, text};
-use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
+
+const SEGMENTS_MAX: usize = 8;
+const SEGMENT_BYTES_MAX: usize = 64;
+const KEY_BYTES_MAX: usize = 512;
 
 /// A response with an index.
 pub(super) struct ReadTree {
@@ -21,10 +27,24 @@ pub(super) struct ReadTree {
     body: Value,
 }
 
+/// The items of a response, by their names.
+type Items = BTreeMap<String, Value>;
+
 /// A key with a slash is set apart, unless its namespace cannot be deeper.
 pub fn consul_name(namespace: &str, key: &str) -> String {
-    let is_clear = !key.contains('/') || namespace.split('/').count() == 8;
+    let is_clear = !key.contains('/') || namespace.split('/').count() == SEGMENTS_MAX;
     format!("{namespace}/{}{key}", if is_clear { "" } else { "-/" })
+}
+
+/// The entry with this name, if it is valid. Clients draw names with a namespace, and only valid characters.
+pub(super) fn entry_named(name: &str) -> Option<Name> {
+    let (before, _) = name.rsplit_once('/')?;
+    let segments = before.split('/').take_while(|it| *it != "-" && it.len() <= SEGMENT_BYTES_MAX);
+    let namespace = Vec::from_iter(segments.take(SEGMENTS_MAX)).join("/");
+    let rest = name.strip_prefix(&namespace)?.strip_prefix('/')?;
+    let key = rest.strip_prefix("-/").unwrap_or(rest);
+    let is_its_name = key == rest || consul_name(&namespace, key) == name;
+    (is_its_name && key.len() <= KEY_BYTES_MAX).then(|| (namespace, key.to_owned()))
 }
 
 /// The name of an item, which may be only that.
@@ -32,60 +52,128 @@ fn name_in(item: &Value) -> &str {
     text(item.get("Key").unwrap_or(item))
 }
 
+impl Tree {
+    /// Whether it reads the entry with this name.
+    pub(super) fn covers(&self, name: &str) -> bool {
+        if self.is_list { name.starts_with(&self.name) } else { name == self.name }
+    }
+
+    /// The beginning of a name, if it has the separator after the prefix.
+    fn folder_of<'a>(&self, name: &'a str) -> Option<&'a str> {
+        let rest = name.strip_prefix(&self.name).filter(|_| !self.separator.is_empty())?;
+        Some(&name[..self.name.len() + rest.find(&self.separator)? + self.separator.len()])
+    }
+
+    fn is_forbidden_to(&self, caller: &Caller) -> bool {
+        match self.is_list {
+            true => !caller.reads_a_part_of(&self.name),
+            false => entry_named(&self.name).is_some_and(|(namespace, _)| !caller.reads(&namespace)),
+        }
+    }
+}
+
 impl Model {
     pub(super) fn check_tree(&self, exchange: &Exchange, tree: &Tree, told: &Answered) -> Result<(), String> {
-        let (Model { state, logs, .. }, request) = (self, &exchange.request);
-        let caller = match (self.secrets.caller(&request.credential), told.status.as_u16()) {
-            _ if told.is_unavailable() || text(&told.body).contains("is damaged") => return Ok(()),
-            (_, 403) if request.credential != Credential::Admin => {
-                self.excuses().grant(Exemption::ConsulRefusals);
-                return Ok(());
-            }
-            (Some(caller), 200 | 404) => caller,
-            _ => return Err("it cannot have this status".to_owned()),
-        };
+        let caller = self.secrets.caller(&exchange.request.credential);
+        let must_refuse =
+            |caller: &Caller| tree.is_forbidden_to(caller) || self.may_have_secret(exchange, tree, caller);
+        if told.is_unavailable() || (told.status == 403 && caller.is_some_and(must_refuse)) {
+            return Ok(());
+        }
+        if self.is_refused(exchange, told, &self.shown.bounds(&self.logs, exchange, told))? {
+            return Ok(());
+        }
+        let caller = caller.expect("it is refused otherwise");
+        if tree.is_forbidden_to(caller) {
+            return Err("the status must be 403".to_owned());
+        }
         let index = told.index.ok_or("it must have an index")?;
-        let mut rest = Vec::from_iter(told.body.as_array().into_iter().flatten());
-        if rest.is_empty() != (told.status == 404) || !rest.is_sorted_by(|one, next| name_in(one) < name_in(next)) {
+        let items = told.body.as_array().map_or(&[][..], Vec::as_slice);
+        let status = if items.is_empty() { 404 } else { 200 };
+        if told.status != status || !items.is_sorted_by(|one, next| name_in(one) < name_in(next)) {
             return Err("it must have entries in the order of their names, or the status 404".to_owned());
         }
-        let is_covered =
-            |it: &&str| caller.reads(it) && (it.starts_with(&tree.name) || tree.name.starts_with(&format!("{it}/")));
-        for namespace in state.namespaces().filter(is_covered) {
-            let is_own = |item: &mut &Value| {
-                let key = name_in(item).strip_prefix(namespace).and_then(|it| it.strip_prefix('/'));
-                key.is_some_and(|key| consul_name(namespace, key.trim_start_matches("-/")) == name_in(item))
+        let found = Items::from_iter(items.iter().map(|item| (name_in(item).to_owned(), item.clone())));
+        let mut explained = BTreeSet::new();
+        for (group, namespaces) in self.covered(&tree.name, caller) {
+            let differs = |cut: &Cut| {
+                let expected = self.items(tree, caller, &namespaces, cut)?;
+                let difference = self.difference(tree, group, &expected, &found);
+                difference.map_or(Ok(expected), Err)
             };
-            let (found, group) = (Vec::from_iter(rest.extract_if(.., is_own)), logs.owner(namespace));
-            let items = |cut: &Cut| self.items(tree, caller, namespace, cut);
-            let is_shown = |cut: &Cut| items(cut).iter().eq(found.iter().copied());
-            let mut states = match request.is_linearizable {
-                true => self.shown.during(state, logs, namespace, exchange),
-                false => state.states(logs, group, 0, exchange.ended()),
+            let differs_at = |cut: &Cut| {
+                differs(cut).map_err(|what| format!("its index is {index}, and at {} it {what}", cut.index(group)))
             };
+            let states = self.states_read(exchange, group, namespaces[0]);
             // The index is not before the last change. That of several groups is a sum.
-            if !logs.has_groups() || !tree.is_list {
-                states = vec![logs.cut(group, index), logs.cut(group, index.max(states[0].index(group)))];
-                states.retain(|cut| !is_shown(cut));
-            } else if states.iter().rev().any(is_shown) {
+            if !self.logs.has_groups() || !tree.is_list {
+                differs_at(&self.logs.cut(group, index.max(states[0].index(group))))?;
+                explained.extend(differs_at(&self.logs.cut(group, index))?.into_keys());
                 continue;
             }
-            if let Some(cut) = states.last() {
-                let (at, expected) = (cut.index(group), items(cut));
-                let lacks = expected.iter().find(|it| !found.contains(it)).map(|it| format!("must have {}", brief(it)));
-                let extra =
-                    found.iter().find(|it| !expected.contains(it)).map(|it| format!("must not have {}", name_in(it)));
-                return Err(format!("its index is {index}, and at {at} it {}", lacks.or(extra).unwrap_or_default()));
+            let mut fitting = states.iter().rev().filter_map(|cut| differs(cut).ok());
+            let newest = fitting.next().map_or_else(|| differs_at(&states[states.len() - 1]), Ok)?;
+            explained.extend(newest.into_keys());
+            // A folder can be of any group, so the response does not tell which state it has of this one.
+            if !tree.separator.is_empty() {
+                explained.extend(fitting.flat_map(Items::into_keys));
             }
         }
-        rest.first().map_or(Ok(()), |item| Err(format!("it must not have {}", brief(item))))
+        found.keys().find(|name| !explained.contains(*name)).map_or(Ok(()), |it| Err(format!("it must not have {it}")))
+    }
+
+    /// The namespaces that a caller reads, and whose names can begin with a text. They are sorted into their groups.
+    pub(super) fn covered(&self, name: &str, caller: &Caller) -> BTreeMap<GroupId, Vec<&str>> {
+        let mut all: BTreeMap<GroupId, Vec<&str>> = BTreeMap::new();
+        for namespace in self.state.namespaces().filter(|it| caller.reads(it)) {
+            if namespace.starts_with(name) || name.starts_with(&format!("{namespace}/")) {
+                all.entry(self.logs.owner(namespace)).or_default().push(namespace);
+            }
+        }
+        all
+    }
+
+    /// The effective entries of a namespace whose names begin with a text.
+    pub(super) fn named<'a>(&'a self, prefix: &str, namespace: &str, cut: &'a Cut) -> Vec<(String, &'a Value)> {
+        let all = self.state.winners(&self.state.sources(namespace, cut), cut).into_iter();
+        let named = all.filter_map(|(key, entry)| Some((consul_name(namespace, key), entry?)));
+        named.filter(|(name, _)| name.starts_with(prefix)).collect()
+    }
+
+    /// The states of a group that a read can have, oldest first.
+    fn states_read(&self, exchange: &Exchange, group: GroupId, namespace: &str) -> Vec<Cut> {
+        match exchange.request.is_linearizable {
+            true => self.shown.during(&self.state, &self.logs, namespace, exchange),
+            false => self.state.states(&self.logs, group, 0, exchange.ended()),
+        }
+    }
+
+    /// Whether a read can meet a secret that its caller may not see.
+    fn may_have_secret(&self, exchange: &Exchange, tree: &Tree, caller: &Caller) -> bool {
+        self.covered(&tree.name, caller).iter().any(|(group, namespaces)| {
+            let states = self.states_read(exchange, *group, namespaces[0]);
+            states.iter().rev().any(|cut| self.items(tree, caller, namespaces, cut).is_err())
+        })
+    }
+
+    /// The first difference between the items that a group has, and those of a response.
+    fn difference(&self, tree: &Tree, group: GroupId, expected: &Items, found: &Items) -> Option<String> {
+        if let Some((_, item)) = expected.iter().find(|(name, item)| found.get(*name) != Some(item)) {
+            return Some(format!("must have {}", brief(item)));
+        }
+        let is_of_group = |name: &str| {
+            tree.folder_of(name).is_none() && entry_named(name).is_some_and(|it| self.logs.owner(&it.0) == group)
+        };
+        let extra = found.keys().find(|name| !expected.contains_key(*name) && is_of_group(name))?;
+        Some(format!("must not have {extra}"))
     }
 
     /// Of two reads that are not stale, the later one has at least the index of the earlier one, and a greater one if its
     /// entries differ. Otherwise the next blocking query would miss a change.
     pub(super) fn check_index(&mut self, exchange: &Exchange, tree: &Tree, told: &Answered) -> Result<(), String> {
         let Some(index) = told.index.filter(|_| exchange.request.is_linearizable) else { return Ok(()) };
-        let all = self.learned.trees.entry(format!("{:?}", (tree, &exchange.request.credential))).or_default();
+        let query = Tree { after: None, ..tree.clone() };
+        let all = self.learned.trees.entry(format!("{:?}", (query, &exchange.request.credential))).or_default();
         let hides = |it: &&ReadTree| {
             it.ended < exchange.began && (index < it.index || index == it.index && told.body != it.body)
         };
@@ -96,20 +184,25 @@ impl Model {
         Ok(())
     }
 
-    /// What a response has of a namespace.
-    fn items(&self, tree: &Tree, caller: &Caller, namespace: &str, cut: &Cut) -> Vec<Value> {
-        let all = self.state.winners(&self.state.sources(namespace, cut), cut).into_iter();
-        let mut all = Vec::from_iter(all.filter_map(|(key, entry)| Some((entry?, consul_name(namespace, key)))));
-        all.retain(|(_, name)| if tree.is_list { name.starts_with(&tree.name) } else { *name == tree.name });
-        all.sort_by(|one, other| one.1.cmp(&other.1));
-        Vec::from_iter(all.into_iter().map(|(entry, name)| match text(&entry["value"]) {
-            _ if tree.is_of_keys => name.into(),
-            _ if !caller.may_see(entry) => format!("{name}, a secret for which it must be refused").into(),
-            value => {
-                let value = (!value.is_empty()).then(|| BASE64_STANDARD.encode(value));
-                let at = revision(entry).map(|it| it.index.0);
-                json!({ "Key": name, "Value": value, "Flags": 0, "LockIndex": 0, "CreateIndex": at, "ModifyIndex": at })
+    /// What a response has of these namespaces. Fails if the read must be refused.
+    fn items(&self, tree: &Tree, caller: &Caller, namespaces: &[&str], cut: &Cut) -> Result<Items, String> {
+        let mut items = Items::new();
+        let named = namespaces.iter().flat_map(|namespace| self.named(&tree.name, namespace, cut));
+        for (name, entry) in named.filter(|(name, _)| tree.covers(name)) {
+            if tree.is_of_keys {
+                let shown = tree.folder_of(&name).unwrap_or(&name);
+                items.insert(shown.to_owned(), shown.into());
+                continue;
             }
-        }))
+            if !caller.may_see(entry) {
+                return Err(format!("must be refused, because {name} is a secret"));
+            }
+            let value = Some(text(&entry["value"])).filter(|it| !it.is_empty()).map(|it| BASE64_STANDARD.encode(it));
+            let flags = text(&entry["labels"][FLAGS]).parse::<u64>().unwrap_or(0);
+            let at = revision(entry).map(|it| it.index.0);
+            let item = json!({ "Key": name, "Value": value, "Flags": flags, "LockIndex": 0, "CreateIndex": at, "ModifyIndex": at });
+            items.insert(name, item);
+        }
+        Ok(items)
     }
 }

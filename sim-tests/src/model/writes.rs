@@ -198,7 +198,7 @@ impl Writing<'_> {
             Write::DeletePolicy(path) => self.delete_policy(path)?,
             Write::SetHook(name, hook) => self.set_hook(name, hook)?,
             Write::DeleteHook(name) => self.delete_hook(name)?,
-            Write::TestHook(_) | Write::RotateKeyring => return Err(Expected::absent()),
+            Write::TestHook(_) | Write::RotateKeyring | Write::DeleteTree(_) => return Err(Expected::absent()),
         })
     }
 

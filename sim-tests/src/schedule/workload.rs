@@ -124,6 +124,8 @@ pub enum Share {
     Masked,
     /// It is a write of Consul with `cas`.
     Cas,
+    /// It is a request of Consul with `flags` or `separator`, or deletes a tree.
+    Folders,
     /// A change request or a schema is about the keys that all other requests use.
     SameKeys,
     /// It has a required key, inherited events, or a condition on a policy, a hook or a change request.

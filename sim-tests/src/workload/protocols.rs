@@ -16,14 +16,23 @@ pub const CONSUL_KINDS: &[Kind] = &[
             switch => (d.pick(&["", "/", "/", "/k", "/k1", "/-/db"]).to_owned(), Some(switch)),
         };
         let switches = switch.into_iter().chain(d.one_in(3).then_some("stale"));
-        switches.fold(Plain::get(format!("{CONSUL}{namespace}{end}")), |plain, switch| plain.asking(switch, [""]))
+        let plain = Plain::get(format!("{CONSUL}{namespace}{end}"));
+        let plain = switches.fold(plain, |plain, switch| plain.asking(switch, [""]));
+        plain.asking("separator", d.has_option(Share::Folders).then(|| d.pick(&["%2F", "%2F", "k", "b%2F"])))
     }),
     ("consulSet", 7, |d| {
         // An entry keeps its type, and most types can have a number.
         let value = if d.one_in(2) { d.value() } else { d.pick(&[1, 25, 1_000_003]).to_string() };
-        Plain::put(d.consul_key(), value.into())
+        let plain = Plain::put(d.consul_key(), value.into());
+        plain.asking("flags", d.has_option(Share::Folders).then(|| d.pick(&[0, 1, 42, u64::MAX])))
     }),
-    ("consulDelete", 2, |d| Plain::delete(d.consul_key())),
+    ("consulDelete", 2, |d| {
+        if !d.has_option(Share::Folders) {
+            return Plain::delete(d.consul_key());
+        }
+        let end = d.pick(&["", "k", "k1", "k1", "-/db", "x/"]);
+        Plain::delete(format!("{CONSUL}{}/{end}", d.name.0)).asking("recurse", [""])
+    }),
 ];
 
 pub const SPRING_KINDS: &[Kind] = &[("spring", 6, |d| {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use confman::model::latest::{Command, Op, Step};
+use confman::model::latest::{Command, Op, Step, TxnOp};
 use confman::model::{ClusterEvent, GroupOp, Key, Keyring, Namespace, Qualifier, Requester, Resource, RolloutStep};
 use confman::wire;
 
@@ -65,6 +65,9 @@ pub fn logged(payload: &[u8]) -> Logged {
             (wire::ValueType::from(it.value_type).as_str().to_owned(), it.labels.clone().map(Into::into));
         Box::new(Content { value: String::new(), value_type, labels, secret: it.is_sealed.then_some(true) })
     });
+    let ops = if let Op::Txn(txn) = &write.op { txn.ops() } else { &[] };
+    let deletes = ops.iter().filter(|op| matches!(op, TxnOp::Delete { .. }));
+    let deleted = deletes.map(|op| name(op.name().0, op.name().1)).collect();
     let does = match write.op {
         ref op if let Some(event) = ClusterEvent::of(op) => {
             Does::Event { event, actor, request: request_id.to_string() }
@@ -101,5 +104,5 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, seen: elapsed(), does, checked, sealed, restored, form, lacks_instances, lacks_evidence }
+    Logged { stamp, seen: elapsed(), does, checked, sealed, restored, form, deleted, lacks_instances, lacks_evidence }
 }

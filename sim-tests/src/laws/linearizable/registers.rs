@@ -10,7 +10,7 @@ use super::entry::Told;
 use super::{Does, Searched, Step, judge_entry};
 use crate::history::{Answered, Exchange};
 use crate::laws::history::Broken;
-use crate::model::{Name, Op, Read, Write};
+use crate::model::{Name, Op, Read, Write, consul_name};
 
 /// Collects the exchanges of a run.
 #[derive(Default)]
@@ -21,6 +21,8 @@ pub struct Registers<'a> {
     /// The entries that drafts name, and those of Consul. Requests and responses do not tell enough about their
     /// writes, so only the model checks them.
     drafted: BTreeSet<&'a Name>,
+    /// The same for the prefixes of the trees that clients of Consul delete.
+    trees: Vec<&'a str>,
 }
 
 struct Attempts<'a> {
@@ -33,6 +35,9 @@ struct Attempts<'a> {
 impl<'a> Registers<'a> {
     /// Exchanges must come in the order of their responses.
     pub fn add(&mut self, exchange: &'a Exchange, told: Option<&Answered>) {
+        if let Op::Write(Write::DeleteTree(prefix)) = &exchange.request.op {
+            return self.trees.push(prefix);
+        }
         let is_draft = matches!(exchange.request.op, Op::Write(Write::Propose(_) | Write::Step(..)));
         if is_draft || exchange.request.consul.is_some() {
             return self.drafted.extend(exchange.request.op.txn().into_iter().flat_map(|txn| txn.1).map(|op| &op.0));
@@ -70,7 +75,9 @@ impl<'a> Registers<'a> {
                 }
             }
         }
-        self.steps.retain(|name, _| !self.drafted.contains(name));
+        let is_in_tree =
+            |(namespace, key): &Name| self.trees.iter().any(|it| consul_name(namespace, key).starts_with(it));
+        self.steps.retain(|name, _| !self.drafted.contains(name) && !is_in_tree(name));
         self.steps.iter().map(|(name, steps)| judge_entry(name, steps, super::BUDGET)).collect()
     }
 }
