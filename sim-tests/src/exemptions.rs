@@ -183,7 +183,7 @@ table! {
     }
     TestsOfHooks {
         gap: Responses,
-        reason: "A test is not in the log, and its response does not name the state that the node has read.",
+        reason: "A test is not in the log. The model knows neither what its receiver has responded, nor when.",
         file: "tests/black_box/golden.rs",
         test: "the_contract_is_what_the_stories_say",
     }
@@ -220,25 +220,6 @@ table! {
                  limits.",
         file: "tests/black_box/rolling.rs",
         test: "a_rolling_restart_fails_no_write",
-    }
-    WaitOfManySteps {
-        gap: Responses,
-        reason: "The request asks leaders or receivers a number of times that the model does not know.",
-        file: "tests/black_box/environments/commands.rs",
-        test: "comparison_and_search_turn_their_pages_over_groups",
-    }
-    WaitOfProtocols {
-        gap: Responses,
-        reason: "A read of Consul or Spring has several steps, and a blocking query waits as long as it was asked to.",
-        file: "tests/black_box/environments/consul.rs",
-        test: "a_query_wakes_only_for_what_it_covers_in_any_group",
-    }
-    WaitForReports {
-        gap: Responses,
-        reason: "Publishing with stages and lists of instances wait for all nodes. The laws of applications limit the \
-                 time of polls.",
-        file: "tests/black_box/rollouts/cases.rs",
-        test: "g1_the_leader_is_killed_a_node_is_cut_off_and_the_fleet_grows",
     }
 }
 

@@ -1,6 +1,6 @@
 //! What a node needs before it can respond to a request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use confman::base::{GroupId, LogId};
@@ -8,9 +8,10 @@ use confman::base::{GroupId, LogId};
 use super::Model;
 use super::logs::Does;
 use super::real_time::session;
-use super::request::{Credential, Moment, Op, Read, Request, Step, Write};
+use super::request::{Credential, Moment, Op, Read, Request, Step, Tree, Write};
 use super::reviews::may_have_stages;
-use super::state::State;
+use super::state::{Change, Id, State};
+use super::tree::consul_name;
 use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 
@@ -23,6 +24,10 @@ pub struct Needs {
     pub leaders: Vec<GroupId>,
     /// Whether one response of a leader is enough: a read index, or the result of a write.
     pub asks_once: bool,
+    /// How often it may ask them again, beyond a few steps.
+    pub repeats: u32,
+    /// The nodes that it asks besides, each of which must respond.
+    pub members: Vec<u64>,
     /// The entry that decides a write. The leader that has proposed it needs no other node afterwards.
     pub proposed: Option<LogId>,
     /// Whether it is a watch of all namespaces. That gets a group from other nodes once its replica was cut off.
@@ -85,12 +90,18 @@ impl Model {
     pub fn needs(&self, exchange: &Exchange, told: &Answered, known: u64) -> Option<Needs> {
         let request = &exchange.request;
         let last = self.last_entry_of(exchange);
-        if let Some(excuse) = unknown_steps(&self.state, &request.op, last.is_some()) {
-            self.excuses().grant(excuse);
+        if let Op::Write(Write::TestHook(_)) = request.op {
+            self.excuses().grant(Exemption::TestsOfHooks);
             return None;
         }
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
+        if asks_all_members(&self.state, &request.op) {
+            needs.members = self.members_asked(exchange, known);
+        }
+        if checks_values(&request.op) {
+            needs.repeats = self.state.namespaces().count() as u32;
+        }
         let Op::Read(read) = &request.op else {
             // After its entry, a policy with approvals looks for the sources of Spring in all groups.
             let reads_others = scope.born.len() > 1
@@ -111,6 +122,14 @@ impl Model {
         // A read over several groups waits until the log time of each has passed a common time.
         asks |= request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);
         asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());
+        let has_steps = checks_values(&request.op)
+            || request.op.is_of_instances()
+            || matches!(read, Read::Spring(_) | Read::Tree(Tree { after: Some(_), .. }));
+        asks |= has_steps;
+        if waits_for_a_change(read) {
+            // Without a change, it waits as long as it was asked to.
+            needs = needs.with(self.first_awaited_change(exchange, read)?);
+        }
         for versions in self.versions_named(request, read)?.into_iter().filter(|versions| !versions.is_empty()) {
             // Only the leader knows what a client can have seen in a group that it does not name.
             asks |= scope.groups.iter().any(|group| versions.iter().all(|it| it.group() != *group));
@@ -129,18 +148,46 @@ impl Model {
         if request.cursor.is_some() && (!scope.is_of_namespace || matches!(read, Read::Audit { .. })) {
             self.logs.groups().for_each(|group| needs.add(GroupId::MAIN, self.logs.birth(group)));
         }
-        match read {
-            _ if !asks => Some(needs),
-            // A comparison asks the leader again for each page of entries that it reads.
-            Read::Comparison(_) => {
-                self.excuses().grant(Exemption::WaitOfManySteps);
-                None
-            }
-            _ => {
-                let asks_once = request.credential == Credential::Admin && !is_new;
-                Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
-            }
+        if !asks {
+            return Some(needs);
         }
+        let asks_once = request.credential == Credential::Admin && !is_new && !has_steps;
+        Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
+    }
+
+    /// The first change that must end a poll or a blocking query.
+    fn first_awaited_change(&self, exchange: &Exchange, read: &Read) -> Option<LogId> {
+        let caller = self.secrets.caller(&exchange.request.credential)?;
+        let is_during = |change: &Change| (exchange.began..=exchange.ended()).contains(&change.stamp.asked);
+        let ends_it = |change: &&Change| match (read, &change.id) {
+            (Read::Tree(tree), Id::Entry((namespace, key))) => {
+                // The index of several groups is a sum.
+                let is_unseen = !self.logs.has_groups() && Some(change.stamp.at.index.0) > tree.after;
+                (is_during(change) || is_unseen) && caller.reads(namespace) && tree.covers(&consul_name(namespace, key))
+            }
+            // A poll does not notice an entry that is deleted again, or one that it may not see.
+            (Read::Poll { namespace, prefix, .. }, Id::Entry((of, key))) if of == namespace && is_during(change) => {
+                let mut others = self.state.changes(&change.id).filter(|it| it.stamp.at >= change.stamp.at);
+                let is_shown = |it: &Change| it.after.as_deref().is_some_and(|entry| caller.may_see(entry));
+                key.starts_with(prefix) && others.all(|it| is_shown(it) || it.stamp.asked > exchange.ended())
+            }
+            _ => false,
+        };
+        let in_order = self.state.by_time.iter().map(|number| &self.state.changes[*number]);
+        in_order.filter(|it| it.stamp.asked <= exchange.ended()).find(ends_it).map(|change| change.stamp.at)
+    }
+
+    /// All members of the cluster that a node can have known during a request.
+    fn members_asked(&self, exchange: &Exchange, known: u64) -> Vec<u64> {
+        let mut nodes = BTreeSet::new();
+        for (at, logged) in self.logs.entries[&GroupId::MAIN].iter().filter(|(_, it)| it.seen <= exchange.ended()) {
+            let Does::Members(members) = &logged.does else { continue };
+            if at.index.0 <= known {
+                nodes.clear();
+            }
+            nodes.extend(members.nodes.keys());
+        }
+        nodes.into_iter().collect()
     }
 
     /// The last log entry of a write.
@@ -202,20 +249,27 @@ impl Scope {
     }
 }
 
-/// The excuse of a request that takes a number of steps that the model does not know.
-fn unknown_steps(state: &State, op: &Op, is_logged: bool) -> Option<Exemption> {
+/// Whether the node collects the reports or the master keys of all members.
+fn asks_all_members(state: &State, op: &Op) -> bool {
     match op {
-        Op::Read(Read::Tree(_) | Read::Spring(_)) => Some(Exemption::WaitOfProtocols),
-        Op::Write(Write::TestHook(_) | Write::RotateKeyring) => Some(Exemption::WaitOfManySteps),
-        // A check of current values asks the leader again for each namespace.
-        Op::Read(Read::Violations(_)) => Some(Exemption::WaitOfManySteps),
-        Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }) if !is_logged => {
-            Some(Exemption::WaitOfManySteps)
+        Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
+        _ => matches!(op, Op::Write(Write::RotateKeyring) | Op::Read(Read::Instances(_) | Read::Canaries(_))),
+    }
+}
+
+/// Whether the node reads the current values of several namespaces, and asks the leader again for each.
+fn checks_values(op: &Op) -> bool {
+    matches!(op, Op::Read(Read::Violations(_) | Read::Comparison(_)))
+        || matches!(op, Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }))
+}
+
+fn waits_for_a_change(read: &Read) -> bool {
+    match read {
+        Read::Tree(tree) => tree.after.is_some(),
+        Read::Poll { report, .. } => {
+            report["seen"].is_string() && report["leaving"] != true && report["crashed"] != true
         }
-        Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) if may_have_stages(state, id) => {
-            Some(Exemption::WaitForReports)
-        }
-        _ => op.is_of_instances().then_some(Exemption::WaitForReports),
+        _ => false,
     }
 }
 

@@ -30,6 +30,8 @@ const WITHIN: Duration = Duration::from_millis(50);
 const FRAMES: u32 = 16;
 /// The limit if a request needs several steps with leaders.
 const WITHIN_STEPS: Duration = super::prompt::WITHIN;
+/// The frames that travel one after the other if a node asks a leader for a read index again.
+const FRAMES_PER_REPEAT: u32 = 4;
 /// The time after a fault in which nodes connect again: an attempt that hangs, the longest pause, and a handshake.
 const RECONNECT: Duration = Duration::from_secs(4);
 
@@ -130,6 +132,10 @@ impl Abilities {
             let Some(of_quorum) = self.confirmed(wait, *group, index) else { return Ok(None) };
             steps.extend(of_quorum);
         }
+        for member in needs.members.iter().filter(|_| !has_led) {
+            let Some(step) = self.reachable(wait, *member) else { return Ok(None) };
+            steps.push(step);
+        }
         let ready = steps.iter().map(|(at, _)| *at).fold(wait.since, Duration::max);
         // A follower confirms its leader only after the syncs of the entries that it has received before.
         let delay = |it: &Progress| if leaders.is_empty() { it.read_for } else { it.read_for + it.busy_for };
@@ -142,7 +148,9 @@ impl Abilities {
         let (within, kind) = match leaders {
             [] => (WITHIN, "long waits for the node's own state, checked"),
             [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),
-            _ => (WITHIN_STEPS, "long waits for several steps, checked"),
+            _ => {
+                (WITHIN_STEPS + self.frame * FRAMES_PER_REPEAT * needs.repeats, "long waits for several steps, checked")
+            }
         };
         let waited = wait.until.saturating_sub(ready);
         if waited > within + excused {
@@ -156,6 +164,13 @@ impl Abilities {
         let stretch = self.replicas.of(wait.node, group, wait.until)?;
         // A request that came before the replica has gone to another node.
         (group == GroupId::MAIN || stretch.began() <= wait.began).then_some((stretch.reached(index)?, stretch))
+    }
+
+    /// `None` if a fault has affected another node, or the link to it.
+    fn reachable(&self, wait: Wait, other: u64) -> Option<(Duration, &Stretch)> {
+        let during = wait.began.saturating_sub(RECONNECT)..wait.until;
+        let stretch = self.replicas.of(other, GroupId::MAIN, wait.until).filter(|it| it.began() <= during.start)?;
+        (!self.disturbed.between(wait.node, other, &during)).then_some((wait.began, stretch))
     }
 
     /// When the node and each member of a majority had applied an entry, and all that the leader had at the beginning.

@@ -65,6 +65,13 @@ fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
 }
 
 #[test]
+fn a_request_to_all_members_may_wait_for_any_of_them() {
+    let of_all = Needs { members: vec![1, 2, 3], ..leader() };
+    assert_eq!(is_late(&cluster(&[], 0..0), 2, &of_all, 10_100), Some(true));
+    assert_eq!(is_late(&cluster(&[3], 0..6_000), 2, &of_all, 10_100), None);
+}
+
+#[test]
 fn a_leader_of_an_older_term_does_not_count() {
     let mut cluster = cluster(&[2], 0..20_000);
     for now in (0..=15_000).step_by(10) {
