@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::Router;
 use bytes::Bytes;
-use confman::api::Groups;
+use confman::api::{Freshness, Groups};
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
 use confman::config::{ApiKey, Interfaces, NodeConfig};
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Receivers, Row, Span, Traces};
@@ -26,7 +26,7 @@ use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
-use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, SimNode};
+use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, ReadIndex, SimNode};
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
@@ -150,9 +150,21 @@ impl SimNode for RealNode {
         }
     }
 
-    fn read_index(&self, patience: Duration) -> BoxFuture<'static, Result<LogId, String>> {
-        let (raft, deadline) = (self.node.raft.clone(), self.clock.now().after(patience));
-        Box::pin(async move { raft.read_index(deadline).await.map_err(|error| error.to_string()) })
+    fn read_index(&self, group: GroupId, patience: Duration) -> BoxFuture<'static, Result<ReadIndex, String>> {
+        let node = self.node.clone();
+        let deadline = self.clock.now().after(patience);
+        Box::pin(async move {
+            if group == GroupId::MAIN {
+                let index = node.raft.read_index(deadline).await.map_err(|error| error.to_string())?;
+                return Ok(ReadIndex { index, applied: node.apply.status().applied });
+            }
+            // Other replicas do not show their read index, only the state after the wait for it.
+            let (replica, apply) = node.api.groups().local(group).zip(node.apply_of(group)).ok_or("no replica")?;
+            let freshness = Freshness { linearizable: true, timeout: Some(patience), ..Freshness::default() };
+            replica.fresh(&freshness).await.map_err(|error| format!("{error:?}"))?;
+            let applied = apply.view().applied();
+            Ok(ReadIndex { index: applied.unwrap_or_default(), applied })
+        })
     }
 
     fn stop(&self) -> BoxFuture<'static, ()> {

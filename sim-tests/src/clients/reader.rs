@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -6,7 +7,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use tokio::sync::oneshot;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, ReadIndex};
 use crate::laws::{Laws, read_index};
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep};
@@ -20,8 +21,8 @@ const BURST_MAX: u64 = 4;
 pub struct IndexReader {
     pub cluster: Cluster,
     pub laws: Laws,
-    /// The newest state that a read returned.
-    served: Arc<Mutex<Option<LogId>>>,
+    /// The newest state of each group that a read returned.
+    served: Arc<Mutex<BTreeMap<GroupId, LogId>>>,
 }
 
 impl IndexReader {
@@ -36,25 +37,32 @@ impl IndexReader {
             for _ in 0..rng.random_range(1..=BURST_MAX) {
                 let node = nodes[rng.random_range(0..nodes.len())];
                 let patience = Duration::from_millis(rng.random_range(1..=2_000));
-                let reader = self.clone();
-                madsim::task::spawn(Caused::new(async move { reader.read(node, patience).await }));
+                for group in self.groups_of(node) {
+                    let reader = self.clone();
+                    madsim::task::spawn(Caused::new(async move { reader.read(node, group, patience).await }));
+                }
             }
             sleep(self.cluster.schedule().pause(rng.random_range(1..=600))).await;
         }
     }
 
+    /// Group 0, and the other groups of which a node has a replica.
+    fn groups_of(&self, node: u64) -> Vec<GroupId> {
+        match self.cluster.node(node).and_then(|(_, node)| node.groups()) {
+            Some(groups) => groups.registry().ids().filter(|group| groups.local(*group).is_some()).collect(),
+            None => vec![GroupId::MAIN],
+        }
+    }
+
     /// Reads once from a node, and checks the result. `None` if the node does not run.
-    async fn read(&self, node: u64, patience: Duration) -> Option<Result<LogId, String>> {
+    async fn read(&self, node: u64, group: GroupId, patience: Duration) -> Option<Result<LogId, String>> {
         let (process, sim_node) = self.cluster.node(node)?;
-        let served = *self.served.lock().expect("no panic under this lock");
-        let floor = served.max(self.cluster.history().newest_acknowledged(GroupId::MAIN));
+        let served = self.served.lock().expect("no panic under this lock").get(&group).copied();
+        let floor = served.max(self.cluster.history().newest_acknowledged(group));
         let (answer, answered) = oneshot::channel();
         let server = process.clone();
         process.tasks().spawn(Caused::new(async move {
-            let read = Guarded::new(async {
-                let told = sim_node.read_index(patience).await;
-                (told, sim_node.observe().applied)
-            });
+            let read = Guarded::new(async { sim_node.read_index(group, patience).await });
             match read.await {
                 // The receiver is gone if the run is over.
                 Ok(told) if server.is_alive() => drop(answer.send(told)),
@@ -62,22 +70,23 @@ impl IndexReader {
                 Err(panicked) => server.fatal(&format!("a read panicked: {}", panicked.0)),
             }
         }));
-        let (told, applied) = answered.await.ok()?;
+        let told = answered.await.ok()?;
         let trace = &self.cluster.world().trace;
         match &told {
-            Ok(at) => {
-                trace.count("read indexes told");
+            Ok(ReadIndex { index: at, applied }) => {
+                trace.count(if group == GroupId::MAIN { "read indexes told" } else { "read indexes told, of groups" });
                 process.event("read-index", format_args!("{at}"));
-                self.laws.judge(elapsed(), read_index::NAME, read_index::check(node, floor, *at, applied));
+                self.laws.judge(elapsed(), read_index::NAME, read_index::check(node, floor, *at, *applied));
                 let mut served = self.served.lock().expect("no panic under this lock");
-                *served = (*served).max(applied);
+                let newest = served.entry(group).or_default();
+                *newest = applied.unwrap_or_default().max(*newest);
             }
             Err(why) => {
                 trace.count("read indexes refused");
                 process.event("read-index", format_args!("refused: {why}"));
             }
         }
-        Some(told)
+        Some(told.map(|it| it.index))
     }
 
     /// Retries on every node until it returns a read index. Fails if a node returns none before `give_up_at`.
@@ -85,7 +94,7 @@ impl IndexReader {
         for node in self.cluster.members() {
             // A node with a damaged disk has stopped, as required.
             while !self.cluster.has_given_up(node) {
-                let why = match self.read(node, Duration::from_secs(3)).await {
+                let why = match self.read(node, GroupId::MAIN, Duration::from_secs(3)).await {
                     Some(Ok(_)) => break,
                     Some(Err(why)) => why,
                     None => "it does not run".to_owned(),

@@ -44,15 +44,21 @@ pub const RESERVED_SEGMENTS: u64 = 4;
 /// How long a node may take to stop after a request, before its process is killed.
 const ENDS_WITHIN: Duration = Duration::from_secs(10);
 
+/// See [`SimNode::read_index`].
+pub struct ReadIndex {
+    pub index: LogId,
+    pub applied: Option<LogId>,
+}
+
 /// A running node.
 pub trait SimNode: Send + Sync {
     /// The router for requests of clients.
     fn router(&self) -> Router;
     /// The current state of the node, as it reports it.
     fn observe(&self) -> Observation;
-    /// The log entry that a linearizable read on this node must cover. The node has applied it. Fails with the reason
-    /// if that takes longer than `patience`.
-    fn read_index(&self, patience: Duration) -> BoxFuture<'static, Result<LogId, String>>;
+    /// The log entry that a linearizable read of a group on this node covers, and the last one that the node has applied
+    /// then. Fails with the reason if that takes longer than `patience`.
+    fn read_index(&self, group: GroupId, patience: Duration) -> BoxFuture<'static, Result<ReadIndex, String>>;
     /// Stops the node gracefully.
     fn stop(&self) -> BoxFuture<'static, ()>;
     /// The members of the cluster with their addresses, as the node knows them.

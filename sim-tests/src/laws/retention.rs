@@ -1,6 +1,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman::base::LogId;
+
 use crate::cluster::KeptHistory;
 use crate::schedule::History;
 
@@ -31,6 +33,13 @@ impl Retention {
     /// `limits` are the settings of all nodes.
     pub fn new(limits: History) -> Retention {
         Retention { limits, revisions: BTreeMap::new(), next: 0, checked: None }
+    }
+
+    /// The law of a group that is split off at this entry. Its revisions keep their age. Their size is seen again,
+    /// because the group takes only some of their changes.
+    pub fn split(&self, birth: LogId) -> Retention {
+        let inherited = self.revisions.range(..=birth.index.0).map(|(index, (_, seen))| (*index, (0, *seen)));
+        Retention { revisions: inherited.collect(), ..Retention::new(self.limits) }
     }
 
     /// The first log index whose changes are unknown.
@@ -72,8 +81,6 @@ impl Retention {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
-
     use super::*;
 
     /// The history of a node that has applied the entry `applied`, with a limit. Each change has 100 bytes.
@@ -95,6 +102,19 @@ mod tests {
         law.observe(now, 1, &kept(20..21, Some(11))).unwrap();
         law.observe(now, 2, &kept(21..21, Some(11))).unwrap();
         assert!(law.observe(now, 1, &kept(21..22, Some(14))).is_err());
+    }
+
+    #[test]
+    fn a_new_group_keeps_the_age_of_its_revisions_and_has_a_size_of_its_own() {
+        let split_at = |at| {
+            let mut main = law();
+            main.observe(Duration::from_secs(1), 1, &kept(0..20, None)).unwrap();
+            let mut new = main.split(LogId::new(1, 19));
+            new.observe(Duration::from_secs(at), 1, &kept(15..20, None)).unwrap();
+            new.observe(Duration::from_secs(at), 1, &kept(20..21, Some(16)))
+        };
+        assert!(split_at(2).is_err());
+        split_at(30).unwrap();
     }
 
     #[test]

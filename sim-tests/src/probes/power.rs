@@ -1,4 +1,4 @@
-//! During the faults: opens copies of logs, as a power loss would leave them.
+//! During the faults: opens copies of the logs of all groups, as a power loss would leave them.
 //!
 //! A run has few power losses, and each has one of many possible results. Copies show more of them, and have no
 //! consequences for the cluster.
@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman::base::GroupId;
+use confman::host::Host;
 use confman::log::{LogError, Wal, WalSettings, survey};
 use rand::RngExt;
 use tokio::sync::oneshot;
@@ -24,6 +25,8 @@ use crate::world::{COPIES, Stop, World};
 const WAIT: Duration = Duration::from_secs(3);
 /// Larger disks are not copied, because reading them takes too much real time.
 const BYTES_MAX: u64 = 3 << 20;
+/// The beginning of the record of a replica: its format, and the number of its variant.
+const RUNNING: [u8; 2] = [1, 1];
 
 /// Opens copies until `until`.
 pub fn try_losses(cluster: &Cluster, seed: u64, segment_bytes: u64, laws: &Laws, until: Duration) {
@@ -54,23 +57,41 @@ pub fn try_losses(cluster: &Cluster, seed: u64, segment_bytes: u64, laws: &Laws,
     }));
 }
 
-/// Checks that the log opens on a copy of the disk of a node.
+/// Checks that the log of each group opens on a copy of the disk of a node.
 pub async fn try_loss(world: &Arc<World>, node: u64, copy: Disk, segment_bytes: u64, laws: &Laws) {
-    world.trace.count("copies of logs opened");
-    let opened = recovery::check(Guarded::new(recover(world.clone(), copy, segment_bytes)).await);
+    let paths = copy.paths();
+    world.exchange_disk(COPIES, copy);
+    let (_process, host) = world.boot(COPIES);
+    let mut groups = vec![GroupId::MAIN];
+    for path in &paths {
+        groups.extend(replica_in(&host, path).await);
+    }
+    for group in groups {
+        world.trace.count(if group == GroupId::MAIN {
+            "copies of logs opened"
+        } else {
+            "copies of logs opened, of groups"
+        });
+        let opened = recovery::check(Guarded::new(recover(host.clone(), group, segment_bytes)).await);
+        let opened = opened.map_err(|what| format!("a power loss of node {node} now, in group {group}: {what}"));
+        laws.judge(elapsed(), recovery::NAME, opened);
+    }
     world.stop(COPIES, Stop::Crash);
-    let opened = opened.map_err(|what| format!("a power loss of node {node} now: {what}"));
-    laws.judge(elapsed(), recovery::NAME, opened);
 }
 
-/// Opens the log on a copy of a disk. Returns what an inspection finds there, before and after.
-async fn recover(world: Arc<World>, disk: Disk, segment_bytes: u64) -> Result<[survey::LogContent; 2], LogError> {
-    world.exchange_disk(COPIES, disk);
-    let (_process, host) = world.boot(COPIES);
-    let before = survey::read(&*host.files, GroupId::MAIN, None).await?;
+/// The group whose record a file is, if the record says that the node has a replica. A start removes other logs.
+async fn replica_in(host: &Host, path: &str) -> Option<GroupId> {
+    let group = GroupId(path.strip_prefix("groups/")?.parse().ok()?);
+    let record = host.files.open(path).await.ok()?.read_at(0, RUNNING.len()).await.ok()?;
+    (record[..] == RUNNING).then_some(group)
+}
+
+/// Opens the log of a group. Returns what an inspection finds there, before and after.
+async fn recover(host: Host, group: GroupId, segment_bytes: u64) -> Result<[survey::LogContent; 2], LogError> {
+    let before = survey::read(&*host.files, group, None).await?;
     // With this reserve, the log prepares no new segment, which the inspection could find half done.
     let settings = WalSettings { segment_bytes, reserve_bytes: u64::MAX };
-    drop(Wal::open(&host, GroupId::MAIN, settings, None).await?);
-    let after = survey::read(&*host.files, GroupId::MAIN, None).await?;
+    drop(Wal::open(&host, group, settings, None).await?);
+    let after = survey::read(&*host.files, group, None).await?;
     Ok([before, after])
 }

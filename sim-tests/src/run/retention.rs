@@ -1,5 +1,6 @@
 //! Checks how much history the nodes keep: all the time, and once more after the faults.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman::base::GroupId;
@@ -17,17 +18,24 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// How long the removal of history may make no progress.
 const STANDSTILL: Duration = Duration::from_secs(10);
 
-/// Checks the history of all nodes until the end of the run, or until a split, which takes history away from group 0.
+/// Checks the history of all replicas until the end of the run.
 pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) -> madsim::task::JoinHandle<()> {
     let (cluster, laws) = (cluster.clone(), laws.clone());
-    let mut law = Retention::new(limits);
+    let mut of_groups = BTreeMap::from([(GroupId::MAIN, Retention::new(limits))]);
     madsim::task::spawn(Caused::new(async move {
-        while !laws.stop_the_run() && !laws.may_split() {
+        while !laws.stop_the_run() {
             for node in cluster.world().nodes() {
-                let kept =
-                    cluster.node(node).and_then(|(_, serving)| serving.history(GroupId::MAIN, law.unseen_from()));
-                if let Some(kept) = kept {
-                    laws.judge(elapsed(), retention::NAME, law.observe(elapsed(), node, &kept));
+                let Some((_, serving)) = cluster.node(node) else { continue };
+                let registry = serving.groups().map(|groups| groups.registry()).unwrap_or_default();
+                for group in registry.ids() {
+                    if let Some(birth) = registry.birth(group).filter(|_| !of_groups.contains_key(&group)) {
+                        of_groups.insert(group, of_groups[&GroupId::MAIN].split(birth));
+                    }
+                    let law = of_groups.get_mut(&group).expect("each group has its law");
+                    if let Some(kept) = serving.history(group, law.unseen_from()) {
+                        let judged = law.observe(elapsed(), node, &kept);
+                        laws.judge(elapsed(), retention::NAME, judged.map_err(|what| format!("group {group}: {what}")));
+                    }
                 }
             }
             sleep(LOOK_EVERY).await;
