@@ -175,9 +175,10 @@ table! {
         file: "tests/black_box/environments/teams.rs",
         test: "closed_changes_count_as_history",
     }
-    Keyring {
+    MasterKeys {
         gap: Responses,
-        reason: "The model does not know the master keys of the nodes, or which of two rotations at once is refused.",
+        reason: "The model does not know the master keys of the nodes. So it accepts a rotation that is refused \
+                 because of them.",
         file: "tests/black_box/environments/secrets.rs",
         test: "keys_are_rotated_and_a_node_without_one_still_lists_and_deletes",
     }
@@ -200,7 +201,7 @@ table! {
         test: "reports_are_checked_and_cost_no_log_entry",
     }
     OpaqueMembers {
-        gap: Members(&["secrets of keys and hooks", "ids and digests", "patch", "warnings", "messages", "lag of a hook"]),
+        gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages", "lag of a hook"]),
         reason: "They are random, or the manual does not define their text. The model checks the other members of \
                  these responses.",
         file: "tests/black_box/golden.rs",

@@ -59,7 +59,8 @@ impl<'a> Reading<'a> {
             let [old, new] = [&before, &after].map(|all| all.get(key).copied().flatten());
             self.difference(number, (namespaces, key), old, new)
         }));
-        self.check_page(position, items.into_iter())
+        self.check_page(position, items.into_iter())?;
+        self.told.items().iter().try_for_each(super::patch::check)
     }
 
     /// The item of a diff, if there is one.

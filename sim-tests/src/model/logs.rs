@@ -72,8 +72,8 @@ pub enum Does {
         actor: String,
         request: String,
     },
-    /// Creates or rotates the keys of secrets.
-    Keyring,
+    /// Creates or rotates the keys of secrets, for this request.
+    Keyring(String),
     /// Begins a split, unless it is refused.
     Prepare {
         take: Take,

@@ -13,10 +13,11 @@
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
-//! | `reads.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `pages.rs`, `diffs.rs`, `patch.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
+//! | `sealing.rs` | which values the nodes may encrypt, and rotations of the keyring |
 //! | `consul.rs`, `tree_delete.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
@@ -41,6 +42,7 @@ mod needs;
 mod pages;
 mod parse;
 mod past;
+mod patch;
 mod pattern;
 mod reads;
 mod real_time;
@@ -49,6 +51,7 @@ mod request;
 mod reviews;
 mod routes;
 mod rules;
+mod sealing;
 mod search;
 mod splits;
 mod spring;
@@ -310,6 +313,7 @@ impl Model {
             (Op::Read(Read::Spring(spring)), _) => return self.check_spring(exchange, spring, told),
             _ => {}
         }
+        self.check_sealed(exchange)?;
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }
@@ -323,11 +327,7 @@ impl Model {
         real_time::check_session(&self.state, request, told)?;
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
         match &request.op {
-            // Of two rotations at once, one is refused.
-            Op::Write(Write::RotateKeyring) if [200, 409].contains(&told.status.as_u16()) => {
-                self.excuses().grant(Exemption::Keyring);
-                return Ok(());
-            }
+            Op::Write(Write::RotateKeyring) => return self.check_rotation(exchange, told),
             Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
                 return Err("it must not show the secret".to_owned());
             }

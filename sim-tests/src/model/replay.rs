@@ -158,7 +158,7 @@ impl Model {
                         replay.state.change(&stamp, Action::from(event.action).as_str(), "", id, None);
                         replay.state.note(first, "detail", event.detail.clone().into());
                     }
-                    Does::Keyring if audited.contains_key(at) => {
+                    Does::Keyring(_) if audited.contains_key(at) => {
                         replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
                     }
                     Does::RaiseLevel(level) => {
@@ -177,7 +177,7 @@ impl Model {
                     Does::Trim(floor) if *group != GroupId::MAIN || !replay.splits.is_copying() => {
                         logs.trim(*at, logged.seen, *floor);
                     }
-                    Does::Nothing | Does::Members(_) | Does::Keyring => {}
+                    Does::Nothing | Does::Members(_) | Does::Keyring(_) => {}
                     Does::Trim(_) | Does::Prepare { .. } | Does::Sweep => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {

@@ -72,7 +72,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         ref op if let Some(event) = ClusterEvent::of(op) => {
             Does::Event { event, actor, request: request_id.to_string() }
         }
-        Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring,
+        Op::Resource(op) if op.id.kind == Keyring::KIND.byte => Does::Keyring(request_id.to_string()),
         Op::Resource(op) if op.id.kind == Requester::KIND.byte => {
             Does::Requester { actor, request: request_id.to_string() }
         }

@@ -157,7 +157,8 @@ impl Model {
             }
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
             (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
-                (self.secrets.refusals(&exchange.request).is_empty(), Exemption::Keyring)
+                return self.secrets.refusals(&exchange.request).is_empty()
+                    && self.check_rotation(exchange, told).is_ok();
             }
             _ => return false,
         };

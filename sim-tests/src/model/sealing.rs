@@ -1,0 +1,64 @@
+//! The choices of the nodes about secrets that the log shows: which values they encrypt, and which rotations succeed.
+//!
+//! Source: the guide on environments, "Secrets", and that on deployment, "Master keys".
+
+use confman::base::{GroupId, LogId};
+
+use super::Model;
+use super::environments::is_secret;
+use super::logs::Does;
+use super::request::{Op, Write};
+use super::state::{Change, Id};
+use crate::exemptions::Exemption;
+use crate::history::{Answered, Exchange};
+
+impl Model {
+    /// Checks that a write without the member `secret` has made a secret only if its leader can have seen one.
+    pub(super) fn check_sealed(&self, exchange: &Exchange) -> Result<(), String> {
+        let Some(at) = self.executions.effect_of(&exchange.id) else { return Ok(()) };
+        let contents = match &exchange.request.op {
+            Op::Write(Write::Set(name, content, _)) => vec![(name, content)],
+            Op::Write(Write::Txn { ops, .. }) => {
+                ops.iter().filter_map(|(name, content)| Some((name, content.as_ref()?))).collect()
+            }
+            _ => return Ok(()),
+        };
+        let makes_secret = |change: &&Change| change.after.as_deref().is_some_and(is_secret);
+        for (name, _) in contents.into_iter().filter(|(_, content)| content.secret.is_none()) {
+            let changes = Vec::from_iter(self.state.changes(&Id::Entry(name.clone())).filter(|it| it.stamp.at <= at));
+            let Some((_, earlier)) = changes.split_last().filter(|(own, _)| makes_secret(own)) else { continue };
+            let Some(last_secret) = earlier.iter().rposition(makes_secret) else { continue };
+            let Some(delete) = earlier.get(last_secret + 1).map(|change| change.stamp.at) else { continue };
+            // The log does not name the leader, so all nodes must have shown the delete.
+            let was_shown = |version: LogId| version.group() == delete.group() && version >= delete;
+            let knows = self.shown.nodes().map(|node| self.shown.before(Some(node), exchange.began).any(was_shown));
+            if delete.term == at.term && knows.reduce(|one, other| one && other) == Some(true) {
+                return Err(format!("it has encrypted {}, whose secret was deleted at {delete}", name.1));
+            }
+        }
+        Ok(())
+    }
+
+    /// A rotation succeeds exactly if its entry has replaced the keyring. Of two at once, one is refused.
+    pub(super) fn check_rotation(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+        let own = Does::Keyring(exchange.id.clone());
+        let replacements = self.state.changes(&Id::Keyring).map(|change| change.stamp.at);
+        let replacements = Vec::from_iter(replacements.filter_map(|at| Some((at, self.logs.entry(at)?))));
+        let has_replaced = replacements.iter().any(|(_, logged)| logged.does == own);
+        match (has_replaced, told.status.as_u16()) {
+            (true, 200) => return Ok(()),
+            (true, _) => return Err("it has replaced the keyring, and must succeed".to_owned()),
+            (false, 409) => {}
+            (false, _) => return Err("it has not replaced the keyring, and must be refused with 409".to_owned()),
+        }
+        let shown = self.shown.before(None, exchange.began).find(|version| version.group() == GroupId::MAIN);
+        if replacements.iter().any(|(at, logged)| Some(*at) > shown && logged.seen <= exchange.ended()) {
+            return Ok(());
+        }
+        if told.slug() != "secret-conflict" {
+            return Err("it must succeed, because no other rotation has come between".to_owned());
+        }
+        self.excuses().grant(Exemption::MasterKeys);
+        Ok(())
+    }
+}
