@@ -8,11 +8,14 @@ use super::reads::Reading;
 use super::state::{Change, Cut, Id, revision};
 use crate::lookup::Lookup;
 
+/// The keys of a namespace in their order, each with the revision of its entry.
+type Revisions = Vec<(String, Option<LogId>)>;
+
 /// See the module.
 #[derive(Default)]
 pub struct Etags {
-    /// By ETag and query: the request that first had it, and the revision of each entry.
-    of_entries: Lookup<String, (String, Vec<(String, Option<LogId>)>)>,
+    /// By ETag and query: the request that first had it, and its entries.
+    of_entries: Lookup<String, (String, Revisions)>,
     /// By ETag: the state of a list of namespaces.
     of_namespaces: Lookup<String, Cut>,
 }
