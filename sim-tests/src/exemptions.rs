@@ -151,8 +151,8 @@ table! {
     }
     Upgrade {
         gap: Responses,
-        reason: "The model does not know which node has refused a request during an upgrade, and what that node had \
-                 applied.",
+        reason: "A node that knows of the end of an upgrade may have asked one that does not. The model does not know \
+                 which.",
         file: "tests/black_box/released/teams.rs",
         test: "what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features",
     }
@@ -187,12 +187,6 @@ table! {
         reason: "A test is not in the log. The model knows neither what its receiver has responded, nor when.",
         file: "tests/black_box/golden.rs",
         test: "the_contract_is_what_the_stories_say",
-    }
-    ViolationsOfThePast {
-        gap: Responses,
-        reason: "A refusal for current values does not name their state. It may have any violation that ever existed.",
-        file: "tests/black_box/environments/inheritance.rs",
-        test: "approvals_and_schemas_hold_for_what_is_inherited",
     }
     InstanceLists {
         gap: Responses,

@@ -222,7 +222,13 @@ impl Model {
             true => consul::status_of(*status) == told.status,
             false => *status == told.status && (request.is_head || *slug == told.slug()),
         };
-        if required.iter().any(is) {
+        let has_ended = ended.and_then(|end| self.logs.entry(end)).is_some_and(|end| end.seen <= exchange.ended());
+        let explained = [
+            (has_ended, (401, "unauthorized")),
+            (self.may_expire_at_once(exchange), (400, "invalid-request")),
+            (needs_upgrade && self.may_lack_the_upgrade(exchange), (409, "upgrade-in-progress")),
+        ];
+        if required.iter().any(is) || explained.iter().any(|(applies, refusal)| *applies && is(refusal)) {
             return Ok(true);
         }
         if let Some((.., excuse)) = allowed.iter().find(|(applies, refusal, _)| *applies && is(refusal)) {
@@ -230,6 +236,19 @@ impl Model {
             return Ok(true);
         }
         if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
+    }
+
+    /// Whether it creates an API key whose expiry is not after the time of a log entry that a node can have had.
+    fn may_expire_at_once(&self, exchange: &Exchange) -> bool {
+        let Op::Write(Write::CreateKey { expires_at: Some(expiry), .. }) = &exchange.request.op else { return false };
+        let mut earlier = self.logs.entries.values().flatten().filter(|(_, logged)| logged.seen <= exchange.ended());
+        WallTime::parse(expiry).is_some_and(|expiry| earlier.any(|(_, logged)| expiry <= logged.stamp))
+    }
+
+    /// Whether the node of a request had not shown the newest format level when it arrived.
+    fn may_lack_the_upgrade(&self, exchange: &Exchange) -> bool {
+        let mut shown = self.shown.before(exchange.node, exchange.began);
+        self.executions.level_raised.is_none_or(|raised| shown.all(|version| version < raised))
     }
 
     /// Whether every node that can have led during a request knew the newest format level.

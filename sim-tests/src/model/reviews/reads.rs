@@ -138,34 +138,35 @@ impl Model {
             return false;
         };
         let rows = |id: &Id| Vec::from_iter(self.state.changes(id).map(|change| change.after.as_deref()));
-        let (is_accepted, excuse) = match (write, told.status.as_u16()) {
+        match (write, told.status.as_u16()) {
             // Clients know only the ids of committed change requests.
             (Write::Step(id, _), 404) => {
                 let id = Id::Change(id.clone());
-                if rows(&id).is_empty() || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller)) {
-                    return true;
-                }
                 let floor = self.logs.floor_by(group_of(&self.state, &self.logs, &id), exchange.ended());
-                return self.state.latest(&id).is_some_and(|row| changes::may_be_removed(row, floor));
+                let is_gone = self.state.latest(&id).is_none_or(|row| changes::may_be_removed(row, floor));
+                is_gone || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller))
             }
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
-                (self.may_violate(write, told), Exemption::ViolationsOfThePast)
+                self.may_violate(exchange, write, told)
             }
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
-                let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
-                (status == 404 || hooks.any(|hook| hooks::manages(caller, hook)), Exemption::TestsOfHooks)
+                let shown = self.shown.before(exchange.node, exchange.began).find(|it| it.group() == GroupId::MAIN);
+                let known = shown.map_or(0, |version| version.index.0);
+                let states = self.state.states(&self.logs, GroupId::MAIN, known, exchange.ended());
+                let is_found = |cut: &Cut| {
+                    self.state.row(&Id::Hook(name.clone()), cut).is_some_and(|hook| hooks::manages(caller, hook))
+                };
+                if status == 200 {
+                    self.excuses().grant(Exemption::TestsOfHooks);
+                }
+                states.iter().any(|cut| is_found(cut) == (status == 200))
             }
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
             (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
-                return self.secrets.refusals(&exchange.request).is_empty()
-                    && self.check_rotation(exchange, told).is_ok();
+                self.secrets.refusals(&exchange.request).is_empty() && self.check_rotation(exchange, told).is_ok()
             }
-            _ => return false,
-        };
-        if is_accepted {
-            self.excuses().grant(excuse);
+            _ => false,
         }
-        is_accepted
     }
 
     /// Checks that a restored cluster has the open change requests without their timers, and its hooks paused.

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::policies::refusals;
 use super::{changes, items};
-use crate::history::Answered;
+use crate::history::{Answered, Exchange};
 use crate::model::Model;
 use crate::model::access::Caller;
 use crate::model::pattern::brief;
@@ -70,17 +70,18 @@ impl Writing<'_> {
     }
 }
 
-/// Whether the entry of a violation has had a value that a policy refuses.
-fn is_true(state: &State, policy: &Value, violation: &Value) -> bool {
+/// Whether the entry of a violation has a value that a policy refuses, in one of these states.
+fn is_true(state: &State, states: &[Cut], policy: &Value, violation: &Value) -> bool {
     let name = changes::name(violation);
     let is_parent = |row: &Value| items(&row["parents"]).iter().any(|parent| *parent == name.0);
     let is_covered = is_within(&name.0, text(&violation["policy"]))
         || state.changes.iter().flat_map(|it| it.after.as_deref()).any(is_parent);
-    is_covered && has_refused(state, policy, &name)
+    is_covered && has_refused(state, states, policy, &name)
 }
 
-fn has_refused(state: &State, policy: &Value, name: &Name) -> bool {
-    let mut rows = state.changes(&Id::Entry(name.clone())).flat_map(|change| &change.after);
+fn has_refused(state: &State, states: &[Cut], policy: &Value, name: &Name) -> bool {
+    let id = Id::Entry(name.clone());
+    let mut rows = states.iter().filter_map(|cut| state.row(&id, cut));
     rows.any(|entry| refusals(policy, &name.1, &content_of(entry)) > 0)
 }
 
@@ -103,7 +104,7 @@ impl Reading<'_> {
                 && states.iter().any(|cut| lacks(text(&it["namespace"]), &it["key"], cut))
         };
         if let Some(wrong) =
-            found.iter().find(|it| it["policy"] != prefix || !(is_true(state, policy, it) || is_missing(it)))
+            found.iter().find(|it| it["policy"] != prefix || !(is_true(state, &states, policy, it) || is_missing(it)))
         {
             return Err(format!("it must not have {}", brief(wrong)));
         }
@@ -119,19 +120,21 @@ impl Reading<'_> {
 }
 
 impl Model {
-    /// Whether the violations that a write is refused for can have existed.
-    pub(super) fn may_violate(&self, write: &Write, told: &Answered) -> bool {
-        let (state, found) = (&self.state, items(&told.body["violations"]));
-        !found.is_empty()
-            && found.iter().all(|violation| match write {
-                Write::SetPolicy { path, policy, .. } => {
-                    violation["policy"] == *path && is_true(state, policy, violation)
-                }
-                _ => {
-                    let mut policies =
-                        state.changes(&Id::Policy(text(&violation["policy"]).to_owned())).flat_map(|it| &it.after);
-                    policies.any(|policy| has_refused(state, policy, &changes::name(violation)))
-                }
-            })
+    /// Whether the violations that a write is refused for have existed during the request.
+    pub(super) fn may_violate(&self, exchange: &Exchange, write: &Write, told: &Answered) -> bool {
+        let state = &self.state;
+        let has_existed = |violation: &Value| {
+            let name = changes::name(violation);
+            let states = self.shown.during(state, &self.logs, &name.0, exchange);
+            if let Write::SetPolicy { path, policy, .. } = write {
+                return violation["policy"] == *path && is_true(state, &states, policy, violation);
+            }
+            let prefix = text(&violation["policy"]);
+            let of_policy = self.shown.during(state, &self.logs, prefix, exchange);
+            let mut policies = of_policy.iter().filter_map(|cut| state.row(&Id::Policy(prefix.to_owned()), cut));
+            policies.any(|policy| has_refused(state, &states, policy, &name))
+        };
+        let found = items(&told.body["violations"]);
+        !found.is_empty() && found.iter().all(has_existed)
     }
 }
