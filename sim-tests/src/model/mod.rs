@@ -22,7 +22,7 @@
 //! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
-//! | `causes.rs` | the writes on which a response depends |
+//! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;

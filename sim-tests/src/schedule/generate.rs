@@ -32,7 +32,8 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
     with_features(seed, &Feature::of_seed(seed, forced))
 }
 
-pub(super) fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
+/// The same with exactly these features, which must not exclude each other.
+pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
     let has = |feature| features.contains(&feature);
     let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
