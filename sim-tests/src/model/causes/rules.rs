@@ -224,8 +224,8 @@ impl<'a> Rules<'a, '_> {
         }
         let since = logs.entries.get(&GroupId::MAIN).into_iter().flatten().filter(|(at, _)| at.index.0 > last_birth);
         let begun = since.filter(|(at, _)| self.cut.has(*at)).filter_map(|(at, logged)| match &logged.does {
-            Does::Prepare(prefixes) if prefixes.is_empty() => Some(format!("{at} asks for a split of slots")),
-            Does::Prepare(prefixes) => Some(format!("{at} asks for a split of [{}]", prefixes.join(", "))),
+            Does::Prepare { take, .. } if take.prefixes.is_empty() => Some(format!("{at} asks for a split of slots")),
+            Does::Prepare { take, .. } => Some(format!("{at} asks for a split of [{}]", take.prefixes.join(", "))),
             _ => None,
         });
         if let Some(line) = { begun }.next_back() {
