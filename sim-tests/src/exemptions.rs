@@ -56,12 +56,6 @@ table! {
         file: "tests/black_box/groups.rs",
         test: "changes_of_the_cluster_act_on_all_groups_of_a_node",
     }
-    Plans {
-        gap: Requests(&["/api/v1/plans"]),
-        reason: "Clients run the same planner themselves, as the commands do.",
-        file: "tests/black_box/environments/plans.rs",
-        test: "a_node_makes_plans_with_the_rights_of_the_caller",
-    }
     Erasure {
         gap: Requests(&["/api/v1/config/{namespace}/{key}/erase"]),
         reason: "Only a drill erases values.",
@@ -85,36 +79,6 @@ table! {
         reason: "No simulated node has an issuer of tokens.",
         file: "tests/black_box/oidc.rs",
         test: "a_token_works_on_all_nodes",
-    }
-    NestedFiles {
-        gap: Requests(&["nested", "separator", "indexed"]),
-        reason: "They only change the text of a file.",
-        file: "src/formats/round_trips.rs",
-        test: "an_import_restores_a_nested_file",
-    }
-    References {
-        gap: Requests(&["resolve"]),
-        reason: "The model has no references.",
-        file: "tests/black_box/environments/programs.rs",
-        test: "references_resolve_in_the_effective_namespace_within_the_rights_of_the_reader",
-    }
-    RequiredNamespace {
-        gap: Requests(&["required"]),
-        reason: "It only adds the read of a namespace, which is drawn.",
-        file: "tests/black_box/environments/programs.rs",
-        test: "the_command_that_an_import_names_gives_the_file_back",
-    }
-    Duplicates {
-        gap: Requests(&["duplicates"]),
-        reason: "Only imports use it.",
-        file: "tests/black_box/import.rs",
-        test: "only_exported_entries_may_have_duplicate_keys",
-    }
-    DryRunsOfPlans {
-        gap: Requests(&["dryRun of POST /api/v1/changes", "dryRun of PUT /api/v1/namespaces/{namespace}"]),
-        reason: "Only the checks of plans send them. Clients draw the dry runs of entries.",
-        file: "tests/black_box/environments/plans.rs",
-        test: "a_check_refuses_what_the_cluster_would_refuse",
     }
     Reports {
         gap: Requests(&["/api/v1/audit/verify", "/api/v1/debug", "/api/v1/keyring"]),

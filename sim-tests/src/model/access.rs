@@ -170,7 +170,7 @@ impl Secrets {
             (is_forbidden, (403, "forbidden")),
             (!request.is_valid(), (400, "invalid-request")),
             (op.is_too_large(), (413, "payload-too-large")),
-            (!op.has_valid_values(), (422, "invalid-value")),
+            (!request.has_valid_values(), (422, "invalid-value")),
             (
                 matches!(op, Op::Write(Write::SetHook(_, it)) if !is_allowed(text(&it["url"]))),
                 (422, "hook-not-allowed"),
@@ -210,6 +210,7 @@ impl Model {
             (waits_first, (409, "version-unknown"), Exemption::OrderOfRefusals),
             (waits_first, (410, "compacted"), Exemption::OrderOfRefusals),
             (waits_first, (422, "different-groups"), Exemption::OrderOfRefusals),
+            (waits_first && request.needs_namespace, (404, "not-found"), Exemption::OrderOfRefusals),
             // A key that may write nowhere is refused before its transaction is read.
             (is_txn && !request.is_valid() && secret.is_some(), (403, "forbidden"), Exemption::OrderOfRefusals),
             (expires, (400, "invalid-request"), Exemption::ClockOfNode),

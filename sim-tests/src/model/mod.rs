@@ -13,16 +13,18 @@
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
-//! | `reads.rs`, `pages.rs`, `diffs.rs`, `patch.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
 //! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
 //! | `sealing.rs` | which values the nodes may encrypt, and rotations of the keyring |
 //! | `consul.rs`, `tree_delete.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
-//! | `files.rs`, `spring.rs` | the formats of files, and Spring's routes |
+//! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
+//! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
+//! | `plans/` | the plans that nodes make |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
 mod access;
@@ -31,21 +33,25 @@ mod audit;
 mod causes;
 mod consul;
 mod diffs;
+mod entries;
 mod environments;
 mod etags;
 mod files;
 mod inherited;
 mod kinds;
+mod layouts;
 mod logs;
 mod members;
 mod needs;
 mod pages;
 mod parse;
 mod past;
-mod patch;
+mod patches;
 mod pattern;
+mod plans;
 mod reads;
 mod real_time;
+mod references;
 mod replay;
 mod request;
 mod reviews;
@@ -72,6 +78,7 @@ use access::Secrets;
 pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 pub use kinds::kind_of;
+pub use layouts::JOINED;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;

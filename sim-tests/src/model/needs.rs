@@ -259,7 +259,7 @@ fn asks_all_members(state: &State, op: &Op) -> bool {
 
 /// Whether the node reads the current values of several namespaces, and asks the leader again for each.
 fn checks_values(op: &Op) -> bool {
-    matches!(op, Op::Read(Read::Violations(_) | Read::Comparison(_)))
+    matches!(op, Op::Read(Read::Violations(_) | Read::Comparison(_) | Read::Plan(_)))
         || matches!(op, Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }))
 }
 

@@ -71,7 +71,9 @@ impl<'a> Reading<'a> {
     }
 
     fn may_lack_a_parent(&self, needed: &Needed<'_>) -> bool {
-        let Some(heir) = needed.namespace.filter(|_| self.request.is_effective) else { return false };
+        let is_plan = matches!(self.request.op, Op::Read(Read::Plan(_)));
+        let reads_parents = self.request.is_effective || self.request.resolves || is_plan;
+        let Some(heir) = needed.namespace.filter(|_| reads_parents) else { return false };
         let mut states = self.state.states(self.logs, needed.group, needed.oldest, self.exchange.ended());
         if !needed.with_later {
             states.truncate(1);
@@ -106,6 +108,10 @@ impl<'a> Reading<'a> {
                 (Read::Comparison(sides), _) => {
                     let moments = sides.iter().filter(|(of, _)| Some(of.as_str()) == namespace).map(|(_, at)| at);
                     all.extend(moments.map(|it| it.as_ref().map_or_else(|| from(self.oldest_current(group)), at)));
+                }
+                (Read::Plan(_), _) => {
+                    all.extend(read.moments().into_iter().map(at));
+                    all.push(from(self.oldest_current(group)));
                 }
                 _ => all.extend(read.moments().into_iter().map(at)),
             }

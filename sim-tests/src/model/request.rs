@@ -6,6 +6,8 @@ use std::time::Duration;
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
+use super::layouts::Layout;
+use super::plans::Wish;
 use super::state::Id;
 
 /// An operation with the options that every operation has.
@@ -39,6 +41,13 @@ pub struct Request {
     pub is_effective: bool,
     /// It reads secrets without their values.
     pub is_masked: bool,
+    /// It replaces references, or Spring's placeholders.
+    pub resolves: bool,
+    /// It reads a list or a file only if the namespace exists.
+    pub needs_namespace: bool,
+    /// Its values may have duplicate keys.
+    pub takes_duplicates: bool,
+    pub layout: Layout,
     /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or deletes a tree.
     pub consul: Option<Consul>,
 }
@@ -164,6 +173,7 @@ pub enum Read {
     /// A diff of two namespaces, each at a moment or now.
     Comparison([(String, Option<Moment>); 2]),
     Search(String),
+    Plan(Wish),
     /// A read of Consul's KV API.
     Tree(Tree),
     Spring(Spring),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman::base::LogId;
 use serde_json::Value;
 
+use super::layouts::has_duplicate_keys;
 use super::request::{Content, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write};
 use super::state::{Id, text};
 
@@ -14,7 +15,13 @@ impl Request {
     /// Whether it is well-formed, and within the limits of the API.
     pub fn is_valid(&self) -> bool {
         let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
-        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && self.op.is_within_limits()
+        let has_options = !matches!(&self.op, Op::Read(Read::File(_, format)) if !self.layout.suits(format));
+        !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && has_options && self.op.is_within_limits()
+    }
+
+    /// Whether each value has its type, and duplicate keys only if the request accepts them.
+    pub fn has_valid_values(&self) -> bool {
+        self.op.contents().iter().all(|it| it.has_its_type() && (self.takes_duplicates || !it.has_duplicate_keys()))
     }
 
     /// The format level that a cluster needs for it.
@@ -25,6 +32,22 @@ impl Request {
     }
 }
 
+impl Content {
+    /// Clients draw YAML that is also JSON.
+    pub fn has_its_type(&self) -> bool {
+        match (self.value_type.as_str(), serde_json::from_str::<Value>(&self.value)) {
+            ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
+            // A plan keeps the type of an entry, and the values of clients are plain scalars.
+            ("yaml", _) if self.value.contains('|') => true,
+            (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
+        }
+    }
+
+    pub fn has_duplicate_keys(&self) -> bool {
+        self.value_type != "string" && has_duplicate_keys(&self.value)
+    }
+}
+
 impl Read {
     /// The states of the past that it names.
     pub fn moments(&self) -> Vec<&Moment> {
@@ -32,6 +55,7 @@ impl Read {
             Read::Entry { at, .. }
             | Read::List { filter: Filter { at, .. }, .. }
             | Read::File(Filter { at, .. }, _) => at.iter().collect(),
+            Read::Plan(wish) => wish.moment().into_iter().collect(),
             Read::Diff { from, to, .. } => [from].into_iter().chain(to).collect(),
             _ => Vec::new(),
         }
@@ -55,7 +79,7 @@ impl Op {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
             _ => {
                 matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
-                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_))
+                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_) | R::Plan(_))
             }
         }
     }
@@ -93,6 +117,7 @@ impl Op {
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
             Op::Read(R::Spring(it)) => it.named.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
+            Op::Read(R::Plan(wish)) => wish.namespaces().into_iter().map(|path| (Role::Reader, Some(path))).collect(),
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }
@@ -114,6 +139,7 @@ impl Op {
             | Op::Read(R::Poll { namespace: path, .. } | R::Instances(path))
             | Op::Read(R::Audit(Some(path), _) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
+            Op::Read(R::Plan(wish)) => wish.namespaces(),
             Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),
             Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
@@ -159,13 +185,15 @@ impl Op {
         }
         let is_path = |path: &&str| path.split('/').count() <= 8 && path.split('/').all(|part| part.len() <= 64);
         let is_label = |(name, value): (&String, &String)| name.len() <= 64 && value.len() <= 128;
-        let mut labels = self.contents().into_iter().filter_map(|content| content.labels.as_ref());
+        let contents = if let Op::Read(Read::Plan(wish)) = self { wish.contents() } else { self.contents() };
+        let mut labels = contents.into_iter().filter_map(|content| content.labels.as_ref());
         self.namespaces().iter().all(is_path)
             && self.names().iter().all(|(_, key)| key.len() <= 512)
             && labels.all(|labels| labels.len() <= 16 && labels.iter().all(is_label))
             && match self {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
+                Op::Read(Read::Plan(wish)) => wish.origin() != Some(&wish.namespace),
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
@@ -175,18 +203,6 @@ impl Op {
     pub fn is_too_large(&self) -> bool {
         let Op::Write(Write::SetNamespace { description, owner, .. }) = self else { return false };
         description.as_ref().is_some_and(|it| it.len() > 4_096) || owner.as_ref().is_some_and(|it| it.len() > 256)
-    }
-
-    /// Whether each value has its type. Clients draw YAML that is also JSON.
-    pub fn has_valid_values(&self) -> bool {
-        self.contents().iter().all(|content| {
-            match (content.value_type.as_str(), serde_json::from_str::<Value>(&content.value)) {
-                ("string", _) | ("number", Ok(Value::Number(_))) | ("boolean", Ok(Value::Bool(_))) => true,
-                // A plan keeps the type of an entry, and the values of clients are plain scalars.
-                ("yaml", _) if content.value.contains('|') => true,
-                (value_type, parsed) => ["json", "yaml"].contains(&value_type) && parsed.is_ok(),
-            }
-        })
     }
 
     /// Whether it takes an idempotency key.
