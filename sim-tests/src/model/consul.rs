@@ -110,7 +110,8 @@ impl KeyWrite<'_> {
         let Some(new) = self.new else { return !old.is_null() && !self.is_own(old) };
         let kept = Content { value: new.value.clone(), ..content(&self.kept(old)) };
         let op = Op::Write(Write::Set(self.request.op.names()[0].clone(), kept, Condition::default()));
-        !op.has_valid_values() || !Request { op, ..self.request.clone() }.is_valid()
+        let set = Request { op, ..self.request.clone() };
+        !set.has_valid_values() || !set.is_valid()
     }
 
     /// Whether it leads to this change after a node has read this entry.
