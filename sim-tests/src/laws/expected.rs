@@ -1,8 +1,9 @@
 use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
-    handover, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress, prompt,
-    quorum, read_index, recovered, renames, reports, responses, rest, restored, rollouts, rows, secrets, served,
-    sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, undisturbed, upgrade, votes, waiting,
+    handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress,
+    prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts, rows,
+    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, undisturbed,
+    upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -32,6 +33,8 @@ pub fn expected(law: &'static str) -> &'static str {
         expiry::NAME => "A repeated write returns its first result for a day, and is executed again after that.",
         failover::NAME => "A client waits only once for a node that does not respond.",
         handover::NAME => "Without faults, a requested leadership transfer takes less than an election timeout.",
+        hangs::ENDS => "All that a run waits for happens within its limit of virtual time.",
+        hangs::SPINS => "A task that has nothing to do waits, so that time passes.",
         hooks::NAME => "A hook gets each event that it matches at least once, after the earlier ones.",
         leaders::NAME => "A term has at most one leader.",
         leftovers::NAME => "A node removes the files, log entries, watches and tasks that it no longer needs.",
@@ -61,6 +64,7 @@ pub fn expected(law: &'static str) -> &'static str {
         reports::CALM => "Without faults, there are no alarms, and the reports of the nodes are true.",
         rest::NAME => "A cluster without requests does not write, and reads a small state from memory.",
         restored::NAME => "A restored cluster has the state of the backup, and does not reuse revisions.",
+        resumed::NAME => "A restored cluster continues at a position in its backup, and refuses one that was lost.",
         rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
         drills::SPREAD => "Ten minutes after a rolling restart, each node has a part of the instances.",

@@ -6,12 +6,13 @@ use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::leaders::newest_registry;
+use super::resumed::resumes;
 use super::{Course, Stopped};
 use crate::clients::{Backup, Plain, Scan, outlives};
 use crate::cluster::{ADMIN_KEY, Cluster};
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::rollouts::QUIET;
-use crate::laws::{restored, rows, served, sessions};
+use crate::laws::{restored, resumed, rows, served, sessions};
 use crate::model::Restored;
 use crate::probes::check_rows;
 use crate::probes::restored::{insist, restart};
@@ -55,6 +56,8 @@ impl Course {
         let events = self.scans_audit(scan).await?;
         let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
         let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
+        let judged = resumes(cluster, &onto, revision).await;
+        self.laws.judge(elapsed(), resumed::NAME, judged);
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);
         self.scenes.play_at(When::Restored, &onto, RESTORED).await?;

@@ -30,7 +30,8 @@ pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
     let timeout = duration("timeout").unwrap_or(READ_TIMEOUT).min(READ_TIMEOUT);
-    if has_given_up && !was_paused && took > timeout + wait + gateway + clock_error + PRECISION {
+    let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
+    if has_given_up && !was_paused && took > timeout + wait + held + gateway + clock_error + PRECISION {
         return Err(format!("it is refused after {took:?}, with a timeout of {timeout:?}"));
     }
     Ok(())
