@@ -5,6 +5,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::coverage::sites::{self, Site};
+use crate::exemptions::Counts;
 use crate::goal::Symptom;
 use crate::host::meter::Cost;
 pub use crate::run::HARNESS_FAILED;
@@ -56,6 +57,8 @@ pub struct Summary {
     pub faults: BTreeMap<String, u64>,
     /// The other counts.
     pub counts: BTreeMap<String, u64>,
+    /// The responses by kind, with their excuses.
+    pub responses: Counts,
     /// The number of times each coverage point was reached.
     pub warm: BTreeMap<String, u64>,
     /// The log statements that were reached.
@@ -113,6 +116,7 @@ impl Summary {
             events,
             faults,
             counts,
+            responses: report.trace.responses(),
             warm: warm.collect(),
             reached: sites::reached(),
             checkpoints: Vec::new(),

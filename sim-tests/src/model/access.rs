@@ -6,11 +6,12 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
-use super::Model;
 use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
 use super::state::{Stamp, text};
 use super::tokens::{Token, is_token};
+use super::{Model, consul};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 use crate::host::issuer::published_keys;
 use crate::host::receivers::is_allowed;
@@ -68,6 +69,12 @@ impl Caller {
 
     pub fn reads(&self, namespace: &str) -> bool {
         self.has(Role::Reader, Some(namespace))
+    }
+
+    /// Whether it reads a namespace that can have a name of Consul that begins with this text.
+    pub fn reads_a_part_of(&self, name: &str) -> bool {
+        let overlaps = |top: &str| top.is_empty() || top.starts_with(name) || name.starts_with(&format!("{top}/"));
+        self.grants.iter().any(|(role, top)| role.includes(Role::Reader) && overlaps(top))
     }
 
     pub fn manages(&self, key: &Value) -> bool {
@@ -240,27 +247,54 @@ impl Model {
                 || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
         let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && names_namespace);
         let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
+        let is_damage = text(told.body.get("detail").unwrap_or(&told.body)).contains("is damaged") || request.is_head;
+        let may_have_expired = secret.is_some_and(|secret| secret.is_valid_for <= exchange.ended());
         let allowed = [
-            (waits_first, (409, "version-unknown")),
-            (waits_first, (410, "compacted")),
-            (waits_first && request.needs_namespace, (404, "not-found")),
-            (waits_first, (422, "different-groups")),
-            // The clock of the node decides whether that time is over.
-            (expires, (400, "invalid-request")),
-            // Another law checks that only damage is reported as damage.
-            (text(&told.body["detail"]).contains("is damaged") || request.is_head, (500, "internal")),
-            // Other laws check when a node may refuse a ticket, or the key of a token.
-            (self.may_be_invalid(exchange) || request.ticket.is_some(), (401, "unauthorized")),
+            (waits_first, (409, "version-unknown"), Exemption::OrderOfRefusals),
+            (waits_first, (410, "compacted"), Exemption::OrderOfRefusals),
+            (waits_first, (422, "different-groups"), Exemption::OrderOfRefusals),
+            (waits_first && request.needs_namespace, (404, "not-found"), Exemption::OrderOfRefusals),
             // A key that may write nowhere is refused before its transaction is read.
-            (is_txn && !request.is_valid() && is_scoped, (403, "forbidden")),
-            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress")),
+            (is_txn && !request.is_valid() && is_scoped, (403, "forbidden"), Exemption::OrderOfRefusals),
+            (expires, (400, "invalid-request"), Exemption::ClockOfNode),
+            (may_have_expired, (401, "unauthorized"), Exemption::ClockOfNode),
+            (is_damage, (500, "internal"), Exemption::Damage),
+            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress"), Exemption::Upgrade),
         ];
-        let allowed = allowed.iter().filter_map(|(applies, refusal)| applies.then_some(refusal));
-        let is = |(status, slug): &Refusal| *status == told.status && (request.is_head || *slug == told.slug());
-        match required.iter().chain(allowed).any(is) {
-            false if !required.is_empty() => Err(format!("it must be refused: {required:?}")),
-            is_refused => Ok(is_refused),
+        let is_of_consul = request.consul.is_some() || matches!(request.op, Op::Read(Read::Tree(_)));
+        let is = |(status, slug): &Refusal| match is_of_consul {
+            true => consul::status_of(*status) == told.status,
+            false => *status == told.status && (request.is_head || *slug == told.slug()),
+        };
+        let has_ended = ended.and_then(|end| self.logs.entry(end)).is_some_and(|end| end.seen <= exchange.ended());
+        let explained = [
+            // Other laws check when a node may refuse a ticket, or the key of a token.
+            (request.ticket.is_some() || (secret.is_none() && self.may_be_invalid(exchange)), (401, "unauthorized")),
+            (has_ended, (401, "unauthorized")),
+            (self.may_expire_at_once(exchange), (400, "invalid-request")),
+            (needs_upgrade && self.may_lack_the_upgrade(exchange), (409, "upgrade-in-progress")),
+        ];
+        if required.iter().any(is) || explained.iter().any(|(applies, refusal)| *applies && is(refusal)) {
+            return Ok(true);
         }
+        if let Some((.., excuse)) = allowed.iter().find(|(applies, refusal, _)| *applies && is(refusal)) {
+            self.excuses().grant(*excuse);
+            return Ok(true);
+        }
+        if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
+    }
+
+    /// Whether it creates an API key whose expiry is not after the time of a log entry that a node can have had.
+    fn may_expire_at_once(&self, exchange: &Exchange) -> bool {
+        let Op::Write(Write::CreateKey { expires_at: Some(expiry), .. }) = &exchange.request.op else { return false };
+        let mut earlier = self.logs.entries.values().flatten().filter(|(_, logged)| logged.seen <= exchange.ended());
+        WallTime::parse(expiry).is_some_and(|expiry| earlier.any(|(_, logged)| expiry <= logged.stamp))
+    }
+
+    /// Whether the node of a request had not shown the newest format level when it arrived.
+    fn may_lack_the_upgrade(&self, exchange: &Exchange) -> bool {
+        let mut shown = self.shown.before(exchange.node, exchange.began);
+        self.executions.level_raised.is_none_or(|raised| shown.all(|version| version < raised))
     }
 
     /// Whether every node that can have led during a request knew the newest format level.

@@ -51,6 +51,7 @@ impl<'a> Reading<'a> {
         }
         self.check_condition()?;
         self.check_named("revision", self.logs.owner(&filter.namespace), &cut)?;
+        self.check_etag(&filter.namespace, &cut)?;
         // A page can end early, but has its first entry.
         let count = self.told.items().len() + self.withheld().len();
         entries.iter().take(count.max(1)).filter(|it| !it.may_be_withheld).try_for_each(Resolved::must_succeed)?;

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `request.rs`, `parse.rs`, `rules.rs` | requests as plain data, their forms in HTTP, and their limits |
 //! | `logs.rs` | the committed entries of all groups, and the limits of their histories |
+//! | `routes.rs`, `splits.rs` | the groups of namespaces, and the splits that change them |
 //! | `state.rs` | all changes, and the rows at any revision |
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
@@ -14,13 +15,16 @@
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
 //! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
-//! | `environments.rs` | parents and secrets |
+//! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
 //! | `erasure/` | erased values |
-//! | `consul.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
+//! | `sealing.rs` | which values the nodes may encrypt, and rotations of the keyring |
+//! | `consul.rs`, `tree_delete.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
 //! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
+//! | `kinds.rs` | the kinds of responses, by which excuses are counted |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
 //! | `plans/` | the plans that nodes make |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
@@ -34,13 +38,17 @@ mod diffs;
 mod entries;
 mod environments;
 mod erasure;
+mod etags;
 mod files;
+mod inherited;
+mod kinds;
 mod layouts;
 mod logs;
 mod members;
 mod needs;
 mod pages;
 mod parse;
+mod past;
 mod patches;
 mod pattern;
 mod plans;
@@ -50,14 +58,18 @@ mod references;
 mod replay;
 mod request;
 mod reviews;
+mod routes;
 mod rules;
+mod sealing;
 mod search;
+mod splits;
 mod spring;
 mod state;
 #[cfg(test)]
 mod tests;
 mod tokens;
 mod tree;
+mod tree_delete;
 mod watch;
 mod writes;
 
@@ -71,6 +83,7 @@ pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 use erasure::Applied;
 pub use erasure::ErasedValue;
+pub use kinds::kind_of;
 pub use layouts::JOINED;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
@@ -86,11 +99,13 @@ pub use replay::Audited;
 use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
 pub use reviews::Polls;
+pub use routes::Take;
 use serde_json::{Value, json};
 use state::{Cut, State};
 pub use tokens::{Token, is_token};
 pub use tree::consul_name;
 
+use crate::exemptions::{Excuses, Exemption};
 use crate::history::{Answered, Exchange};
 use crate::lookup::Lookup;
 
@@ -114,6 +129,7 @@ struct Learned {
     /// The versions of the first response with each cursor.
     issued: Lookup<String, Vec<LogId>>,
     copies: Copies,
+    etags: etags::Etags,
     /// By the query and its credential.
     trees: Lookup<String, Vec<tree::ReadTree>>,
     /// The audit events whose hashes were checked.
@@ -122,6 +138,8 @@ struct Learned {
     tagged: Lookup<String, Value>,
     /// The node, the namespace and the instance of each reported crash.
     crashes: BTreeSet<(u64, String, String)>,
+    /// Why the current response is accepted without being computed.
+    excuses: Excuses,
 }
 
 /// What a cluster shows that was restored from a backup.
@@ -147,26 +165,26 @@ struct Expected {
     status: u16,
     body: Value,
     etag: Option<LogId>,
+    /// Why any refusal is accepted.
+    excuse: Option<Exemption>,
 }
 
 impl Expected {
-    /// The status of any refusal.
-    const REFUSED: u16 = 0;
     /// Any refusal, which may or may not be kept for its idempotency key.
     const UNSURE: u16 = 1;
     /// The values were not checked against the current schemas, or not encrypted. The log entry decides nothing.
     const UNCHECKED: u16 = 2;
 
-    fn unsure() -> Expected {
-        Expected { status: Expected::UNSURE, ..Expected::absent() }
+    fn unsure(excuse: Exemption) -> Expected {
+        Expected { status: Expected::UNSURE, excuse: Some(excuse), ..Expected::absent() }
     }
 
     fn ok(body: Value) -> Expected {
-        Expected { status: 200, body, etag: None }
+        Expected { status: 200, body, etag: None, excuse: None }
     }
 
     fn problem(status: u16, slug: &str) -> Expected {
-        Expected { status, body: json!({ "type": format!("https://confman/errors/{slug}") }), etag: None }
+        Expected { status, ..Expected::ok(json!({ "type": format!("https://confman/errors/{slug}") })) }
     }
 
     fn absent() -> Expected {
@@ -179,7 +197,7 @@ impl Expected {
     }
 
     fn check(&self, request: &Request, told: &Answered, variables: &mut Variables) -> Result<(), String> {
-        if [Expected::REFUSED, Expected::UNSURE].contains(&self.status) {
+        if self.status == Expected::UNSURE {
             return if told.status.is_client_error() { Ok(()) } else { Err("it must be refused".to_owned()) };
         }
         if self.status != told.status {
@@ -213,6 +231,11 @@ impl Model {
         }
         self.shown.add(&self.logs, exchange, told);
         judged
+    }
+
+    /// The excuses of the current response. Laws that check it with the model add theirs.
+    pub fn excuses(&self) -> &Excuses {
+        &self.learned.excuses
     }
 
     /// Takes note of a reported crash. Its client may not have waited for the response.
@@ -295,6 +318,9 @@ impl Model {
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
+        if kinds::is_failure(request, told) {
+            self.excuses().grant(Exemption::Unavailable);
+        }
         match (&request.op, request.consul) {
             (_, Some(consul)) => return self.check_consul(exchange, consul, told),
             (Op::Read(Read::Tree(tree)), _) => {
@@ -303,6 +329,7 @@ impl Model {
             (Op::Read(Read::Spring(spring)), _) => return self.check_spring(exchange, spring, told),
             _ => {}
         }
+        self.check_sealed(exchange)?;
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }
@@ -322,8 +349,7 @@ impl Model {
         real_time::check_session(&self.state, request, told)?;
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
         match &request.op {
-            // Of two rotations at once, one is refused.
-            Op::Write(Write::RotateKeyring) if [200, 409].contains(&told.status.as_u16()) => return Ok(()),
+            Op::Write(Write::RotateKeyring) => return self.check_rotation(exchange, told),
             Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
                 return Err("it must not show the secret".to_owned());
             }
@@ -336,7 +362,7 @@ impl Model {
         }
         let read = match &request.op {
             Op::Read(read) => read,
-            Op::Write(_) => return self.executions.check(exchange, told),
+            Op::Write(_) => return self.executions.check(exchange, told, self.excuses()),
         };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)

@@ -52,7 +52,7 @@ pub struct Request {
     /// Its values may have duplicate keys.
     pub takes_duplicates: bool,
     pub layout: Layout,
-    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons.
+    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or deletes a tree.
     pub consul: Option<Consul>,
 }
 
@@ -61,6 +61,7 @@ pub struct Request {
 pub struct Consul {
     /// The `ModifyIndex` that the entry must have.
     pub cas: Option<u64>,
+    pub flags: u64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -126,6 +127,8 @@ pub enum Write {
     /// With the time for which the old key signs too.
     RotateHook(String, Duration),
     RotateKeyring,
+    /// Deletes the entries whose names in Consul's KV API begin with this text.
+    DeleteTree(String),
 }
 
 /// What the author of a change request writes.
@@ -233,6 +236,10 @@ pub struct Tree {
     pub is_list: bool,
     /// It wants no values.
     pub is_of_keys: bool,
+    /// Each name ends with the first one after the prefix. Empty if the names are whole.
+    pub separator: String,
+    /// A blocking query waits for a change after this index.
+    pub after: Option<u64>,
 }
 
 /// What a client of Spring Cloud Config reads.

@@ -34,12 +34,6 @@ pub(super) struct Watched<'a> {
 }
 
 impl<'a> Reading<'a> {
-    /// The oldest index that a watch may need. One that begins now can also lag.
-    pub(super) fn oldest_watched(&self, from: &[LogId]) -> u64 {
-        let is_complete = !self.logs.has_groups() || from.len() == self.logs.groups().count();
-        from.iter().map(|position| position.index.0).min().filter(|_| is_complete).unwrap_or(0)
-    }
-
     /// The index of a position in the lineage of a group. `None` if the position says nothing about it.
     pub(super) fn index_of_position(&self, position: &[LogId], group: GroupId) -> Option<u64> {
         position.iter().filter_map(|version| self.logs.index_in(group, *version)).max()
@@ -60,7 +54,7 @@ impl<'a> Reading<'a> {
         let read =
             Read::Watch { namespace: namespace.map(str::to_owned), prefix: prefix.to_owned(), from: from.to_vec() };
         if !told.body["reset"].is_null() && !self.is_refused_for_erasure(&read, &told.body["reset"])? {
-            self.check_compacted(&told.body["reset"], Some(self.oldest_watched(&next)))?;
+            self.check_compacted(&told.body["reset"], &next)?;
         }
         if !logs.has_groups() && self.exchange.node.is_some() {
             let applied = self.fresh_index(GroupId::MAIN, told.version.ok_or("it must have a version")?)?;

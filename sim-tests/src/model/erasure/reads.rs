@@ -6,7 +6,7 @@ use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{Applied, Erased, name_of};
-use crate::history::{Answered, Exchange};
+use crate::history::Exchange;
 use crate::model::Model;
 use crate::model::reads::Reading;
 use crate::model::request::{Moment, Read};
@@ -158,11 +158,5 @@ impl Model {
         let least = Cut::from_iter(self.shown.before(exchange.node, exchange.began));
         let applied = Applied { least, until: exchange.ended() };
         entries.into_iter().map(|entry| self.state.erased(entry, &applied)).max().unwrap_or(Erased::No)
-    }
-
-    /// Whether a split may explain that an erasure is refused. Group 0 says so, also for an entry of another group.
-    pub(in crate::model) fn is_refused_for_split(&self, told: &Answered) -> bool {
-        let is_splitting = |at: LogId| at.group() == GroupId::MAIN && self.logs.may_be_splitting(at.index.0);
-        told.slug() == "group-conflict" && told.version.is_none_or(is_splitting) && self.logs.has_asked_for_split()
     }
 }

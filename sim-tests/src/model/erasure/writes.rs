@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{GroupId, LogId};
+use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::{ACTION, name_of};
@@ -48,7 +48,9 @@ fn diff_mut(change: &mut Value) -> impl Iterator<Item = &mut Value> {
 
 impl Writing<'_> {
     pub(in crate::model) fn erase(&mut self, name: &Name) -> Result<Expected, Expected> {
-        self.has_no_split()?;
+        if self.is_splitting {
+            return Err(Expected::problem(409, "group-conflict"));
+        }
         let proposing = self.changes_of(name);
         self.may_erase(name, &proposing)?;
         if !self.stamp.is_dry_run {
@@ -69,20 +71,6 @@ impl Writing<'_> {
         written.after.as_deref().filter(|entry| self.state.erasure_of(entry).is_some())
     }
 
-    /// The log does not say whether a split that was asked for has begun.
-    fn has_no_split(&self) -> Result<(), Expected> {
-        let at = self.stamp.at;
-        if at.group() != GroupId::MAIN || !self.logs.may_be_splitting(at.index.0) {
-            Ok(())
-        } else if self.logs.is_splitting(at.index.0) {
-            Err(Expected::problem(409, "group-conflict"))
-        } else if self.took_effect {
-            Ok(())
-        } else {
-            Err(Expected::unsure())
-        }
-    }
-
     /// The change requests of this group with an operation on an entry, oldest first.
     fn changes_of(&self, name: &Name) -> Vec<Value> {
         let now = self.now();
@@ -94,31 +82,24 @@ impl Writing<'_> {
     }
 
     fn may_erase(&self, name: &Name, proposing: &[Value]) -> Result<(), Expected> {
-        let outcome = |floor: u64| {
-            let last = self.state.changes(&Id::Entry(name.clone())).next_back();
-            let has_history = last.is_some_and(|it| it.after.is_some() || it.stamp.at.index.0 > floor);
-            let is_guarded = proposing.iter().any(|change| {
-                changes::is_in(change, &["unconfirmed"]) && changes::undoing(change).iter().any(|op| op.0 == *name)
-            });
-            let is_proposed = proposing.iter().any(|change| changes::is_in(change, &["draft", "scheduled"]));
-            if is_guarded || (is_proposed && !has_history) {
-                Err(Expected::problem(409, "change-conflict"))
-            } else if !has_history && proposing.iter().all(|change| changes::may_be_removed(change, floor)) {
-                Err(Expected::absent())
-            } else {
-                Ok(())
-            }
-        };
-        match (outcome(self.floor.least), outcome(self.floor.most)) {
-            (Ok(()), Err(_)) if !self.took_effect => Err(Expected::unsure()),
-            (least, _) => least,
+        let last = self.state.changes(&Id::Entry(name.clone())).next_back();
+        let has_history = last.is_some_and(|it| it.after.is_some() || it.stamp.at.index.0 > self.floor);
+        let is_guarded = proposing.iter().any(|change| {
+            changes::is_in(change, &["unconfirmed"]) && changes::undoing(change).iter().any(|op| op.0 == *name)
+        });
+        let is_proposed = proposing.iter().any(|change| changes::is_in(change, &["draft", "scheduled"]));
+        if is_guarded || (is_proposed && !has_history) {
+            return Err(Expected::problem(409, "change-conflict"));
         }
+        // Closed change requests are removed in steps.
+        let is_kept = |change: &Value| !changes::may_be_removed(change, self.floor) || self.took_effect;
+        if has_history || proposing.iter().any(is_kept) { Ok(()) } else { Err(Expected::absent()) }
     }
 
     /// The plain values in the history of an entry, without the current one.
     fn earlier_values(&self, name: &Name) -> BTreeSet<String> {
         let changes = self.state.changes(&Id::Entry(name.clone()));
-        let replaced = changes.filter(|it| it.stamp.at.index.0 > self.floor.most).filter_map(|it| it.before.as_deref());
+        let replaced = changes.filter(|it| it.stamp.at.index.0 > self.floor).filter_map(|it| it.before.as_deref());
         let plain = replaced.filter(|entry| !is_secret(entry) && self.state.erasure_of(entry).is_none());
         plain.map(|entry| text(&entry["value"]).to_owned()).collect()
     }
@@ -129,7 +110,7 @@ impl Writing<'_> {
         let is_pending = changes::is_in(change, &["draft", "scheduled"]);
         let is_revert = change["reverts"].is_string();
         let is_current = current.is_some_and(|current| change["publishedRevision"] == current.to_string());
-        let is_kept = !changes::may_be_removed(change, self.floor.most);
+        let is_kept = !changes::may_be_removed(change, self.floor);
         for item in diff_mut(change).filter(|item| name_of(item) == *name) {
             for member in ["base", "proposed"] {
                 let value = text(&item[member]["value"]).to_owned();

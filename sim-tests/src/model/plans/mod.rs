@@ -49,7 +49,7 @@ impl Reading<'_> {
         self.check_status(200)?;
         if let Some(index) = then.as_ref().map(|cut| cut.index(group)) {
             let first = self.during(&wish.namespace).first().map_or(0, |cut| cut.index(group));
-            if index < self.logs.floor(group, first).least {
+            if index < self.logs.floor(group, first) {
                 return Err(format!("index {index} is no longer kept"));
             }
         }

@@ -129,7 +129,7 @@ impl Writing<'_> {
             _ => return Ok(None),
         };
         let mut overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
-        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)?) {
+        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)) {
             overridden = overridden.or(self.obeys_stages(names.iter().map(|name| name.0.as_str()))?);
         }
         match write {
@@ -137,11 +137,10 @@ impl Writing<'_> {
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,
             Write::Txn { ops, .. } => self.obeys_rules(ops, None)?,
             Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
-                match self.content_at(&Id::Entry(name.clone()), *to) {
-                    Ok(_) if self.erased_revision(name, *to).is_some() => {}
-                    Ok(content) => self.obeys_rules(&[(name.clone(), content)], Some(*to))?,
-                    Err(refusal) if refusal.status == Expected::REFUSED => return Err(Expected::unsure()),
-                    _ => {}
+                if let Ok(content) = self.content_at(&Id::Entry(name.clone()), *to)
+                    && self.erased_revision(name, *to).is_none()
+                {
+                    self.obeys_rules(&[(name.clone(), content)], Some(*to))?;
                 }
             }
             _ => {}

@@ -8,6 +8,7 @@ use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{changes, hooks};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
 use crate::model::access::Caller;
 use crate::model::pattern::some_text;
@@ -35,7 +36,7 @@ fn group_of(state: &State, logs: &Logs, id: &Id) -> GroupId {
 }
 
 fn may_be_removed(logs: &Logs, id: &Id, row: &Value, index: u64) -> bool {
-    matches!(id, Id::Change(_)) && changes::may_be_removed(row, logs.floor(logs.owner(text(&row["home"])), index).most)
+    matches!(id, Id::Change(_)) && changes::may_be_removed(row, logs.floor(logs.owner(text(&row["home"])), index))
 }
 
 /// The rows of one kind. `first` has an empty name.
@@ -141,20 +142,28 @@ impl Model {
             // Clients know only the ids of committed change requests.
             (Write::Step(id, _), 404) => {
                 let id = Id::Change(id.clone());
-                let is_hidden = |row| !is_visible(&id, row, caller) || may_be_removed(&self.logs, &id, row, u64::MAX);
-                rows(&id).is_empty() || rows(&id).into_iter().flatten().any(is_hidden)
+                let floor = self.logs.floor_by(group_of(&self.state, &self.logs, &id), exchange.ended());
+                let is_gone = self.state.latest(&id).is_none_or(|row| changes::may_be_removed(row, floor));
+                is_gone || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller))
             }
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
-                self.may_violate(write, told)
+                self.may_violate(exchange, write, told)
             }
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
-                let mut hooks = rows(&Id::Hook(name.clone())).into_iter().flatten();
-                status == 404 || hooks.any(|hook| hooks::manages(caller, hook))
+                let shown = self.shown.before(exchange.node, exchange.began).find(|it| it.group() == GroupId::MAIN);
+                let known = shown.map_or(0, |version| version.index.0);
+                let states = self.state.states(&self.logs, GroupId::MAIN, known, exchange.ended());
+                let is_found = |cut: &Cut| {
+                    self.state.row(&Id::Hook(name.clone()), cut).is_some_and(|hook| hooks::manages(caller, hook))
+                };
+                if status == 200 {
+                    self.excuses().grant(Exemption::TestsOfHooks);
+                }
+                states.iter().any(|cut| is_found(cut) == (status == 200))
             }
-            (Write::Erase(_), 409) => self.is_refused_for_split(told),
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
-            (Write::RotateKeyring, 409) => {
-                told.slug() == "secret-conflict" && self.secrets.refusals(&exchange.request).is_empty()
+            (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
+                self.secrets.refusals(&exchange.request).is_empty() && self.check_rotation(exchange, told).is_ok()
             }
             _ => false,
         }
