@@ -14,6 +14,7 @@ pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod coverage;
+pub mod exemptions;
 pub mod explain;
 pub mod goal;
 pub mod history;

@@ -32,8 +32,6 @@ pub struct Item<'a> {
     /// Its number among the candidates.
     pub number: usize,
     pub json: Cow<'a, Value>,
-    /// Otherwise, the list may end before it.
-    pub is_required: bool,
     pub place: Place,
 }
 
@@ -49,7 +47,7 @@ pub enum Place {
 
 impl<'a> Item<'a> {
     pub fn new(number: usize, json: Cow<'a, Value>) -> Item<'a> {
-        Item { number, json, is_required: true, place: Place::Items }
+        Item { number, json, place: Place::Items }
     }
 
     /// An item of which only the key is known.
@@ -74,13 +72,6 @@ impl Reading<'_> {
         (cursor.to_owned(), format!("{:?}", self.request.credential))
     }
 
-    /// Only remembers the cursor of a page.
-    pub(super) fn skip_page(&mut self, position: Position) {
-        if let Some(cursor) = self.told.next_cursor() {
-            self.learned.cursors.insert(self.cursor_key(cursor), position);
-        }
-    }
-
     /// Checks that a page has the next items, and says correctly whether more follow.
     pub(super) fn check_page<'i>(
         &mut self,
@@ -103,7 +94,7 @@ impl Reading<'_> {
         }
         // Only a low limit is worth the time: a drill checks the usual one. The items of a search are always small.
         if confman::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
-            crate::laws::sizes::check_page(told.items())?;
+            crate::laws::sizes::check_page(&self.stored_items(&position))?;
         }
         let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);
         let mut withheld = Vec::from_iter(told.body["withheld"].as_array().into_iter().flatten());
@@ -126,7 +117,7 @@ impl Reading<'_> {
         // Other lists also skip what their caller may not read, and what other groups have.
         let mut is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
         match items.inspect(|item| is_exact &= item.place != Place::Unknown).find(|it| it.place != Place::Unknown) {
-            Some(item) if !more && item.is_required => return Err(format!("it lacks {}", super::brief(&item.json))),
+            Some(item) if !more => return Err(format!("it lacks {}", super::brief(&item.json))),
             next if more && (next.is_none() || is_empty) && is_exact && !pages_may_end_early() => {
                 return Err("the page says that more items follow, but it is empty or the last one".to_owned());
             }
@@ -142,10 +133,8 @@ impl Reading<'_> {
 
     fn copy_key(&self) -> String {
         let request = self.request;
-        format!(
-            "{:?}",
-            (&request.op, &request.credential, &request.cursor, request.limit, request.is_effective, request.is_masked)
-        )
+        let options = (request.limit, request.is_effective, request.is_masked, request.resolves, &request.layout);
+        format!("{:?}", (&request.op, &request.credential, &request.cursor, options))
     }
 
     /// What the response "not modified" stands for.
@@ -157,7 +146,7 @@ impl Reading<'_> {
     /// Fails if another content has had the same ETag.
     pub(super) fn keep_copy(&mut self, content: &Value) -> Result<(), String> {
         let Some(etag) = &self.told.etag else { return Ok(()) };
-        // Old plain values are hidden once their entries are secrets. Who has read them before may keep them.
+        // Old plain values are hidden once their entries are secrets. `check_etag` compares their revisions.
         let has_moment = matches!(&self.request.op, Op::Read(Read::List { filter, .. } | Read::File(filter, _)) if filter.at.is_some());
         if has_moment || self.request.cursor.is_some() && self.told.items().iter().any(is_secret) {
             return Ok(());

@@ -6,14 +6,15 @@ use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::access::Caller;
-use super::environments::{is_secret, shown};
+use super::environments::is_secret;
 use super::logs::Logs;
-use super::pages::{Item, Place, Position};
+use super::pages::{Item, Position};
 use super::pattern::any;
 use super::real_time::{Bound, Shown};
-use super::request::{Filter, Moment, Read, Request};
+use super::request::{Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange, versions};
 
 /// A response, and all that is needed to check it.
@@ -32,7 +33,7 @@ pub struct Reading<'a> {
 impl Reading<'_> {
     pub fn check(&mut self, read: &Read) -> Result<(), String> {
         let group = self.request.op.namespaces().first().map_or(GroupId::MAIN, |namespace| self.logs.owner(namespace));
-        if self.is_excused(read, group)? {
+        if self.is_explained(read, group)? {
             return Ok(());
         }
         if self.has_foreign_cursor(read) {
@@ -40,6 +41,9 @@ impl Reading<'_> {
         }
         if let Read::Watch { namespace, prefix, from } = read {
             return self.check_watch(namespace.as_deref(), prefix, from);
+        }
+        if let Read::Plan(wish) = read {
+            return self.check_plan(wish);
         }
         if matches!(read, Read::Poll { report, .. } if report["leaving"] == true || report["crashed"] == true) {
             return self.check_status(204);
@@ -64,6 +68,11 @@ impl Reading<'_> {
             Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }
+    }
+
+    /// Records that the response is accepted without being computed.
+    pub(super) fn excuse(&self, exemption: Exemption) {
+        self.learned.excuses.grant(exemption);
     }
 
     /// The index of a version in the lineage of a group. It must be new enough.
@@ -94,7 +103,7 @@ impl Reading<'_> {
     }
 
     /// Whether the response is an error that the request or the history explains.
-    fn is_excused(&self, read: &Read, group: GroupId) -> Result<bool, String> {
+    fn is_explained(&self, read: &Read, group: GroupId) -> Result<bool, String> {
         let (request, told) = (self.request, self.told);
         let is = |status: u16, slug| told.status == status && (request.is_head || told.slug() == slug);
         let moments = match read {
@@ -107,23 +116,12 @@ impl Reading<'_> {
             let newest = Cut::from_iter(self.shown.before(None, self.exchange.began));
             return Ok(request.versions.iter().any(|version| !self.logs.has(*version) || !newest.has(*version)));
         }
-        if told.status == 410 && self.may_lack_a_parent() {
-            return Ok(true);
-        }
         if is(410, "cursor-expired") && request.cursor.is_some() {
-            let position = self.continued();
-            let oldest = |group| position.as_ref().map_or(0, |it| it.cut.index(group).min(it.from.index(group)));
-            return Ok(self.logs.groups().any(|group| oldest(group) < self.logs.floor(group, u64::MAX).most));
+            return Ok(self.may_have_expired());
         }
         if is(410, "compacted") {
-            let needed = match read {
-                Read::Watch { from, .. } => Some(self.oldest_watched(from)),
-                // It reads in several steps, between which the floor can pass the state that was current.
-                Read::Comparison(sides) if sides.iter().any(|(_, at)| at.is_none()) => Some(0),
-                // A request can also name another group.
-                _ => moments.iter().map(|index| index.unwrap_or(0)).min(),
-            };
-            return self.check_compacted(&told.body, needed).map(|()| true);
+            let position = if let Read::Watch { from, .. } = read { &from[..] } else { &[] };
+            return self.check_compacted(&told.body, position).map(|()| true);
         }
         let is_foreign = moments.contains(&None) || matches!(read, Read::Watch { .. }) && self.logs.has_groups();
         Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.has_foreign_cursor(read))
@@ -135,23 +133,6 @@ impl Reading<'_> {
             && self.continued().is_none()
             && !matches!(read, Read::Resources { .. })
             && !self.request.op.is_of_instances()
-    }
-
-    /// Checks that the history no longer has an index, as a problem says.
-    pub(super) fn check_compacted(&self, problem: &Value, needed: Option<u64>) -> Result<(), String> {
-        let needed = needed.ok_or("it needs no history")?;
-        // An effective watch reads the state before each revision, and names that revision if it cannot.
-        let is_below = self.request.is_effective && needed < self.logs.floor(GroupId::MAIN, u64::MAX).most;
-        if self.request.is_head || is_below || self.may_lack_a_parent() {
-            return Ok(());
-        }
-        let [oldest, current] = ["oldest", "current"].map(|member| text(&problem[member]).parse::<LogId>().ok());
-        let (oldest, current) = oldest.zip(current).ok_or("it must name the oldest and the current revision")?;
-        match self.logs.floor(current.group(), current.index.0) {
-            floor if !(floor.least..=floor.most).contains(&oldest.index.0) => Err(format!("the floor is {floor:?}")),
-            _ if needed >= oldest.index.0 => Err(format!("the history still has index {needed}")),
-            _ => Ok(()),
-        }
     }
 
     /// `None` for a revision of another group.
@@ -169,13 +150,16 @@ impl Reading<'_> {
         let index = moment.map_or(Some(applied), |moment| self.index_of(group, moment));
         match index.ok_or("it must be refused, because it names a revision of another group")? {
             index if index > applied => Err(format!("the node has not applied index {index} yet")),
-            index if index < self.logs.floor(group, applied).least => Err(format!("index {index} is no longer kept")),
+            index if index < self.logs.floor(group, applied) => Err(format!("index {index} is no longer kept")),
             index => Ok(self.logs.cut(group, index)),
         }
     }
 
     fn check_in_group(&mut self, read: &Read, group: GroupId, applied: u64) -> Result<(), String> {
         let (state, caller, moments) = (self.state, self.caller, read.moments());
+        if self.lacks_required_namespace(&self.logs.cut(group, applied)) {
+            return self.check_all(&Expected::absent());
+        }
         let position = match self.continued() {
             Some(position) if position.cut.index(group) > applied => Err("it is older than the page before")?,
             Some(position) => position,
@@ -186,19 +170,10 @@ impl Reading<'_> {
                 Position { read: read.clone(), cut, from, next: 0 }
             }
         };
-        let Position { cut, next, .. } = &position.clone();
+        let cut = &position.cut.clone();
         let one = |row: Option<Value>| row.map_or_else(Expected::absent, Expected::ok);
         match read {
-            Read::Entry { name: (namespace, key), is_raw, .. } => {
-                let row = state.winner(&self.sources(namespace, cut), key, cut).map(|row| self.veiled(row));
-                match row.as_deref().map(|row| self.seen(row, namespace)) {
-                    Some(None) => self.check_all(&Expected::problem(403, "forbidden")),
-                    Some(Some(entry)) if *is_raw && entry["value"].is_null() => self.check_status(400),
-                    entry => {
-                        self.check_tagged(entry.flatten().as_deref(), |it| if *is_raw { &it["value"] } else { it })
-                    }
-                }
-            }
+            Read::Entry { name, is_raw, .. } => self.check_entry(name, *is_raw, cut),
             Read::Namespace(path) => self.check_tagged(state.row(&Id::Namespace(path.clone()), cut), |row| row),
             Read::Quota(path) => self.check_all(&one(state.quota(path, cut))),
             Read::Key(name) => {
@@ -209,23 +184,11 @@ impl Reading<'_> {
                 let items = Value::from_iter(rows.filter(|key| caller.manages(key)).cloned());
                 self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })))
             }
-            Read::List { filter, fields } => {
-                self.check_condition()?;
-                self.check_named("revision", group, cut)?;
-                let is_masked = self.request.is_masked || fields.as_ref().is_some_and(|it| !it.contains("value"));
-                let entries = selected(state, filter, &self.sources(&filter.namespace, cut), cut);
-                let entries = Vec::from_iter(entries.into_iter().map(|entry| self.veiled(entry)));
-                let item = |(number, entry): (usize, _)| match shown(entry, &filter.namespace, is_masked) {
-                    _ if !is_masked && !caller.may_see(entry) => {
-                        Item::of_key(number, text(&entry["key"]), Place::Withheld)
-                    }
-                    entry if let Some(fields) = fields => Item::new(number, Cow::Owned(only(&entry, fields))),
-                    entry => Item::new(number, entry),
-                };
-                self.check_page(position, entries.iter().map(Cow::as_ref).enumerate().skip(*next).map(item))
-            }
+            Read::List { filter, fields } => self.check_list(filter, fields.as_deref(), position),
             Read::File(filter, format) => {
-                self.check_file(format, selected(state, filter, &self.sources(&filter.namespace, cut), cut))
+                self.check_etag(&filter.namespace, cut)?;
+                let entries = self.resolved(&filter.namespace, &self.selected(filter, cut), cut);
+                self.check_file(format, &entries)
             }
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
             Read::Diff { namespace, .. } => self.check_differences([namespace, namespace], position),
@@ -238,14 +201,15 @@ impl Reading<'_> {
         let (state, caller) = (self.state, self.caller);
         let status = if *read == Read::Quotas { self.check_status(200) } else { self.check_condition() };
         let named = versions(text(&self.told.body["revision"]));
-        if status.is_err() || (named.is_empty() && self.logs.has_groups()) {
-            return status;
-        }
+        status?;
         let is_listed = |id: &Id| match (read, id) {
             (Read::Namespaces { prefix }, Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),
             (Read::Quotas, Id::Quota(path)) => caller.reads(path),
             _ => false,
         };
+        if named.is_empty() && self.logs.has_groups() {
+            return self.check_etag_of_namespaces(is_listed);
+        }
         let position = match self.continued() {
             Some(position) => position,
             None => {
@@ -253,6 +217,7 @@ impl Reading<'_> {
                 self.check_fresh(&cut, |change| is_listed(&change.id))?;
                 if *read != Read::Quotas {
                     state.check_moment(&cut, |change| is_listed(&change.id))?;
+                    self.note_etag_of_namespaces(&cut);
                 }
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
             }
@@ -301,7 +266,7 @@ impl Reading<'_> {
     }
 
     /// Checks a row whose ETag is its revision.
-    fn check_tagged(&mut self, row: Option<&Value>, shown: impl Fn(&Value) -> &Value) -> Result<(), String> {
+    pub(super) fn check_tagged(&mut self, row: Option<&Value>, shown: impl Fn(&Value) -> &Value) -> Result<(), String> {
         let Some(row) = row else { return self.check_all(&Expected::absent()) };
         let whole = Expected { etag: revision(row), ..Expected::ok(shown(row).clone()) };
         self.check_all(&match self.told.status.as_u16() {
@@ -315,18 +280,15 @@ impl Reading<'_> {
     fn check_history(&mut self, id: &Id, position: Position, group: GroupId, applied: u64) -> Result<(), String> {
         let changes = Vec::from_iter(self.state.changes(id).rev().filter(|change| position.cut.has(change.stamp.at)));
         // The history ends with the state at the floor, unless that is a delete.
-        let kept = |floor| {
-            let later = changes.iter().take_while(|change| change.stamp.at.index.0 > floor).count();
-            later + usize::from(changes.get(later).is_some_and(|change| change.after.is_some()))
-        };
         let floor = self.logs.floor(group, applied);
-        let (least, most) = (kept(floor.most), kept(floor.least));
-        if position.next == 0 && (most == 0 || least == 0 && self.told.status == 404) {
+        let later = changes.iter().take_while(|change| change.stamp.at.index.0 > floor).count();
+        let kept = later + usize::from(changes.get(later).is_some_and(|change| change.after.is_some()));
+        if position.next == 0 && kept == 0 {
             return self.check_all(&Expected::absent());
         }
         self.check_status(200)?;
         let (caller, is_masked) = (self.caller, self.request.is_masked);
-        let items = changes[..most].iter().enumerate().skip(position.next).map(|(number, change)| {
+        let items = changes[..kept].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
                 let before = before.as_deref().unwrap_or(&Value::Null);
@@ -339,26 +301,8 @@ impl Reading<'_> {
             if is_secret(&item) && (is_masked || !caller.may_see(&item)) {
                 item["value"] = Value::Null;
             }
-            Item { is_required: number < least, ..Item::new(number, Cow::Owned(item)) }
+            Item::new(number, Cow::Owned(item))
         });
         self.check_page(position, items)
     }
-}
-
-/// The entries of a list or a file.
-fn selected<'a>(state: &'a State, filter: &Filter, sources: &[String], cut: &'a Cut) -> Vec<&'a Value> {
-    let matching = state.winners(sources, cut).into_iter().filter_map(|(key, entry)| {
-        let entry = entry?;
-        let has = |label: &String| match label.split_once(':') {
-            Some((name, value)) => entry["labels"][name] == value,
-            None => !entry["labels"][label].is_null(),
-        };
-        let has_type = filter.value_type.as_ref().is_none_or(|wanted| entry["type"] == *wanted);
-        (key.starts_with(&filter.prefix) && has_type && filter.labels.iter().all(has)).then_some(entry)
-    });
-    matching.collect()
-}
-
-fn only(entry: &Value, fields: &str) -> Value {
-    fields.split(',').map(|field| (field, entry[field].clone())).collect()
 }

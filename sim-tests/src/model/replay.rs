@@ -11,10 +11,12 @@ use super::access::{Caller, Secrets};
 use super::logs::{Checked, Does, Logged, Logs};
 use super::members::MemberAudit;
 use super::pattern::Variables;
-use super::request::{Condition, Op, Request, Step, Write, is_within};
+use super::request::{Condition, Op, Request, Step, Write};
+use super::splits::{self, Splits};
 use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
+use crate::exemptions::Excuses;
 use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
 
@@ -44,8 +46,7 @@ struct Replay<'a> {
     executions: Executions,
     /// The first request and response, by principal and idempotency key. Each group has its own.
     receipts: BTreeMap<(String, String), Vec<Receipt<'a>>>,
-    /// The prefixes of each split that was asked for so far.
-    splitting: Vec<&'a [String]>,
+    splits: Splits,
 }
 
 type Receipt<'a> = (LogId, &'a Request, Expected);
@@ -59,7 +60,12 @@ impl Executions {
         self.of_operations.get(operation).copied()
     }
 
-    pub fn check(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+    /// The statuses with which the log has responded to a request.
+    pub fn statuses_of(&self, request: &str) -> Vec<u16> {
+        self.responses.get(request).into_iter().flatten().map(|(_, expected)| expected.status).collect()
+    }
+
+    pub fn check(&self, exchange: &Exchange, told: &Answered, excuses: &Excuses) -> Result<(), String> {
         let check = |(version, expected): &(LogId, Expected)| {
             expected.check(&exchange.request, told, &mut Variables::default())?;
             let is_of_hook = matches!(exchange.request.op, Op::Write(Write::SetHook(..))) && told.status == 403;
@@ -67,10 +73,12 @@ impl Executions {
                 && !is_of_hook
                 && expected.status != Expected::UNSURE;
             if is_due && told.version != Some(*version) {
-                Err(format!("its version must be {version}"))
-            } else {
-                Ok(())
+                return Err(format!("its version must be {version}"));
             }
+            if let Some(excuse) = expected.excuse {
+                excuses.grant(excuse);
+            }
+            Ok(())
         };
         let all = self.responses.get(&exchange.id).into_iter().flatten().map(check);
         all.reduce(Result::or).unwrap_or_else(|| Err("no committed entry has this write".to_owned()))
@@ -87,8 +95,8 @@ impl Model {
     ) -> Result<Model, (Option<&'a Exchange>, String)> {
         let by_id: Lookup<&str, &Exchange> =
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
-        let (state, secrets, executions, receipts, splitting) = Default::default();
-        let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splitting };
+        let (state, secrets, executions, receipts, splits) = Default::default();
+        let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splits };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
         let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
@@ -113,9 +121,9 @@ impl Model {
                 let checked = logged.checked.as_deref();
                 if *group == GroupId::MAIN {
                     replay.secrets.expire(*at, time);
-                    for born in logs.groups().skip(1).filter(|born| logs.birth(*born) == at.index.0) {
-                        born_at.insert(born, time);
-                        reviews::check_split(&replay.state, &logs, *at).map_err(|what| (None, what))?;
+                    for routes @ (born, _) in logs.routes.0.iter().filter(|(born, _)| logs.birth(*born) == at.index.0) {
+                        born_at.insert(*born, time);
+                        replay.splits.switch(routes, &replay.state, *at).map_err(|what| (None, what))?;
                         replay.state.change(&stamp(""), "group.split", "", Id::Group(born.to_string()), None);
                     }
                 }
@@ -127,7 +135,7 @@ impl Model {
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
-                    Does::Roll { change, step, request, seen } => {
+                    Does::Roll { change, step, request } => {
                         let (caller, stamp) =
                             (Caller::leader(), Stamp { actor: "confman".to_owned(), ..stamp(request) });
                         if replay.home(change).is_some_and(|home| logs.owners(home, false, *at) == [*group]) {
@@ -135,7 +143,7 @@ impl Model {
                             replay
                                 .executions
                                 .decisions
-                                .extend(decided.map_err(|what| (None, what))?.map(|it| (*seen, it)));
+                                .extend(decided.map_err(|what| (None, what))?.map(|it| (logged.seen, it)));
                         }
                     }
                     Does::Void { change, keys, request } => {
@@ -150,7 +158,7 @@ impl Model {
                         replay.state.change(&stamp, Action::from(event.action).as_str(), "", id, None);
                         replay.state.note(first, "detail", event.detail.clone().into());
                     }
-                    Does::Keyring if audited.contains_key(at) => {
+                    Does::Keyring(_) if audited.contains_key(at) => {
                         replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
                     }
                     Does::RaiseLevel(level) => {
@@ -161,8 +169,16 @@ impl Model {
                     Does::Members(new) if *group == GroupId::MAIN => {
                         members.change(&mut replay.state, stamp(""), new).map_err(|what| (None, what))?;
                     }
-                    Does::Prepare(prefixes) => replay.splitting.push(prefixes),
-                    Does::Nothing | Does::Members(_) | Does::Keyring | Does::Trim(_) | Does::Born(_) => {}
+                    Does::Prepare { take, request } if !splits::is_cleaning(&logs, audited, *at, request) => {
+                        replay.splits.prepare(take, &replay.state, *at);
+                    }
+                    Does::Cancel(split) => replay.splits.cancel(*split),
+                    Does::Born(split) => replay.splits.born(*split),
+                    Does::Trim(floor) if *group != GroupId::MAIN || !replay.splits.is_copying() => {
+                        logs.trim(*at, logged.seen, *floor);
+                    }
+                    Does::Nothing | Does::Members(_) | Does::Keyring(_) => {}
+                    Does::Trim(_) | Does::Prepare { .. } | Does::Sweep => {}
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });
@@ -179,25 +195,31 @@ impl<'a> Replay<'a> {
     fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, logged: &Logged) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
-        // A node chooses the comparisons of a write of Consul, and tries again if they fail.
+        let completed = request.consul.map(|_| consul::completed(write, logged));
+        let write = completed.as_ref().unwrap_or(write);
+        // A node chooses the comparisons of a write of Consul, and tries again if they fail. Such an entry has no effect,
+        // and may be refused for another reason.
         if request.consul.is_some() && !self.audited.contains_key(&at) {
+            let response = self.respond(exchange, write, &mut stamp, logged.checked.as_deref());
+            self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
+            self.state.undo(changes);
             return Ok(());
         }
-        let completed = request.consul.map(|_| consul::completed(write, logged));
         if request.level() > 1 && self.executions.level_raised.is_none() {
             return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }
         if request.is_dry_run {
             return Err(format!("a dry run is in the log, at {at}"));
         }
-        let response =
-            self.respond(exchange, completed.as_ref().unwrap_or(write), &mut stamp, logged.checked.as_deref());
+        let response = self.respond(exchange, write, &mut stamp, logged.checked.as_deref());
         self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
         if self.state.changes.len() == changes {
             return Ok(());
         }
         self.executions.effects.insert(exchange.id.clone(), at);
-        if let Some(first) = self.executions.of_operations.insert(exchange.operation.clone(), at) {
+        let first = self.executions.of_operations.insert(exchange.operation.clone(), at);
+        // A tree is deleted in parts, which `check_tree_delete` counts.
+        if let Some(first) = first.filter(|_| !matches!(request.op, Op::Write(Write::DeleteTree(_)))) {
             return Err(format!("{} has taken effect twice: at {first} and at {at}", exchange.operation));
         }
         Ok(())
@@ -226,7 +248,7 @@ impl<'a> Replay<'a> {
     }
 
     fn writing<'w>(&'w mut self, caller: &'w Caller, stamp: &'w Stamp, checked: Option<&'w Checked>) -> Writing<'w> {
-        let Replay { state, logs, audited, splitting, .. } = self;
+        let Replay { state, logs, audited, splits, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
         Writing {
@@ -238,7 +260,7 @@ impl<'a> Replay<'a> {
             events,
             checked,
             logs,
-            splitting,
+            planned: &splits.planned,
             override_reason: None,
             condition: Condition::default(),
         }
@@ -277,7 +299,8 @@ impl<'a> Replay<'a> {
             }
             return Some(if is_same || expected.status == Expected::UNSURE { (*first, again) } else { mismatch });
         }
-        if let Err(refusal) = self.check_group(request, at, took_effect) {
+        let completed = request.consul.map(|_| Op::Write(write.clone()));
+        if let Err(refusal) = self.check_group(request, completed.as_ref().unwrap_or(&request.op), at) {
             return refusal.map(|refusal| (at, refusal));
         }
         let writing = Writing {
@@ -299,10 +322,10 @@ impl<'a> Replay<'a> {
     }
 
     /// Checks that a write is in the group of its namespaces. Fails without a response if another group decides.
-    fn check_group(&self, request: &Request, at: LogId, took_effect: bool) -> Result<(), Option<Expected>> {
+    fn check_group(&self, request: &Request, op: &Op, at: LogId) -> Result<(), Option<Expected>> {
         let different = || Some(Expected::problem(422, "different-groups"));
-        let mut namespaces = request.op.namespaces();
-        match &request.op {
+        let mut namespaces = op.namespaces();
+        match op {
             Op::Write(Write::CreateKey { .. } | Write::SetHook(..)) => namespaces.clear(),
             // A change request that the model does not have yet is from a later group.
             Op::Write(Write::Step(id, step)) => {
@@ -312,24 +335,13 @@ impl<'a> Replay<'a> {
             }
             _ => {}
         }
-        let is_tree = matches!(request.op, Op::Write(Write::SetQuota { .. } | Write::SetPolicy { .. }));
+        let is_tree = matches!(op, Op::Write(Write::SetQuota { .. } | Write::SetPolicy { .. }));
         // A dry run comes after the entry that it names.
         let next = if request.is_dry_run { LogId { index: at.index.next(), ..at } } else { at };
         let groups = BTreeSet::from_iter(namespaces.iter().flat_map(|it| self.logs.owners(it, is_tree, next)));
-        let is_cut = |prefix: &String| *prefix != namespaces[0] && is_within(prefix, namespaces[0]);
-        let may_be_cut = is_tree
-            && !took_effect
-            && at.group() == GroupId::MAIN
-            && self.splitting.iter().copied().flatten().any(is_cut);
-        if groups.len() > 1 {
+        let will_be_cut = is_tree && self.splits.planned.groups_under(namespaces[0]).len() > 1;
+        if groups.len() > 1 || will_be_cut {
             return Err(different());
-        } else if may_be_cut {
-            // The split may have been refused, and a policy can be refused for other reasons.
-            return Err(if let Op::Write(Write::SetPolicy { .. }) = request.op {
-                Some(Expected::unsure())
-            } else {
-                different()
-            });
         }
         let is_here = |group: &GroupId| match request.is_dry_run {
             true => self.logs.index_in(*group, at).is_some(),

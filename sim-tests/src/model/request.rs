@@ -6,6 +6,8 @@ use std::time::Duration;
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
+use super::layouts::Layout;
+use super::plans::Wish;
 use super::state::Id;
 
 /// An operation with the options that every operation has.
@@ -39,7 +41,14 @@ pub struct Request {
     pub is_effective: bool,
     /// It reads secrets without their values.
     pub is_masked: bool,
-    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons.
+    /// It replaces references, or Spring's placeholders.
+    pub resolves: bool,
+    /// It reads a list or a file only if the namespace exists.
+    pub needs_namespace: bool,
+    /// Its values may have duplicate keys.
+    pub takes_duplicates: bool,
+    pub layout: Layout,
+    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or deletes a tree.
     pub consul: Option<Consul>,
 }
 
@@ -48,6 +57,7 @@ pub struct Request {
 pub struct Consul {
     /// The `ModifyIndex` that the entry must have.
     pub cas: Option<u64>,
+    pub flags: u64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -108,6 +118,8 @@ pub enum Write {
     DeleteHook(String),
     TestHook(String),
     RotateKeyring,
+    /// Deletes the entries whose names in Consul's KV API begin with this text.
+    DeleteTree(String),
 }
 
 /// What the author of a change request writes.
@@ -161,6 +173,7 @@ pub enum Read {
     /// A diff of two namespaces, each at a moment or now.
     Comparison([(String, Option<Moment>); 2]),
     Search(String),
+    Plan(Wish),
     /// A read of Consul's KV API.
     Tree(Tree),
     Spring(Spring),
@@ -212,6 +225,10 @@ pub struct Tree {
     pub is_list: bool,
     /// It wants no values.
     pub is_of_keys: bool,
+    /// Each name ends with the first one after the prefix. Empty if the names are whole.
+    pub separator: String,
+    /// A blocking query waits for a change after this index.
+    pub after: Option<u64>,
 }
 
 /// What a client of Spring Cloud Config reads.

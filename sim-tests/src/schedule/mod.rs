@@ -20,6 +20,7 @@ pub mod limits;
 mod liveness;
 mod members;
 mod point;
+mod rare;
 mod scene;
 #[cfg(test)]
 mod tests;
@@ -42,6 +43,7 @@ pub use generate::{generate, generate_with, with_features};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
 pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, SHORTEST_CONFIGURATION, Trouble, Way};
 pub use point::Point;
+pub use rare::{Class, Milestone, Rare};
 pub use scene::Scene;
 use serde::{Deserialize, Serialize};
 pub use theme::Theme;
@@ -142,6 +144,9 @@ pub struct Knobs {
     /// `storage.memoryBytes`, if it is lower than the usual megabyte.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
+    /// `requests.writeTimeout`, if it is shorter than the usual 5 s.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub write_timeout_ms: Option<u64>,
     /// Low values for limits that only large loads reach. See `confman::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,

@@ -17,6 +17,7 @@ pub use questions::Questions;
 pub use replicas::{Leadership, Progress, Replicas};
 use replicas::{REPORTS_WITHIN, Stretch};
 
+use crate::exemptions::Exemption;
 use crate::history::{Answered, Exchange};
 use crate::host::net::Disturbed;
 use crate::model::{Model, Needs, Op, Read};
@@ -29,6 +30,8 @@ const WITHIN: Duration = Duration::from_millis(50);
 const FRAMES: u32 = 16;
 /// The limit if a request needs several steps with leaders.
 const WITHIN_STEPS: Duration = super::prompt::WITHIN;
+/// The frames that travel one after the other if a node asks a leader for a read index again.
+const FRAMES_PER_REPEAT: u32 = 4;
 /// The time after a fault in which nodes connect again: an attempt that hangs, the longest pause, and a handshake.
 const RECONNECT: Duration = Duration::from_secs(4);
 
@@ -93,13 +96,19 @@ impl Abilities {
         }
         let mut judged = Vec::new();
         for (wait, needs) in waits {
+            let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN) else { continue };
+            let Some(last) = applied(wait.until + REPORTS_WITHIN) else { continue };
             // After a split, a request begins again in a group that may not have started.
-            let is_split = applied(wait.until + REPORTS_WITHIN).is_none_or(|last| model.has_split(known, last));
-            if let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN && !is_split) {
-                let late = |what| {
-                    format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status)
-                };
-                judged.extend(self.judge(wait, &needs).map_err(late)?);
+            if model.has_split(known, last) {
+                model.excuses().grant(Exemption::WaitAcrossSplit);
+                continue;
+            }
+            let late =
+                |what| format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status);
+            match self.judge(wait, &needs).map_err(late)? {
+                Some(kind) => judged.push(kind),
+                None if wait.until > self.calm_from => model.excuses().grant(Exemption::WaitAfterClients),
+                None => {}
             }
         }
         Ok(judged)
@@ -123,6 +132,10 @@ impl Abilities {
             let Some(of_quorum) = self.confirmed(wait, *group, index) else { return Ok(None) };
             steps.extend(of_quorum);
         }
+        for member in needs.members.iter().filter(|_| !has_led) {
+            let Some(step) = self.reachable(wait, *member) else { return Ok(None) };
+            steps.push(step);
+        }
         let ready = steps.iter().map(|(at, _)| *at).fold(wait.since, Duration::max);
         // A follower confirms its leader only after the syncs of the entries that it has received before.
         let delay = |it: &Progress| if leaders.is_empty() { it.read_for } else { it.read_for + it.busy_for };
@@ -135,7 +148,9 @@ impl Abilities {
         let (within, kind) = match leaders {
             [] => (WITHIN, "long waits for the node's own state, checked"),
             [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),
-            _ => (WITHIN_STEPS, "long waits for several steps, checked"),
+            _ => {
+                (WITHIN_STEPS + self.frame * FRAMES_PER_REPEAT * needs.repeats, "long waits for several steps, checked")
+            }
         };
         let waited = wait.until.saturating_sub(ready);
         if waited > within + excused {
@@ -149,6 +164,13 @@ impl Abilities {
         let stretch = self.replicas.of(wait.node, group, wait.until)?;
         // A request that came before the replica has gone to another node.
         (group == GroupId::MAIN || stretch.began() <= wait.began).then_some((stretch.reached(index)?, stretch))
+    }
+
+    /// `None` if a fault has affected another node, or the link to it.
+    fn reachable(&self, wait: Wait, other: u64) -> Option<(Duration, &Stretch)> {
+        let during = wait.began.saturating_sub(RECONNECT)..wait.until;
+        let stretch = self.replicas.of(other, GroupId::MAIN, wait.until).filter(|it| it.began() <= during.start)?;
+        (!self.disturbed.between(wait.node, other, &during)).then_some((wait.began, stretch))
     }
 
     /// When the node and each member of a majority had applied an entry, and all that the leader had at the beginning.

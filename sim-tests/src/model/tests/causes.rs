@@ -86,7 +86,8 @@ fn a_read_of_the_past_has_the_floor_and_a_moved_namespace_its_split() {
         .reads(&format!("{ENTRY}?at=1:5"), at(8), Value::Null)
         .tells("1:8 removes the history of group 0 before index 6");
     Run::split().reads(ENTRY, at(11), Value::Null).tells("1:10 group.split 1: from here on, group 1 has [n]");
-    let splitting = Run::new().logs(at(8), Does::Prepare(vec!["n".to_owned()]));
+    let take = crate::model::Take { prefixes: vec!["n".to_owned()], ..Default::default() };
+    let splitting = Run::new().logs(at(8), Does::Prepare { take, request: String::new() });
     splitting.performs(set("c"), 9).tells("1:8 asks for a split of [n]");
 }
 

@@ -1,0 +1,189 @@
+//! The table of all that the simulator does not draw, or does not check.
+//!
+//! Each row has its reason, and a test that covers the gap. Code that accepts a response without computing it
+//! [grants](Excuses::grant) an excuse, and a swarm prints how many responses each row has excused. `tests/tidy.rs` fails
+//! if the table grows, or if a test does not exist.
+//!
+//! This module imports nothing of the simulator.
+
+mod counts;
+
+pub use counts::{Cases, Counts, Excuses};
+
+/// What a row leaves out.
+pub enum Gap {
+    /// No client draws these. Each is the beginning of a path, the name of a parameter, or a text like
+    /// `dryRun of POST /api/v1/changes`.
+    Requests(&'static [&'static str]),
+    /// The model or a law accepts some responses without computing them. They are counted.
+    Responses,
+    /// The model accepts any value of these members.
+    Members(&'static [&'static str]),
+}
+
+/// A row of the table.
+pub struct Row {
+    pub name: &'static str,
+    pub gap: Gap,
+    pub reason: &'static str,
+    /// The file of the test that covers the gap.
+    pub file: &'static str,
+    /// The name of that test.
+    pub test: &'static str,
+}
+
+macro_rules! table {
+    ($($name:ident { gap: $gap:expr, reason: $reason:literal, file: $file:literal, test: $test:literal, })*) => {
+        /// The name of a row of [`TABLE`].
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Exemption {
+            $(#[doc = $reason] $name,)*
+        }
+
+        /// All rows, in the order of [`Exemption`].
+        pub const TABLE: &[Row] = {
+            use Gap::*;
+            &[$(Row { name: stringify!($name), gap: $gap, reason: $reason, file: $file, test: $test },)*]
+        };
+    };
+}
+
+table! {
+    // Requests that the workload does not draw.
+    Administration {
+        gap: Requests(&["/api/v1/cluster", "/api/v1/groups", "/api/v1/backup"]),
+        reason: "They concern the whole cluster. The operator sends them, and other laws check their effects.",
+        file: "tests/black_box/groups.rs",
+        test: "changes_of_the_cluster_act_on_all_groups_of_a_node",
+    }
+    Erasure {
+        gap: Requests(&["/api/v1/config/{namespace}/{key}/erase"]),
+        reason: "Only a drill erases values.",
+        file: "tests/black_box/environments/erasure.rs",
+        test: "an_erased_value_leaves_all_responses_the_data_directories_and_new_backups",
+    }
+    HookSteps {
+        gap: Requests(&["/api/v1/hooks/{name}/skip", "/api/v1/hooks/{name}/rotate"]),
+        reason: "The simulated receivers refuse no message for good, and check no signature.",
+        file: "tests/black_box/reviews/hooks.rs",
+        test: "no_message_blocks_a_hook_for_good",
+    }
+    Tickets {
+        gap: Requests(&["/api/v1/watch/ticket", "ticket"]),
+        reason: "Only a check after the faults uses tickets.",
+        file: "tests/black_box/watch/browser.rs",
+        test: "a_browser_watches_with_a_ticket_and_goes_on_after_a_restart",
+    }
+    Tokens {
+        gap: Requests(&["/api/v1/sign-in"]),
+        reason: "No simulated node has an issuer of tokens.",
+        file: "tests/black_box/oidc.rs",
+        test: "a_token_works_on_all_nodes",
+    }
+    Reports {
+        gap: Requests(&["/api/v1/audit/verify", "/api/v1/debug", "/api/v1/keyring"]),
+        reason: "The auditor and the checks after the faults send them, and have laws of their own.",
+        file: "tests/black_box/debug.rs",
+        test: "the_archive_has_all_nodes_that_respond_and_no_value_or_credential",
+    }
+    Stateless {
+        gap: Requests(&["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me"]),
+        reason: "They have no replicated state.",
+        file: "tests/black_box/roles.rs",
+        test: "every_route_of_the_document_is_closed_to_those_it_is_not_for",
+    }
+    Continuations {
+        gap: Requests(&["cursor", "hop"]),
+        reason: "Clients take them from the page before, or from a redirect.",
+        file: "tests/black_box/cli.rs",
+        test: "lists_with_several_pages_are_complete",
+    }
+
+    // Responses that the model accepts without computing them.
+    Unavailable {
+        gap: Responses,
+        reason: "Any request may fail with 307, 503 or 507 if it has no effect, and a write with 504. Only the laws \
+                 of availability say when it must not.",
+        file: "tests/black_box/no_quorum.rs",
+        test: "without_a_quorum_nothing_is_acknowledged_and_it_heals_by_itself",
+    }
+    Damage {
+        gap: Responses,
+        reason: "The model does not know the disks. The law of damage checks that only damage is reported as damage.",
+        file: "tests/black_box/damage.rs",
+        test: "damaged_files_never_give_wrong_data",
+    }
+    Upgrade {
+        gap: Responses,
+        reason: "A node that knows of the end of an upgrade may have asked one that does not. The model does not know \
+                 which.",
+        file: "tests/black_box/released/teams.rs",
+        test: "what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features",
+    }
+    ClockOfNode {
+        gap: Responses,
+        reason: "The clock of a node decides whether an API key has expired, or would have.",
+        file: "tests/black_box/keys.rs",
+        test: "a_key_expires_where_nobody_writes",
+    }
+    OrderOfRefusals {
+        gap: Responses,
+        reason: "The manual does not say which refusal a request with several mistakes gets.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+    ClosedChanges {
+        gap: Responses,
+        reason: "Closed changes are removed in steps. If a run has more than fit into one, a step on an old one may \
+                 get any refusal.",
+        file: "tests/black_box/environments/teams.rs",
+        test: "closed_changes_count_as_history",
+    }
+    MasterKeys {
+        gap: Responses,
+        reason: "The model does not know the master keys of the nodes. So it accepts a rotation that is refused \
+                 because of them.",
+        file: "tests/black_box/environments/secrets.rs",
+        test: "keys_are_rotated_and_a_node_without_one_still_lists_and_deletes",
+    }
+    TestsOfHooks {
+        gap: Responses,
+        reason: "A test is not in the log. The model knows neither what its receiver has responded, nor when.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+    InstanceLists {
+        gap: Responses,
+        reason: "Reports are not replicated. The model knows only which instances a list may have.",
+        file: "tests/black_box/rollouts.rs",
+        test: "reports_are_checked_and_cost_no_log_entry",
+    }
+    OpaqueMembers {
+        gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages", "lag of a hook"]),
+        reason: "They are random, or the manual does not define their text. The model checks the other members of \
+                 these responses.",
+        file: "tests/black_box/golden.rs",
+        test: "the_contract_is_what_the_stories_say",
+    }
+
+    // Responses after more than 50 ms whose wait the law of waiting does not limit.
+    WaitAcrossSplit {
+        gap: Responses,
+        reason: "After a split, a request begins again in a group that may not have started.",
+        file: "tests/black_box/groups/load.rs",
+        test: "groups_are_split_and_moved_under_load_while_leaders_are_killed",
+    }
+    WaitAfterClients {
+        gap: Responses,
+        reason: "The checks after the faults disturb the cluster in ways that are not recorded. They have their own \
+                 limits.",
+        file: "tests/black_box/rolling.rs",
+        test: "a_rolling_restart_fails_no_write",
+    }
+}
+
+/// The paths and parameters that no client draws. See [`Gap::Requests`].
+pub fn not_drawn() -> impl Iterator<Item = &'static str> {
+    let names = |row: &Row| if let Gap::Requests(names) = row.gap { names } else { &[] };
+    TABLE.iter().flat_map(names).copied()
+}
