@@ -8,7 +8,8 @@ use crate::schedule::Feature;
 /// The kinds of data in a report, each with the feature that writes it. Every workload has those without a feature.
 const OF_DATA: &[(&str, Option<Feature>)] = &[
     ("changes", Some(Feature::Reviews)),
-    ("hooks", Some(Feature::Reviews)),
+    ("erasure", Some(Feature::Erasure)),
+    ("hooks", Some(Feature::Hooks)),
     ("inheritance", Some(Feature::Parents)),
     ("keys", None),
     ("policies", Some(Feature::Reviews)),
@@ -24,6 +25,7 @@ const OF_ROUTES: &[(&str, Feature)] = &[
     ("/api/v1/plans", Feature::Plans),
     ("/api/v1/instances/", Feature::Applications),
     ("/api/v1/watch", Feature::Applications),
+    ("/api/v1/watch/ticket", Feature::Tickets),
 ];
 
 /// The features that the archive shows, and what it has that no feature covers.
@@ -49,6 +51,12 @@ pub(super) fn in_use(archive: &Archive) -> (BTreeSet<Feature>, Vec<String>) {
             features.insert(*feature);
         }
     }
+    for (_, report) in archive.reports() {
+        let has_issuers = report.settings.get("auth.issuers").is_some_and(|count| count != 0);
+        if has_issuers || report.settings.contains_key("auth.oidc.issuer") {
+            features.insert(Feature::Tokens);
+        }
+    }
     (features, lacks.into_iter().collect())
 }
 
@@ -60,9 +68,7 @@ mod tests {
     fn the_manual_has_these_kinds_of_data() {
         let page = include_str!("../../../src/docs/bug-reports.md");
         let list = page.split_once("of which the group has data:").unwrap().1.split_once('.').unwrap().0;
-        let mut documented = Vec::from_iter(list.split('`').skip(1).step_by(2));
-        // The command reports it as not carried over.
-        documented.retain(|name| *name != "erasure");
+        let documented = Vec::from_iter(list.split('`').skip(1).step_by(2));
         assert_eq!(documented, Vec::from_iter(OF_DATA.iter().map(|(name, _)| *name)));
     }
 }

@@ -66,7 +66,9 @@ impl Likeness {
 
         let mut likeness = Likeness { schedule, lacks };
         let numbers = likeness.add_nodes(archive)?;
-        likeness.lacks.extend(settings::carry_over(archive, &mut likeness.schedule.knobs)?);
+        let (knobs, lacks) = settings::carry_over(archive)?;
+        likeness.schedule.knobs = knobs;
+        likeness.lacks.extend(lacks);
         let elections_ms = likeness.schedule.knobs.election_timeout_ms.1.saturating_mul(ELECTIONS);
         likeness.schedule.disturbed_ms = elections_ms.clamp(DISTURBED_MS_MIN, DISTURBED_MS_MAX);
         if let Some(status) = &archive.status {

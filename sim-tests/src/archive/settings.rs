@@ -7,7 +7,7 @@ use confman::config::{self, Sources, parse_bytes, parse_duration};
 use serde_json::Value;
 
 use super::Archive;
-use crate::schedule::{FollowerWrites, History, Knobs, SHORTEST_CONFIGURATION};
+use crate::schedule::{History, Knobs, SHORTEST_CONFIGURATION};
 
 /// The beginnings of the names of settings that say who and where a node is. The simulator has its own.
 const OF_THE_MACHINE: &[&str] = &[
@@ -30,8 +30,8 @@ const WRITTEN_BYTES: u64 = 256 << 10;
 /// The settings of one node, as texts. Reading one removes it.
 struct Settings(BTreeMap<String, String>);
 
-/// Sets the knobs to the settings of the first node with a report, or else to the defaults. Returns what they lack.
-pub(super) fn carry_over(archive: &Archive, knobs: &mut Knobs) -> Result<Vec<String>, String> {
+/// The knobs for the settings of the first node with a report, or else for the defaults, and what they lack.
+pub(super) fn carry_over(archive: &Archive) -> Result<(Knobs, Vec<String>), String> {
     let defaults = Settings::defaults();
     let mut lacks = Vec::new();
     let mut reports = archive.reports();
@@ -55,22 +55,27 @@ pub(super) fn carry_over(archive: &Archive, knobs: &mut Knobs) -> Result<Vec<Str
         }
     };
 
-    knobs.heartbeat_ms = settings.take("raft.heartbeat", milliseconds)?;
-    knobs.election_timeout_ms.0 = settings.take("raft.electionTimeoutMin", milliseconds)?;
-    knobs.election_timeout_ms.1 = settings.take("raft.electionTimeoutMax", milliseconds)?;
-    knobs.append_entries_max = settings.take("raft.appendEntriesMax", |text| text.parse().ok())?;
-    knobs.log_entries_kept = settings.take("raft.logEntriesKept", |text| text.parse().ok())?;
-    knobs.segment_bytes = settings.take("storage.segmentBytes", parse_bytes)?;
-    knobs.snapshot_log_bytes = settings.take("storage.snapshotLogBytes", parse_bytes)?;
-    knobs.memory_bytes = Some(settings.take("storage.memoryBytes", parse_bytes)?);
-    knobs.history = History {
-        retention_ms: settings.take("history.retention", milliseconds)?,
-        bytes: settings.take("history.maxBytes", parse_bytes)?,
+    let knobs = Knobs {
+        heartbeat_ms: settings.take("raft.heartbeat", milliseconds)?,
+        election_timeout_ms: (
+            settings.take("raft.electionTimeoutMin", milliseconds)?,
+            settings.take("raft.electionTimeoutMax", milliseconds)?,
+        ),
+        append_entries_max: settings.take("raft.appendEntriesMax", |text| text.parse().ok())?,
+        log_entries_kept: settings.take("raft.logEntriesKept", |text| text.parse().ok())?,
+        segment_bytes: settings.take("storage.segmentBytes", parse_bytes)?,
+        snapshot_log_bytes: settings.take("storage.snapshotLogBytes", parse_bytes)?,
+        memory_bytes: Some(settings.take("storage.memoryBytes", parse_bytes)?),
+        history: History {
+            retention_ms: settings.take("history.retention", milliseconds)?,
+            bytes: settings.take("history.maxBytes", parse_bytes)?,
+        },
+        follower_writes: settings.take("requests.followerWrites", |text| serde_json::from_value(text.into()).ok())?,
+        write_timeout_ms: settings.take_if_shorter("requests.writeTimeout", &defaults),
+        upgrade_after_ms: None,
+        silent_at_start: None,
+        limits: BTreeMap::new(),
     };
-    knobs.follower_writes =
-        settings.take("requests.followerWrites", |text| serde_json::from_value::<FollowerWrites>(text.into()).ok())?;
-    knobs.silent_at_start = None;
-    knobs.limits.clear();
 
     // A list without items has the number 0.
     let is_set = |name: &String, value: &String| defaults.0.get(name).map_or(value != "0", |default| default != value);
@@ -83,7 +88,7 @@ pub(super) fn carry_over(archive: &Archive, knobs: &mut Knobs) -> Result<Vec<Str
                 .to_owned(),
         );
     }
-    Ok(lacks)
+    Ok((knobs, lacks))
 }
 
 fn milliseconds(text: &str) -> Option<u64> {
@@ -115,6 +120,16 @@ impl Settings {
     fn differences(&self, other: &Settings) -> Vec<String> {
         let names = BTreeSet::from_iter(self.0.keys().chain(other.0.keys()));
         names.into_iter().filter(|name| self.0.get(*name) != other.0.get(*name)).cloned().collect()
+    }
+
+    /// The laws expect that no timeout is longer than its default.
+    fn take_if_shorter(&mut self, name: &str, defaults: &Settings) -> Option<u64> {
+        let own_ms = milliseconds(self.0.get(name)?)?;
+        if own_ms >= milliseconds(&defaults.0[name])? {
+            return None;
+        }
+        self.0.remove(name);
+        Some(own_ms)
     }
 
     fn take<T>(&mut self, name: &str, parse: impl Fn(&str) -> Option<T>) -> Result<T, String> {

@@ -54,6 +54,7 @@ pub fn vary_in_cluster(parent: &Schedule, rng: &mut StdRng) -> Schedule {
         change(&mut next, &other, rng);
         fit(&mut next);
         next.knobs = parent.knobs.clone();
+        next.groups = parent.groups.clone();
         next.scenes = parent.scenes.clone();
         let has_room = next.faults.len() <= FAULTS_MAX.max(parent.faults.len());
         if next != varied && has_room && features_of(&next) == features && next.check().is_ok() {
