@@ -3,15 +3,14 @@
 //! Such a fault waits for a request of the ordinary workload. It also brings the settings that its outcome needs, such
 //! as a short history. `run/faults/rare.rs` has its effect, and `coverage/rare.rs` says whether it has succeeded.
 
-use axum::http::Method;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Fault, FollowerWrites, GroupChange, History, NAMESPACES, Point, Schedule, Share, What, When, Who};
-use crate::workload::{Draw, Memory, PLAN};
+use super::{At, Fault, FollowerWrites, GroupChange, History, Point, Schedule, Share, What, When, Who};
+use crate::workload::PLAN;
 
 /// A fault ends with its outcome, and after this time without it. A request times out after 5 s.
 const LASTS_MS: u64 = 3_000;
@@ -19,6 +18,10 @@ const LASTS_MS: u64 = 3_000;
 const SLOW_OUTCOME_MS: u64 = 2_000;
 /// A request is held from this long before a step of an operator.
 const LEAD_MS: u64 = 200;
+/// The kinds of requests that have log entries.
+const WRITES: &str = "set delete rollBack txn erase plan setNamespace deleteNamespace setParents shortLived setQuota \
+    deleteQuota createKey rotateKey revokeKey rotateKeyring consulSet consulDelete propose edit approve publish confirm \
+    revert reject comment advance abort repair setPolicy deletePolicy setHook deleteHook rotateHook skipMessage";
 
 /// What happens to the request at which a fault is aimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -233,13 +236,8 @@ fn aim_at_any_class(schedule: &mut Schedule, at: &mut At, until: Milestone, rng:
 
 /// Chooses one of the kinds of writes, or of the others, whatever its weight.
 fn frequent_kind(schedule: &mut Schedule, is_write: bool, rng: &mut StdRng) -> Option<String> {
-    let workload = &schedule.workload;
-    let mut kinds = Vec::from_iter(workload.mix.keys().cloned());
-    kinds.retain(|kind| {
-        let name = (NAMESPACES[0].to_owned(), "k".to_owned());
-        let drawn = Draw { rng, workload, memory: &Memory::default(), id: "", name }.request(kind);
-        (drawn.plain.method != Method::GET) == is_write
-    });
+    let mut kinds = Vec::from_iter(schedule.workload.mix.keys().cloned());
+    kinds.retain(|kind| WRITES.split(' ').any(|write| write == kind) == is_write);
     let kind = kinds.choose(rng)?.clone();
     make_frequent(schedule, &kind);
     Some(kind)
