@@ -73,7 +73,9 @@ impl Team {
     }
 
     pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().expect("no panic under this lock")
+        let mut memory = self.memory.lock().expect("no panic under this lock");
+        memory.now = elapsed();
+        memory
     }
 
     fn looks(&self) -> MutexGuard<'_, Looks> {

@@ -37,7 +37,12 @@ const WALL_AT_BEGINNING_MS: i64 = 1_767_225_600_000;
 
 /// The time of a clock that is right.
 pub fn true_wall() -> WallTime {
-    WallTime(WALL_AT_BEGINNING_MS as u64).after(elapsed())
+    true_wall_at(elapsed())
+}
+
+/// The same at a time of the run.
+pub fn true_wall_at(time: Duration) -> WallTime {
+    WallTime(WALL_AT_BEGINNING_MS as u64).after(time)
 }
 
 impl ClockSkew {

@@ -5,9 +5,8 @@ use serde_json::json;
 use super::draw::{Draw, Drawn};
 use super::kinds::Kind;
 use crate::clients::Plain;
-use crate::host::clock::true_wall;
+use crate::host::clock::true_wall_at;
 use crate::host::issuer::{self, AUDIENCE, GROUPS, URL};
-use crate::runtime::elapsed;
 use crate::schedule::Share;
 
 pub(super) const TICKET: &str = "/api/v1/watch/ticket";
@@ -29,11 +28,13 @@ impl Draw<'_> {
         };
         let subject = self.pick(&["ada", "bob"]);
         let mut claims = json!({ "iss": URL, "aud": AUDIENCE, "sub": subject, "groups": groups, "exp": FAR_AHEAD });
-        let mut key = issuer::signing_key(elapsed());
+        let mut key = issuer::signing_key(self.memory.now);
         let mut is_forged = false;
         match self.pick(&Vec::from_iter(0..30)) {
             0..3 => key = key.saturating_sub(self.pick(&[1, 2, 3])),
-            3..6 => claims["exp"] = (true_wall().0 / 1_000 + 2 - self.pick(&[0, 30, 34, 3_600])).into(),
+            3..6 => {
+                claims["exp"] = (true_wall_at(self.memory.now).0 / 1_000 + 2 - self.pick(&[0, 30, 34, 3_600])).into()
+            }
             6 => claims["aud"] = self.pick(&[json!("other"), json!(["other"]), json!(["other", AUDIENCE])]),
             7 => claims["groups"] = json!(["others"]),
             8 => claims[self.pick(&["iss", "exp", "aud", "sub"])] = json!(null),

@@ -1,6 +1,7 @@
 //! What clients know from responses. Their next requests depend on it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use confman::base::{LogId, WallTime};
 use serde_json::Value;
@@ -12,6 +13,8 @@ use crate::model::{Name, consul_name};
 /// What all clients know, like a team that shares it.
 #[derive(Default)]
 pub struct Memory {
+    /// The time of the run. Requests are also drawn without a run.
+    pub now: Duration,
     /// The revisions of entries, and with an empty key of namespaces. The newest is the last.
     pub revisions: BTreeMap<Name, Vec<LogId>>,
     /// The newest `ModifyIndex` of each key of Consul.

@@ -35,11 +35,6 @@ fn openapi_document() -> Value {
 
 /// The requests of many workloads, by a client that knows a version, a time and a change request.
 fn drawn() -> Vec<Plain> {
-    // Tokens depend on the time.
-    Runtime::new().block_on(async { draw_all() })
-}
-
-fn draw_all() -> Vec<Plain> {
     let (rng, memory, mut drawn) = (&mut stream(1, "drawn"), &mut Memory::default(), Vec::new());
     let change = json!({ "id": "1", "digest": "d", "state": "draft", "diff": [{ "namespace": "a", "key": "k" }] });
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
