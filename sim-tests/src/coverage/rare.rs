@@ -25,6 +25,7 @@ const REPLACED_AND_COMMITTED: &str = "a snapshot replaced a waiting write on its
 const FLOOR_PAGE: &str = "the floor passed a list between its pages";
 const FLOOR_PARTS: &str = "the floor passed a response between its parts";
 const FLOOR_WATCH: &str = "the floor passed a watch";
+const FLOOR_HOOK: &str = "the floor passed an event before its hook had sent it";
 
 /// The names for each [`Class`], in its order.
 macro_rules! across {
@@ -48,11 +49,12 @@ const LEVEL: [&str; 5] = across!("a raised level");
 pub fn names() -> impl Iterator<Item = &'static str> {
     let of_writes = [TIMED_OUT, FORWARD_TIMED_OUT, LEADER_LOST, RESPONSE_LOST, LATER_STEP, OTHER_GROUP];
     let of_entries = [DISCARDED, TRUNCATED_AND_COMMITTED, REPLACED_AND_COMMITTED];
-    let of_floors = [FLOOR_PAGE, FLOOR_PARTS, FLOOR_WATCH];
+    let of_floors = [FLOOR_PAGE, FLOOR_PARTS, FLOOR_WATCH, FLOOR_HOOK];
     of_writes.into_iter().chain(of_entries).chain(of_floors).chain([SPLIT, MOVE, SNAPSHOT, LEVEL].concat())
 }
 
 /// What was observed in a run.
+#[derive(Default)]
 pub struct Observed {
     pub flights: Vec<Arc<Flight>>,
     pub fates: Vec<Fate>,
@@ -60,6 +62,8 @@ pub struct Observed {
     pub births: BTreeSet<LogId>,
     /// Each node that has installed a snapshot, with the time.
     pub installs: Vec<(u64, Duration)>,
+    /// The revision of each message of a hook, and when it arrived.
+    pub messages: Vec<(LogId, Duration)>,
 }
 
 impl Observed {
@@ -76,6 +80,11 @@ impl Observed {
             }
         }
         let mut found = BTreeSet::new();
+        for (revision, at) in self.messages.iter().filter(|(revision, _)| *revision != LogId::default()) {
+            if milestones.iter().any(|fate| fate.seen < *at && trims(fate, *revision)) {
+                found.insert(FLOOR_HOOK);
+            }
+        }
         for flight in &self.flights {
             let progress = flight.progress();
             for (step, fate) in entries.get(flight.id.as_str()).into_iter().flatten().enumerate() {
@@ -133,9 +142,8 @@ impl Observed {
             _ if self.births.contains(&fate.id) => Some(SPLIT[class]),
             Does::Members(_) if fate.id.group() != GroupId::MAIN => Some(MOVE[class]),
             Does::RaiseLevel(_) => Some(LEVEL[class]),
-            Does::Trim(floor) => {
-                let is_below = |version: LogId| version.group() == fate.id.group() && version.index.0 < floor;
-                let is_passed = progress.version.is_some_and(is_below);
+            Does::Trim(_) => {
+                let is_passed = progress.version.is_some_and(|version| trims(fate, version));
                 let is_gone = progress.is_reset || progress.status == Some(StatusCode::GONE);
                 match flight.class {
                     Class::Watch => (is_gone || is_passed && !progress.held_for.is_zero()).then_some(FLOOR_WATCH),
@@ -144,5 +152,61 @@ impl Observed {
             }
             _ => None,
         }
+    }
+}
+
+/// Whether an entry removes the history at a version.
+fn trims(fate: &Fate, version: LogId) -> bool {
+    matches!(fate.does, Does::Trim(floor) if version.group() == fate.id.group() && version.index.0 < floor)
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::Request;
+    use bytes::Bytes;
+    use confman::base::Level;
+
+    use super::*;
+    use crate::host::flights::Flights;
+    use crate::host::net::FIRST_CLIENT;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// The outcomes of a run with one write at node 1, which ends after two seconds with this status.
+    fn outcomes(status: StatusCode, fates: Vec<Fate>) -> Vec<&'static str> {
+        madsim::runtime::Runtime::new().block_on(async move {
+            let flights = Flights::default();
+            flights.set_open(true);
+            let request = Request::put("/api/v1/config/a/k").header("x-request-id", "w").body(Bytes::new());
+            flights.send(FIRST_CLIENT + 1, 1, &request.unwrap()).unwrap().note(|progress| {
+                progress.status = Some(status);
+                progress.ended = Some(2 * SECOND);
+                progress.is_received = true;
+            });
+            Vec::from_iter(Observed { flights: flights.all(), fates, ..Observed::default() }.outcomes())
+        })
+    }
+
+    fn committed(does: Does, seen: Duration) -> Fate {
+        Fate { id: LogId::new(1, 5), does, seen, leader: Some(1), is_discarded: false, is_committed: true }
+    }
+
+    #[test]
+    fn the_outcome_of_a_write_follows_from_its_response_and_its_entry() {
+        let write = committed(Does::Request("w".to_owned()), SECOND);
+        let timed_out = |fate| outcomes(StatusCode::GATEWAY_TIMEOUT, vec![fate]);
+        assert!(outcomes(StatusCode::OK, vec![write.clone()]).is_empty());
+        assert_eq!(timed_out(write.clone()), [TIMED_OUT]);
+        assert_eq!(timed_out(Fate { leader: Some(2), ..write.clone() }), [FORWARD_TIMED_OUT]);
+        assert_eq!(timed_out(Fate { is_discarded: true, ..write.clone() }), [TRUNCATED_AND_COMMITTED, TIMED_OUT]);
+        assert_eq!(timed_out(Fate { is_discarded: true, is_committed: false, ..write }), [DISCARDED]);
+    }
+
+    #[test]
+    fn a_milestone_counts_only_while_the_request_is_in_flight() {
+        let raised = |seen| vec![committed(Does::RaiseLevel(Level::NEWEST), seen)];
+        assert_eq!(outcomes(StatusCode::OK, raised(SECOND)), [LEVEL[Class::Write as usize]]);
+        assert!(outcomes(StatusCode::OK, raised(3 * SECOND)).is_empty());
+        assert!(outcomes(StatusCode::SERVICE_UNAVAILABLE, raised(SECOND)).is_empty());
     }
 }

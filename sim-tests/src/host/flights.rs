@@ -255,7 +255,8 @@ impl Flights {
     pub fn stalls(&self, node: u64) -> bool {
         let is_stalled = |flight: &Arc<Flight>| {
             let state = flight.state();
-            flight.node == node && state.progress.has_arrived && !state.held_by.is_empty()
+            let is_served = state.progress.has_arrived && state.progress.ended.is_none();
+            flight.node == node && is_served && !state.held_by.is_empty()
         };
         self.lock().aimed.values().flatten().any(is_stalled)
     }

@@ -1,6 +1,6 @@
 //! Counts the calls at which faults can start, and triggers these faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -30,8 +30,9 @@ struct Inner {
     leader: Option<u64>,
     /// The faults that wait for a kind of operation.
     aimed: Vec<(String, oneshot::Sender<()>)>,
-    /// Each node that has replaced a store, as after a snapshot, with the time.
-    swaps: Vec<(u64, Duration)>,
+    /// The nodes that have received a part of a snapshot since they last replaced a store.
+    receiving: BTreeSet<u64>,
+    installs: Vec<(u64, Duration)>,
 }
 
 struct Armed {
@@ -117,8 +118,10 @@ impl Points {
     /// The same for a point that a request may have reached.
     pub fn reach_with(&self, node: u64, point: Point, flight: Option<&Arc<Flight>>) {
         let mut inner = self.lock();
-        if point == Point::AfterCurrentSwap {
-            inner.swaps.push((node, elapsed()));
+        if point == Point::SnapshotChunkReceived {
+            inner.receiving.insert(node);
+        } else if point == Point::AfterCurrentSwap && inner.receiving.remove(&node) {
+            inner.installs.push((node, elapsed()));
         }
         *inner.reached.entry((node, point)).or_default() += 1;
         if inner.armed.is_empty() {
@@ -149,9 +152,9 @@ impl Points {
         }
     }
 
-    /// Each node that has replaced a store, as after a snapshot, with the time.
-    pub fn swaps(&self) -> Vec<(u64, Duration)> {
-        self.lock().swaps.clone()
+    /// Each node that has installed the snapshot of another one, with the time.
+    pub fn installs(&self) -> Vec<(u64, Duration)> {
+        self.lock().installs.clone()
     }
 
     /// The number of times a node has reached a point.

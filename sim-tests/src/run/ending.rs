@@ -69,7 +69,8 @@ impl Course {
             flights: cluster.world().flights.all(),
             fates: self.laws.fates(&ending.heads),
             births: ending.registry.ids().filter_map(|group| ending.registry.birth(group)).collect(),
-            installs: cluster.world().points.swaps(),
+            installs: cluster.world().points.installs(),
+            messages: ending.messages.iter().map(|message| (message.revision(), message.at)).collect(),
         };
         observed.outcomes().into_iter().for_each(|name| self.trace.count(name));
     }

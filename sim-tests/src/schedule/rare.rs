@@ -263,12 +263,14 @@ fn add_settings(schedule: &mut Schedule, rare: Rare, rng: &mut StdRng) {
         Rare::DiscardedAndCommitted | Rare::Held { until: Milestone::Snapshot, .. } => {
             knobs.log_entries_kept = 0;
             knobs.snapshot_log_bytes = 2 << 10;
-            make_frequent(schedule, "set");
         }
         Rare::Held { until: Milestone::Floor, .. } => {
             knobs.history = History { retention_ms: 1_000, bytes: *pick(rng, &[1 << 10, 4 << 10]) };
             knobs.limits.insert("node::retention::CHECK_INTERVAL".to_owned(), 200);
-            make_frequent(schedule, "set");
+            if schedule.workload.has_reviews() {
+                // A hook then lags behind the floor too.
+                schedule.workload.shares.entry(Share::FailingReceiver).or_insert(50);
+            }
         }
         Rare::LostResponse | Rare::Discarded | Rare::Held { .. } => {}
     }

@@ -11,11 +11,13 @@ use rand::RngExt;
 
 use super::Faults;
 use super::milestones::Baseline;
-use crate::cluster::leaders::{claims, head, voters};
+use crate::clients::Plain;
+use crate::cluster::ADMIN_KEY;
+use crate::cluster::leaders::{claims, group_now, head, voters};
 use crate::host::flights::Flight;
-use crate::host::net::{Disturbance, Effect, Frames, Place};
+use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Frames, Place};
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::{At, Fault, Milestone, Point, Rare, When};
+use crate::schedule::{At, Fault, Milestone, Rare, When};
 use crate::seed::stream;
 use crate::world::Stop;
 
@@ -26,8 +28,13 @@ const GRACE: Duration = Duration::from_secs(1);
 const SENT_WITHIN: Duration = Duration::from_millis(20);
 /// A fault acts up to this long after an event, which some nodes learn later than others.
 const LATE_MS_MAX: u64 = 100;
-
-const CUT: Effect = Effect::Cut { holds: false };
+/// The time in which followers have synced an entry and have responded.
+const ACKNOWLEDGED_WITHIN: Duration = Duration::from_millis(100);
+/// The client that fills the log and the history, and the size of its values.
+const FILLER: Place = FIRST_CLIENT + 950;
+const FILLER_BYTES: usize = 2_500;
+/// Its pause after each write, and its timeout.
+const FILLER_PAUSE: Duration = Duration::from_millis(100);
 
 /// A running fault.
 struct Script {
@@ -90,6 +97,26 @@ impl Script {
         true
     }
 
+    /// Writes large values to a group until a condition holds. Most clients wait for the node that has the fault, and
+    /// would take too long to cause a snapshot or to move the floor.
+    async fn fills_until(&self, group: GroupId, holds: impl Fn() -> bool) {
+        let cluster = &self.faults.0.cluster;
+        let namespace = self.namespace().filter(|_| group != GroupId::MAIN).unwrap_or("probe");
+        while !holds() && elapsed() < self.deadline {
+            if let Some((_, leader)) = claims(cluster, group) {
+                let value = format!("{}|{}", elapsed().as_nanos(), "f".repeat(FILLER_BYTES));
+                let write = Plain::set(&format!("{namespace}/-/filler"), &value).within(FILLER_PAUSE);
+                write.send(cluster, FILLER, leader, ADMIN_KEY).await;
+            }
+            sleep(FILLER_PAUSE).await;
+        }
+    }
+
+    /// The namespace of the operation of the request.
+    fn namespace(&self) -> Option<&str> {
+        self.flight.operation.as_ref().map(|operation| operation.namespace.as_str())
+    }
+
     async fn lingers(&self) {
         let mut rng = stream(self.faults.0.seed, &format!("fault/{}", self.id));
         sleep(Duration::from_millis(rng.random_range(0..LATE_MS_MAX))).await;
@@ -108,9 +135,10 @@ impl Script {
         self.faults.disturb(self.id, Disturbance { from: places(from), to: places(to), effect });
     }
 
+    /// Nodes can still connect, so they reach each other as soon as the partition ends.
     fn partition(&self, these: &[Place], those: &[Place]) {
-        self.disturb(these, those, CUT);
-        self.disturb(those, these, CUT);
+        self.disturb(these, those, Effect::Loses(Frames::Requests));
+        self.disturb(those, these, Effect::Loses(Frames::Requests));
     }
 
     /// The entry at which the fault has started.
@@ -134,13 +162,26 @@ impl Script {
         self.then(|script| async move { script.until_response().await });
     }
 
+    /// The followers get the entry, and the leader does not learn that.
+    fn loses_acknowledgments(&self) {
+        self.disturb(&self.others(&[self.there]), &[self.there], Effect::Cut { holds: false });
+    }
+
+    /// Follows [`loses_acknowledgments`](Self::loses_acknowledgments), so that the followers elect another leader.
+    async fn isolates_leader(&self) {
+        let others = self.others(&[self.there]);
+        sleep(SENT_WITHIN).await;
+        self.partition(&[self.there], &others);
+        sleep(ACKNOWLEDGED_WITHIN).await;
+        self.faults.calm(self.id);
+        self.partition(&[self.there], &others);
+    }
+
     fn loses_leaders(self) {
         let entry = self.entry();
-        let first = self.there;
-        self.disturb(&self.others(&[first]), &[first], CUT);
+        self.loses_acknowledgments();
         self.then(move |script| async move {
-            sleep(SENT_WITHIN).await;
-            script.partition(&[first], &script.others(&[first]));
+            script.isolates_leader().await;
             let next = || script.leader_after(entry.group(), entry.term.0);
             script.until(|| next().is_some()).await;
             let Some((_, second)) = next() else { return };
@@ -157,7 +198,7 @@ impl Script {
 
     fn discards(self) {
         let entry = self.entry();
-        self.disturb(&[self.there], &self.others(&[self.there]), CUT);
+        self.disturb(&[self.there], &self.others(&[self.there]), Effect::Loses(Frames::Requests));
         self.then(move |script| async move {
             script.until(|| head(&script.faults.0.cluster, entry.group()).term > entry.term).await;
             script.faults.calm(script.id);
@@ -173,9 +214,9 @@ impl Script {
         match followers.first() {
             Some(keeper) if followers.len() >= 4 => self.truncates_and_commits(entry, *keeper),
             _ => {
-                self.disturb(&self.others(&[leader]), &[leader], CUT);
+                self.loses_acknowledgments();
                 self.then(move |script| async move {
-                    sleep(SENT_WITHIN).await;
+                    script.isolates_leader().await;
                     script.sends_snapshot(leader, entry.group()).await;
                     script.until_response().await;
                 });
@@ -203,11 +244,11 @@ impl Script {
     /// Cuts a node off until the leader of a group has purged the entries that it needs. Then waits for its install.
     async fn sends_snapshot(&self, node: u64, group: GroupId) {
         let cluster = &self.faults.0.cluster;
-        let installs = || cluster.world().points.count(node, Point::AfterCurrentSwap);
+        let installs = || cluster.world().points.installs().iter().filter(|(own, _)| *own == node).count();
         let before = installs();
         self.partition(&[node], &self.others(&[node]));
         let baseline = Baseline::of(cluster);
-        self.until(|| baseline.is_purged(cluster, group, node)).await;
+        self.fills_until(group, || baseline.is_purged(cluster, group, node)).await;
         self.faults.calm(self.id);
         self.until(|| installs() > before).await;
     }
@@ -230,11 +271,15 @@ impl Script {
     fn lets_pass(self, milestone: Milestone) {
         self.then(move |script| async move {
             let cluster = &script.faults.0.cluster;
+            let baseline = Baseline::of(cluster);
+            let has_passed = || baseline.has_passed(cluster, milestone);
             if milestone == Milestone::Snapshot {
                 script.sends_snapshot(script.flight.node, GroupId::MAIN).await;
+            } else if milestone == Milestone::Floor {
+                let group = script.namespace().map_or(GroupId::MAIN, |namespace| group_now(cluster, namespace));
+                script.fills_until(group, has_passed).await;
             } else {
-                let baseline = Baseline::of(cluster);
-                script.until(|| baseline.has_passed(cluster, milestone)).await;
+                script.until(has_passed).await;
             }
             script.lingers().await;
         });
