@@ -10,7 +10,9 @@ use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{At, Fault, FollowerWrites, GroupChange, History, NAMESPACES, Point, Schedule, Share, What, When, Who};
+use super::{
+    At, Fault, FollowerWrites, GroupChange, History, NAMESPACES, Point, Schedule, Share, What, When, Who, Workload,
+};
 use crate::workload::{Draw, Memory, PLAN};
 
 /// A fault ends with its outcome, and after this time without it. A request times out after 5 s.
@@ -233,7 +235,8 @@ fn aim_at_any_class(schedule: &mut Schedule, at: &mut At, until: Milestone, rng:
 
 /// Chooses one of the kinds of writes, or of the others, whatever its weight.
 fn frequent_kind(schedule: &mut Schedule, is_write: bool, rng: &mut StdRng) -> Option<String> {
-    let workload = &schedule.workload;
+    // Options do not change the method, and a token needs the clock of a run.
+    let workload = &Workload { shares: Default::default(), ..schedule.workload.clone() };
     let mut kinds = Vec::from_iter(workload.mix.keys().cloned());
     kinds.retain(|kind| {
         let name = (NAMESPACES[0].to_owned(), "k".to_owned());
