@@ -55,7 +55,9 @@ fn check_gauges(seen: &Observation, samples: &Value) -> Result<(), String> {
     let [committed, applied] = [seen.committed, seen.applied].map(|id| id.map_or(0, |id| id.index.0 + 1));
     let expected = json!({
         "confman_starting": 0,
-        "confman_raft_is_leader": u64::from(seen.leads),
+        // A leader that is cut off keeps its role, and knows no leader that responds.
+        "confman_raft_is_leader": u64::from(seen.leads && seen.leader.is_some()),
+        "confman_raft_has_leader": u64::from(seen.leader.is_some()),
         "confman_raft_applied_entries": applied,
         "confman_raft_committed_entries": committed,
         "confman_raft_apply_lag_entries": committed.saturating_sub(applied),

@@ -25,7 +25,9 @@ pub(super) fn check(served: &Served<'_>) -> Result<(), String> {
         Some(_) => decompressed(served.response.body()),
         None => served.response.body().clone(),
     };
-    let is_confidential = CONFIDENTIAL.iter().any(|start| served.path().starts_with(start));
+    // The result of a test has nothing of its hook.
+    let is_confidential =
+        CONFIDENTIAL.iter().any(|start| served.path().starts_with(start)) && !served.path().ends_with("/test");
     let has_secret = memmem::find(&body, plain_text::MARK.as_bytes()).is_some() || plain_text::has_key_string(&body);
     if has_secret || (is_confidential && served.response.status().is_success() && !body.is_empty()) {
         return Err("it has a secret or a credential, so its Cache-Control must be no-store".to_owned());
