@@ -73,10 +73,7 @@ pub enum Does {
         request: String,
     },
     /// Erases the copies that splits have left of an entry of another group.
-    EraseCopies {
-        name: Name,
-        request: String,
-    },
+    EraseCopies(Name),
     /// Creates or rotates the keys of secrets, for this request.
     Keyring(String),
     /// Begins a split, unless it is refused.
@@ -186,9 +183,7 @@ impl Logs {
 
     /// Whether a group has erased its copies of an entry at any time.
     pub(super) fn erases_copies(&self, group: GroupId, name: &Name) -> bool {
-        self.entries[&group]
-            .iter()
-            .any(|(_, logged)| matches!(&logged.does, Does::EraseCopies { name: of, .. } if of == name))
+        self.entries[&group].iter().any(|(_, logged)| matches!(&logged.does, Does::EraseCopies(of) if of == name))
     }
 
     /// The lineage of a group up to an index.

@@ -32,6 +32,8 @@ pub struct Executions {
     effects: Lookup<String, LogId>,
     of_operations: Lookup<String, LogId>,
     pub level_raised: Option<LogId>,
+    /// The entries of group 0 after which a split is in progress, each with the time at which it was first on a disk.
+    pub splitting: Vec<(LogId, Duration)>,
     /// See [`Model::fired`].
     pub fired: Vec<(LogId, WallTime)>,
     /// What leaders have decided about rollouts, each with the time of the run.
@@ -171,10 +173,6 @@ impl Model {
                     Does::Members(new) if *group == GroupId::MAIN => {
                         members.change(&mut replay.state, stamp(""), new).map_err(|what| (None, what))?;
                     }
-                    Does::EraseCopies { request, .. } if *group == GroupId::MAIN && replay.splits.is_copying() => {
-                        let refusal = (*at, Expected::problem(409, "group-conflict"));
-                        replay.executions.responses.entry(request.clone()).or_default().push(refusal);
-                    }
                     Does::Prepare { take, request } if !splits::is_cleaning(&logs, audited, *at, request) => {
                         replay.splits.prepare(take, &replay.state, *at);
                     }
@@ -183,8 +181,11 @@ impl Model {
                     Does::Trim(floor) if *group != GroupId::MAIN || !replay.splits.is_copying() => {
                         logs.trim(*at, logged.seen, *floor);
                     }
-                    Does::Nothing | Does::Members(_) | Does::Keyring(_) | Does::EraseCopies { .. } => {}
+                    Does::Nothing | Does::Members(_) | Does::Keyring(_) | Does::EraseCopies(_) => {}
                     Does::Trim(_) | Does::Prepare { .. } | Does::Sweep => {}
+                }
+                if *group == GroupId::MAIN && replay.splits.is_copying() {
+                    replay.executions.splitting.push((*at, logged.seen));
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });

@@ -85,9 +85,7 @@ pub fn logged(payload: &[u8]) -> Logged {
             Does::Roll { change: id, step, request: request_id.to_string() }
         }
         Op::DeliveredMany(_) | Op::SealHook { .. } => Does::Nothing,
-        Op::EraseCopies { namespace, key } => {
-            Does::EraseCopies { name: name(&namespace, &key), request: request_id.to_string() }
-        }
+        Op::EraseCopies { namespace, key } => Does::EraseCopies(name(&namespace, &key)),
         Op::Trim { floor } => Does::Trim(floor.index.0),
         Op::RaiseLevel { level, .. } => Does::RaiseLevel(level),
         Op::Group(op) => match *op {

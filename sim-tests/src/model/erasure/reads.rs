@@ -149,6 +149,12 @@ impl Reading<'_> {
 }
 
 impl Model {
+    /// Whether group 0 was being split at some time of a request. It then refuses an erasure in any group.
+    pub(in crate::model) fn may_meet_a_split(&self, exchange: &Exchange) -> bool {
+        let least = self.shown.before(None, exchange.began).find(|version| version.group() == GroupId::MAIN);
+        self.executions.splitting.iter().any(|(at, seen)| Some(*at) >= least && *seen <= exchange.ended())
+    }
+
     /// Whether a value in one of these states was erased before a response. Such a read of Spring or Consul fails.
     pub(in crate::model) fn has_erased_value<'a>(
         &self,

@@ -161,6 +161,7 @@ impl Model {
                 }
                 states.iter().any(|cut| is_found(cut) == (status == 200))
             }
+            (Write::Erase(_), 409) => told.slug() == "group-conflict" && self.may_meet_a_split(exchange),
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
             (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
                 self.secrets.refusals(&exchange.request).is_empty() && self.check_rotation(exchange, told).is_ok()
