@@ -96,7 +96,15 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
                 Ok(response) if server.is_alive() => {
                     if let Some(response) = &response {
                         let (world, schedule) = (own.world(), own.schedule());
-                        let served = Served { request: &request, response, began, process: &server, world, schedule };
+                        let served = Served {
+                            request: &request,
+                            response,
+                            began,
+                            process: &server,
+                            is_stopping: cluster.is_stopping(node),
+                            world,
+                            schedule,
+                        };
                         own.history().laws().response(&served, event);
                     }
                     if let Some((number, response)) = number.zip(response.as_ref()) {

@@ -441,6 +441,11 @@ impl Cluster {
         self.serving().get(&node).filter(|(process, _)| process.is_alive()).cloned()
     }
 
+    /// Whether a node is within [`end`](Self::end).
+    pub fn is_stopping(&self, node: u64) -> bool {
+        self.ending().contains(&node)
+    }
+
     /// Stops a node gracefully, as in a restart by an operator. If it takes too long, its process is killed.
     pub async fn end(&self, node: u64) {
         if let Some((process, serving)) = self.node(node) {

@@ -26,6 +26,8 @@ pub struct Served<'a> {
     /// When the node received the request.
     pub began: Duration,
     pub process: &'a Incarnation,
+    /// Whether the node has been asked to stop.
+    pub is_stopping: bool,
     pub world: &'a World,
     pub schedule: &'a Schedule,
 }

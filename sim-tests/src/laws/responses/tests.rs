@@ -69,6 +69,7 @@ impl Case {
                 response: &response,
                 began,
                 process: &process,
+                is_stopping: false,
                 world: &world,
                 schedule: &schedule,
             };

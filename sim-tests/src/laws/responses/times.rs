@@ -22,7 +22,7 @@ pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let clock_error = served.world.clock(served.process.node).largest_drift();
     let duration = |name| served.parameter(name).and_then(|text| humantime::parse_duration(text).ok());
     let wait = duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
-    if has_nothing_new(served) && took + clock_error + PRECISION < wait {
+    if has_nothing_new(served) && !served.is_stopping && took + clock_error + PRECISION < wait {
         return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
     }
 
