@@ -33,6 +33,7 @@ pub(super) async fn run(duties: Duties, wal: Wal) {
             Ok(()) => {
                 done = Some(erasure);
                 drop(small_file::replace(&*host.files, &path, FORMAT, &erasure).await);
+                drop(host.files.sync_dir("").await);
                 tracing::info!(%group, %erasure, "the files of this node no longer have the erased values");
             }
             Err(why) => tracing::warn!(%group, %erasure, why, "the files of this node still have erased values"),
