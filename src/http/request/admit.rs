@@ -182,6 +182,8 @@ pub(crate) async fn serve(
     };
     if let Some(ticket) = ticket {
         caller = Some(tickets::take(state, ticket).await?);
+        // The leader would refuse the ticket, which is now used.
+        asked.redirect = false;
     }
     let visitor = parts.extensions.remove();
     let (method, headers) = (parts.method, Arc::new(parts.headers));

@@ -195,6 +195,7 @@ async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Res
     };
     let mut body = br#"{"events":["#.to_vec();
     let (begin, mut withheld) = (body.len(), BTreeSet::new());
+    let mut position = watcher.position();
     while let Some(message) = next {
         if body.len() > begin && !message.events.is_empty() {
             body.push(b',');
@@ -202,9 +203,14 @@ async fn page(state: &HttpState, watch: ReadAnswer<Feed>, wait: Duration) -> Res
         message.events.iter().for_each(|piece| body.extend_from_slice(piece));
         withheld.extend(message.withheld);
         let has_room = body.len() < PAGE_ITEMS_BYTES.get() && withheld.len() < PAGE_ITEMS_MAX;
-        next = if has_room { watcher.next_ready().await? } else { None };
+        let ready = if has_room { watcher.next_ready().await } else { Ok(None) };
+        next = match ready {
+            // A client continues after the erased value, so it must first get the changes before it.
+            Err(ReadError::Erased { .. }) => break,
+            found => found?,
+        };
+        position = watcher.position();
     }
-    let position = watcher.position();
     body.extend(format!(r#"],"next":"{position}"{}}}"#, withheld_member(&Vec::from_iter(withheld))).into_bytes());
     let mut response = shape::empty(StatusCode::OK, watch.applied.max(position.iter().next()));
     *response.body_mut() = Body::from(body);
