@@ -54,7 +54,11 @@ impl Reading<'_> {
             }
         }
         check_transactions(&self.told.body)?;
-        let families = self.families(wish);
+        let has_list = warnings_of(&self.told.body, "unknown-heirs").next().is_none();
+        if !has_list && !self.logs.has_groups() {
+            return Err("it cannot lack a Raft group, because there is only one".to_owned());
+        }
+        let families = self.families(wish, has_list);
         let checks = families.iter().map(|family| self.check_steps(wish, family, then.as_ref()));
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
@@ -78,17 +82,12 @@ impl Reading<'_> {
     fn check_steps(&self, wish: &Wish, family: &Family, then: Option<&Cut>) -> Result<(), String> {
         let plan = &self.told.body;
         let snapshots = Snapshots::new(self, wish, family, then);
-        let is_listed = warnings_of(plan, "unknown-heirs").next().is_none();
-        if !is_listed && !self.logs.has_groups() {
-            return Err("it cannot lack a Raft group, because there is only one".to_owned());
-        }
-        let knows_descendants = is_listed && snapshots.are_readable();
         let keys = snapshots.keys();
         self.check_names(wish, family, &keys)?;
 
         let choices = Vec::from_iter(keys.into_iter().map(|key| (key, snapshots.choices(key))));
         let mut unchanged = 0..=0;
-        let mut certain = Vec::new();
+        let mut of_keys = Vec::new();
         for (key, choices) in &choices {
             let outcomes = choices.states().map(|state| {
                 let decision = wish.decide(key, &state, self.caller);
@@ -97,7 +96,7 @@ impl Reading<'_> {
             let mut fitting = Vec::new();
             let mut difference = String::new();
             for outcome in outcomes {
-                match outcome.check(plan, knows_descendants) {
+                match outcome.check(plan) {
                     Ok(()) => fitting.push(outcome),
                     Err(what) => difference = what,
                 }
@@ -109,31 +108,20 @@ impl Reading<'_> {
             let least = unchanged.start() + u64::from(fitting.iter().all(is_unchanged));
             let most = unchanged.end() + u64::from(fitting.iter().any(is_unchanged));
             unchanged = least..=most;
-            if fitting.len() == 1 {
-                certain.append(&mut fitting);
-            }
+            of_keys.push(fitting);
         }
         if !plan["unchanged"].as_u64().is_some_and(|count| unchanged.contains(&count)) {
             return Err(format!("unchanged must be in {unchanged:?}"));
         }
-        // The other warnings need one state of all keys.
-        if knows_descendants && certain.len() == choices.len() {
-            warnings::check(wish, family, &certain, plan)?;
-        }
-        Ok(())
+        warnings::check(wish, family, &of_keys, plan)
     }
 
-    /// Checks that a plan names only keys that exist or are asked for, and only namespaces that the caller may read.
+    /// Checks that a plan names only keys that exist or are asked for, and tells of a parent that it may not read.
     fn check_names(&self, wish: &Wish, family: &Family, keys: &BTreeSet<&str>) -> Result<(), String> {
         let plan = &self.told.body;
         let mut named = ["steps", "problems", "skipped"].into_iter().flat_map(|member| items(&plan[member]));
         if let Some(unknown) = named.find(|item| !keys.contains(text(&item["key"]))) {
             return Err(format!("it must not have {unknown}"));
-        }
-        let may_be_reached = |name: &str| self.caller.reads(name) && family.descendants.iter().any(|it| it == name);
-        let mut reached = items(&plan["steps"]).iter().flat_map(|step| items(&step["reaches"]));
-        if let Some(other) = reached.find(|name| !may_be_reached(text(name))) {
-            return Err(format!("it must not reach {other}"));
         }
         let deletes = items(&plan["steps"]).iter().any(|step| step["deletes"] == true);
         let has_hidden_parent = family.sources[&wish.namespace].iter().any(|source| !self.caller.reads(source));

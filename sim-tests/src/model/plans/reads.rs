@@ -16,7 +16,7 @@ use crate::model::state::{Cut, Id};
 pub struct Family {
     /// The namespaces of the wish and the descendants. Each has itself and its ancestors, as their entries win.
     pub sources: BTreeMap<String, Vec<String>>,
-    /// Those of the namespace to change, in byte order.
+    /// Those of the namespace to change, as far as the plan finds them, in byte order.
     pub descendants: Vec<String>,
 }
 
@@ -67,8 +67,18 @@ impl Reading<'_> {
         self.shown.during(self.state, self.logs, namespace, self.exchange)
     }
 
-    /// Each family that a plan can have found.
-    pub(super) fn families(&self, wish: &Wish) -> Vec<Family> {
+    /// The descendants that a plan finds. It follows only the namespaces that it knows.
+    fn known_descendants(&self, ancestor: &str, cut: &Cut, knows: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
+        let mut all = BTreeSet::new();
+        for child in self.state.namespaces().filter(|it| knows(it) && self.state.parents(it, cut).contains(&ancestor)) {
+            all.insert(child.to_owned());
+            all.extend(self.known_descendants(child, cut, knows));
+        }
+        all
+    }
+
+    /// Each family that a plan can have found. Without the list of namespaces, it knows only those that it must read.
+    pub(super) fn families(&self, wish: &Wish, has_list: bool) -> Vec<Family> {
         let with_sources = |namespace: &str, cut: &Cut| (namespace.to_owned(), self.state.sources(namespace, cut));
         let mut origins = match wish.origin() {
             Some(origin) => Vec::from_iter(self.during(origin).iter().map(|cut| Some(with_sources(origin, cut)))),
@@ -77,14 +87,14 @@ impl Reading<'_> {
         origins.dedup();
         let mut families = Vec::new();
         for cut in self.during(&wish.namespace) {
-            let descendants = self.state.descendants(&wish.namespace, &cut);
-            let changed = descendants.iter().copied().chain([wish.namespace.as_str()]);
-            let sources = Vec::from_iter(changed.map(|namespace| with_sources(namespace, &cut)));
             for origin in &origins {
-                let family = Family {
-                    sources: origin.iter().chain(&sources).cloned().collect(),
-                    descendants: descendants.iter().map(|it| (*it).to_owned()).collect(),
-                };
+                let is_read = |namespace: &str| origin.iter().flat_map(|(_, all)| all).any(|it| it == namespace);
+                let knows = |namespace: &str| self.caller.reads(namespace) && (has_list || is_read(namespace));
+                let descendants = Vec::from_iter(self.known_descendants(&wish.namespace, &cut, &knows));
+                let changed = descendants.iter().chain([&wish.namespace]);
+                let sources = changed.map(|namespace| with_sources(namespace, &cut));
+                let sources = origin.clone().into_iter().chain(sources).collect();
+                let family = Family { sources, descendants };
                 if !families.contains(&family) {
                     families.push(family);
                 }
@@ -102,7 +112,7 @@ impl<'a> Snapshots<'a> {
     }
 
     /// Whether the caller may read all of the namespaces.
-    pub fn are_readable(&self) -> bool {
+    fn are_readable(&self) -> bool {
         self.cuts.keys().all(|namespace| self.reading.caller.reads(namespace))
     }
 

@@ -10,7 +10,7 @@ use super::wishes::{Decision, Wish};
 use crate::model::environments::{is_secret, shown};
 use crate::model::layouts::as_text;
 use crate::model::parse::content;
-use crate::model::pattern::{Variables, any};
+use crate::model::pattern::Variables;
 use crate::model::request::Content;
 use crate::model::state::text;
 use crate::model::writes::written;
@@ -50,10 +50,10 @@ impl<'a> Outcome<'a> {
         })
     }
 
-    /// Checks all that a plan has about the key. `knows_descendants` tells whether it could read them all.
-    pub fn check(&self, plan: &Value, knows_descendants: bool) -> Result<(), String> {
+    /// Checks all that a plan has about the key.
+    pub fn check(&self, plan: &Value) -> Result<(), String> {
         let expected = json!({
-            "steps": Vec::from_iter(self.has_step().then(|| self.step(knows_descendants))),
+            "steps": Vec::from_iter(self.has_step().then(|| self.step())),
             "operations": Vec::from_iter(self.has_step().then(|| json!({ "stores": self.stored }))),
             "comparisons": Vec::from_iter(self.has_step().then(|| self.comparison())),
             "problems": if let Decision::Problem(kind) = self.decision { vec![kind] } else { Vec::new() },
@@ -106,7 +106,7 @@ impl<'a> Outcome<'a> {
         json!({ "namespace": self.wish.namespace, "key": self.key, "revision": revision })
     }
 
-    fn step(&self, knows_descendants: bool) -> Value {
+    fn step(&self) -> Value {
         let namespace = self.wish.namespace.as_str();
         let before = self.before.effective(namespace).map(|entry| shown(entry, namespace, true));
         let after = self.after(namespace).map(|entry| shown(entry, namespace, true));
@@ -123,7 +123,7 @@ impl<'a> Outcome<'a> {
             entry.is_some_and(|entry| entry["namespace"] == namespace)
         };
         let reached = Vec::from_iter(self.before.family.descendants.iter().filter(inherits));
-        let reaches = if knows_descendants { json!(Some(reached).filter(|all| !all.is_empty())) } else { any() };
+        let reaches = Some(reached).filter(|all| !all.is_empty());
         json!({
             "namespace": namespace, "key": self.key, "change": change, "deletes": self.stored.is_none(),
             "before": before, "after": after, "reaches": reaches, "line": self.wish.line(self.key),

@@ -8,12 +8,70 @@ use super::reads::Family;
 use super::steps::Outcome;
 use super::wishes::{Decision, Wish};
 use super::{items, warnings_of};
+use crate::model::environments::is_secret;
 use crate::model::layouts::variable;
 use crate::model::references::{Entries, Resolver};
 use crate::model::state::text;
 
-/// Checks `broken-reference` and `variable-clash`. `outcomes` has each key of the family.
-pub fn check(wish: &Wish, family: &Family, outcomes: &[Outcome<'_>], plan: &Value) -> Result<(), String> {
+/// The number of combinations of outcomes that are tried. Few keys change during one request.
+const COMBINATIONS_MAX: usize = 4_096;
+
+/// Checks `broken-reference` and `variable-clash`. `of_keys` has the outcomes that fit each key of the family, and some
+/// combination of them must explain the warnings.
+pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
+    let relevant = relevant(family, of_keys);
+    let count = relevant.iter().fold(1, |count, outcomes| COMBINATIONS_MAX.min(count * outcomes.len()));
+    let combination = |mut number: usize| {
+        let mut chosen = Vec::new();
+        for outcomes in &relevant {
+            chosen.push(outcomes[number % outcomes.len()]);
+            number /= outcomes.len();
+        }
+        chosen
+    };
+    if (0..count).any(|number| check_combination(wish, family, &combination(number), plan).is_ok()) {
+        return Ok(());
+    }
+    check_combination(wish, family, &combination(0), plan)
+}
+
+/// The outcomes of the keys that have references, are referred to, or share a variable. Of those that differ in nothing
+/// that matters here, it keeps one.
+fn relevant<'a>(family: &Family, of_keys: &'a [Vec<Outcome<'a>>]) -> Vec<Vec<&'a Outcome<'a>>> {
+    let mut linked = BTreeSet::new();
+    let mut variables = BTreeMap::<String, BTreeSet<&str>>::new();
+    for outcome in of_keys.iter().flatten() {
+        variables.entry(variable(outcome.key)).or_default().insert(outcome.key);
+        for entry in sides(family, outcome).flatten() {
+            let referred = text(&entry["value"]).split("${").skip(1).filter_map(|rest| rest.split('}').next());
+            linked.extend(referred.flat_map(|key| [key, outcome.key]));
+        }
+    }
+    linked.extend(variables.into_values().filter(|keys| keys.len() > 1).flatten());
+
+    let essence = |outcome: &&'a Outcome<'a>| {
+        let of_entry = |entry: &'a Value| (references_of(entry), is_secret(entry), text(&entry["namespace"]));
+        Vec::from_iter(sides(family, outcome).map(|entry| entry.map(of_entry)))
+    };
+    let distinct = |outcomes: &'a Vec<Outcome<'a>>| {
+        let mut seen = BTreeSet::new();
+        Vec::from_iter(outcomes.iter().filter(|outcome| seen.insert(essence(outcome))))
+    };
+    of_keys.iter().filter(|outcomes| linked.contains(outcomes[0].key)).map(distinct).collect()
+}
+
+/// The effective entries of a key in all namespaces, before and after the plan.
+fn sides<'a>(family: &Family, outcome: &'a Outcome<'_>) -> impl Iterator<Item = Option<&'a Value>> {
+    family.sources.keys().flat_map(move |namespace| [outcome.before.effective(namespace), outcome.after(namespace)])
+}
+
+/// The text of an entry, if a plan sees references in it. It sees none in a secret.
+fn references_of(entry: &Value) -> Option<&str> {
+    let value = text(&entry["value"]);
+    (entry["type"] == "string" && !is_secret(entry) && value.contains("${")).then_some(value)
+}
+
+fn check_combination(wish: &Wish, family: &Family, outcomes: &[&Outcome<'_>], plan: &Value) -> Result<(), String> {
     let mut broken = BTreeSet::new();
     let mut clashing = BTreeSet::new();
     for namespace in family.descendants.iter().chain([&wish.namespace]) {
@@ -31,16 +89,15 @@ pub fn check(wish: &Wish, family: &Family, outcomes: &[Outcome<'_>], plan: &Valu
     Ok(())
 }
 
-fn before<'a>(outcomes: &'a [Outcome<'_>], namespace: &str) -> Entries<'a> {
+fn before<'a>(outcomes: &[&'a Outcome<'_>], namespace: &str) -> Entries<'a> {
     outcomes.iter().filter_map(|it| Some((it.key, it.before.effective(namespace)?))).collect()
 }
 
-/// The keys whose references resolve before the plan, and not after it. A plan does not see those in secrets.
-fn broken_references<'a>(wish: &Wish, namespace: &str, outcomes: &[Outcome<'a>], after: &Entries<'_>) -> Vec<&'a str> {
+/// The keys whose references resolve before the plan, and not after it.
+fn broken_references<'a>(wish: &Wish, namespace: &str, outcomes: &[&Outcome<'a>], after: &Entries<'_>) -> Vec<&'a str> {
     let resolves_in = |place: &str, outcome: &Outcome<'_>| {
         let Some(old) = outcome.before.effective(place) else { return false };
-        let has_references = old["type"] == "string" && old["secret"] != true && text(&old["value"]).contains("${");
-        has_references && !Resolver::new(before(outcomes, place), None).resolve(old).is_broken
+        references_of(old).is_some() && !Resolver::new(before(outcomes, place), None).resolve(old).is_broken
     };
     let mut resolver = Resolver::new(after.clone(), None);
     let mut broken = Vec::new();
