@@ -3,11 +3,12 @@
 use confman::base::LogId;
 use serde_json::{Map, Value, json};
 
+use super::environments::is_secret;
 use super::erasure::Erased;
 use super::layouts::{self, flatten, unquoted};
 use super::pattern::Variables;
-use super::request::Spring;
-use super::state::{Cut, text};
+use super::request::{Role, Spring};
+use super::state::{Cut, Id, revision, text};
 use super::{Model, files};
 use crate::history::{Answered, Exchange, versions};
 
@@ -50,7 +51,13 @@ impl Model {
         let is_one_group = logs.owner(&spring.named[0].0) == logs.owner(&spring.named[1].0);
         let pairs = inner.iter().flat_map(|one| outer.iter().map(move |other| [one, other]));
         let mut pairs = pairs.filter(|[one, other]| !is_one_group || one.0 == other.0);
-        let has_secret = |sources: &Sources<'_>| sources.iter().flat_map(|(_, all)| all).any(|it| !caller.may_see(it));
+        // For each entry whose secrets the caller may not read: whether it can read as one, or as a plain value.
+        let guarded = |sources: &Sources<'_>| {
+            let entries = sources.iter().flat_map(|(_, all)| all);
+            let entries = entries.filter(|entry| !caller.has(Role::Secrets, Some(text(&entry["namespace"]))));
+            Vec::from_iter(entries.map(|entry| self.secrecies(entry, exchange)))
+        };
+        let may_have_secret = |cuts| guarded(&self.sources_of(spring, cuts)).iter().any(|it| it.contains(&true));
         let may_be_gone = || {
             let mut named = spring.named.iter().zip([&inner, &outer]);
             named.any(|((namespace, _), states)| self.may_lack_one_of(states, namespace, exchange))
@@ -64,7 +71,7 @@ impl Model {
             (404, "not-found") | (410, "compacted") if erased.iter().any(|it| *it != Erased::No) => return Ok(()),
             (200, _) if erased.iter().min() == Some(&Erased::Yes) => return Err("it needs an erased value".to_owned()),
             (200 | 400, _) => {}
-            (403, "forbidden") if pairs.any(|cuts| has_secret(&self.sources_of(spring, cuts))) => return Ok(()),
+            (403, "forbidden") if pairs.any(may_have_secret) => return Ok(()),
             (404, "not-found") if !spring.label.is_empty() && may_be_gone() => return Ok(()),
             // It reads in several steps, between which the floor can pass the state that was current.
             (410, "compacted") if spring.label.is_empty() && may_be_gone() => return Ok(()),
@@ -73,7 +80,7 @@ impl Model {
         let found = found(&spring.format, told)?;
         let check = |cuts: [&Cut; 2]| {
             let sources = self.sources_of(spring, cuts);
-            if has_secret(&sources) {
+            if guarded(&sources).iter().any(|it| !it.contains(&false)) {
                 return Err("it must be refused, because it has a secret".to_owned());
             }
             match (rendered(&spring.format, &sources, exchange.request.resolves), &found) {
@@ -90,6 +97,19 @@ impl Model {
         let mut all = pairs.map(check);
         let first = all.next().ok_or("it must be refused, because its label is not in the history")?;
         first.or_else(|what| all.find(Result::is_ok).unwrap_or(Err(what)))
+    }
+
+    /// Whether a revision of an entry reads as a secret, in each state that the node can have had during a request. An old
+    /// plain value does while its entry is a secret.
+    fn secrecies(&self, entry: &Value, exchange: &Exchange) -> Vec<bool> {
+        let Model { state, logs, shown, .. } = self;
+        let namespace = text(&entry["namespace"]);
+        let group = logs.owner(namespace);
+        let known = shown.before(exchange.node, exchange.began).chain(revision(entry));
+        let least = known.filter_map(|version| logs.index_in(group, version)).max().unwrap_or(0);
+        let id = Id::Entry((namespace.to_owned(), text(&entry["key"]).to_owned()));
+        let states = state.states(logs, group, least, exchange.ended());
+        states.iter().map(|cut| is_secret(entry) || state.row(&id, cut).is_some_and(is_secret)).collect()
     }
 
     /// Whether the history can lack the state that a read of a namespace has, which is one of these.
