@@ -142,10 +142,11 @@ table! {
         test: "the_contract_is_what_the_stories_say",
     }
 
-    // Responses after more than 50 ms whose wait the law of waiting does not limit.
+    // Waits that the law of waiting would find too long, or does not limit.
     WaitAcrossSplit {
         gap: Responses,
-        reason: "After a split, a request begins again in a group that may not have started.",
+        reason: "A split restarts the requests in flight. A late response is accepted also if no election of the new \
+                 group explains it.",
         file: "tests/black_box/groups/load.rs",
         test: "groups_are_split_and_moved_under_load_while_leaders_are_killed",
     }
@@ -157,8 +158,8 @@ table! {
     }
     WaitAfterClients {
         gap: Responses,
-        reason: "The checks after the faults disturb the cluster in ways that are not recorded. They have their own \
-                 limits.",
+        reason: "Scenes disturb the cluster in ways that are not recorded, and have their own limits. From the first \
+                 one on, a wait for a leader may be longer.",
         file: "tests/black_box/rolling.rs",
         test: "a_rolling_restart_fails_no_write",
     }

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use confman::base::LogId;
 use serde_json::Value;
 
+use super::Expected;
 use super::access::Caller;
 use super::reads::Reading;
 use super::request::{Content, Name, Ops, Role};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
-use super::{Expected, Logs};
 
 /// The maximum number of namespaces in a line from a child to an ancestor.
 const LEVELS_MAX: usize = 8;
@@ -52,22 +52,6 @@ impl State {
     pub fn sources(&self, namespace: &str, cut: &Cut) -> Vec<String> {
         let inherited = self.parents(namespace, cut).into_iter().flat_map(|parent| self.sources(parent, cut));
         [namespace.to_owned()].into_iter().chain(inherited).collect()
-    }
-
-    /// Whether a change of an ancestor has reached a namespace.
-    pub fn has_inherited(&self, heir: &str, change: &Change, logs: &Logs) -> bool {
-        let key = match &change.id {
-            Id::Entry((_, key)) => key,
-            Id::Namespace(_) if change.notes.iter().any(|(member, _)| *member == "detail") => "",
-            _ => return false,
-        };
-        [0, 1].map(|back| logs.cut(change.stamp.at.group(), change.stamp.at.index.0 - back)).iter().all(|cut| {
-            let sources = self.sources(heir, cut);
-            sources
-                .iter()
-                .position(|it| *it == change.namespace)
-                .is_some_and(|n| self.winner(&sources[..n], key, cut).is_none())
-        })
     }
 
     /// The entry that wins.

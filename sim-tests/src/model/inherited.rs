@@ -1,4 +1,4 @@
-//! The events of its ancestors that the effective audit log of a namespace has.
+//! The events of its ancestors that a namespace has in its effective audit log, and for hooks.
 //!
 //! Source: the guide on environments. For events before the floor, the state at the floor decides. If a split has taken
 //! an ancestor of that state away, nothing was inherited.

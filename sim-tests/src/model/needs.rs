@@ -47,6 +47,11 @@ impl Needs {
         self
     }
 
+    /// Whether it needs an entry or the leader of a group.
+    pub fn uses(&self, group: GroupId) -> bool {
+        self.entries.contains_key(&group) || self.leaders.contains(&group)
+    }
+
     fn add(&mut self, group: GroupId, index: u64) {
         let needed = self.entries.entry(group).or_default();
         *needed = index.max(*needed);
@@ -69,9 +74,9 @@ pub(super) fn shown(told: &Answered) -> Vec<LogId> {
 }
 
 impl Model {
-    /// Whether a split is after the first index of group 0, and not after the second.
-    pub fn has_split(&self, after: u64, until: u64) -> bool {
-        self.logs.groups().any(|group| (after + 1..=until).contains(&self.logs.birth(group)))
+    /// The groups whose splits are after the first index of group 0, and not after the second.
+    pub fn splits_between(&self, after: u64, until: u64) -> Vec<GroupId> {
+        self.logs.groups().filter(|group| (after + 1..=until).contains(&self.logs.birth(*group))).collect()
     }
 
     /// What a watch that has begun needs to send a change. Changes from before a split are read from both groups.

@@ -98,17 +98,26 @@ impl Abilities {
         for (wait, needs) in waits {
             let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN) else { continue };
             let Some(last) = applied(wait.until + REPORTS_WITHIN) else { continue };
-            // After a split, a request begins again in a group that may not have started.
-            if model.has_split(known, last) {
-                model.excuses().grant(Exemption::WaitAcrossSplit);
-                continue;
-            }
-            let late =
-                |what| format!("{what}\n  {}: {}\n  node {node} responds: {}", exchange.id, exchange.text, told.status);
-            match self.judge(wait, &needs).map_err(late)? {
-                Some(kind) => judged.push(kind),
-                None if wait.until > self.calm_from => model.excuses().grant(Exemption::WaitAfterClients),
-                None => {}
+            let what = match self.judge(wait, &needs) {
+                Ok(kind) => {
+                    judged.extend(kind);
+                    continue;
+                }
+                Err(what) => what,
+            };
+            let born = model.splits_between(known, last);
+            // After a split, a request begins again in the new group, which must first elect a leader.
+            let is_starting = |group| self.replicas.leader(group, wait.until.saturating_sub(WITHIN_STEPS)).is_none();
+            let waits_for_start = |after: Needs| born.iter().any(|group| after.uses(*group) && is_starting(*group));
+            if !born.is_empty() {
+                if !model.needs(exchange, told, last).is_some_and(waits_for_start) {
+                    model.excuses().grant(Exemption::WaitAcrossSplit);
+                }
+            } else if wait.until > self.calm_from && !self.has_led(wait, &needs) && !needs.leaders.is_empty() {
+                model.excuses().grant(Exemption::WaitAfterClients);
+            } else {
+                let status = told.status;
+                return Err(format!("{what}\n  {}: {}\n  node {node} responds: {status}", exchange.id, exchange.text));
             }
         }
         Ok(judged)
@@ -127,12 +136,17 @@ impl Abilities {
         during.end <= self.calm_from && works(node) && works(other) && knows_it
     }
 
-    /// `None` if the node may have lacked something until it responded.
-    fn judge(&self, wait: Wait, needs: &Needs) -> Result<Option<&'static str>, String> {
-        let has_led = needs.proposed.is_some_and(|entry| {
+    /// Whether the node has proposed the entry of a write, and still leads.
+    fn has_led(&self, wait: Wait, needs: &Needs) -> bool {
+        needs.proposed.is_some_and(|entry| {
             let leader = self.replicas.leader(entry.group(), wait.until);
             leader.is_some_and(|(node, _, leadership)| node == wait.node && leadership.term == entry.term.0)
-        });
+        })
+    }
+
+    /// `None` if the node may have lacked something until it responded.
+    fn judge(&self, wait: Wait, needs: &Needs) -> Result<Option<&'static str>, String> {
+        let has_led = self.has_led(wait, needs);
         let leaders = if has_led { &[][..] } else { &needs.leaders };
         let mut steps = Vec::new();
         for (group, index) in needs.entries.iter().filter(|(group, _)| !leaders.contains(group)) {
@@ -193,7 +207,7 @@ impl Abilities {
         let (leader, of_leader, leadership) = self.replicas.leader(group, wait.until)?;
         let first = of_leader.at(wait.began);
         let is_elected = first.leads.as_ref() == Some(leadership) && first.applied.term.0 == leadership.term;
-        if !is_elected || wait.until > self.calm_from {
+        if !is_elected {
             return None;
         }
         let reached = |node| {

@@ -27,6 +27,7 @@ use crate::history::Exchange;
 use crate::host::receivers::{HOST, Message};
 use crate::lookup::Lookup;
 use crate::model::access::Caller;
+use crate::model::inherited::Inheritance;
 use crate::model::pattern::{any, some_text};
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, text};
@@ -198,8 +199,11 @@ impl Model {
         if !has_action || is_own || hook["effective"] != true {
             return Some(has_action && is_own);
         }
-        let is_known = !logs.has_groups() && logs.floor(GroupId::MAIN, u64::MAX) < change.stamp.at.index.0;
-        is_known.then(|| state.namespaces().any(|heir| is_within(heir, top) && state.has_inherited(heir, change, logs)))
+        let cut = logs.cut(change.stamp.at.group(), change.stamp.at.index.0);
+        let heirs = state.namespaces().filter(|heir| is_within(heir, top));
+        let verdicts =
+            Vec::from_iter(heirs.map(|heir| Inheritance::new(state, logs, heir, &cut, Duration::MAX).has(change)));
+        if verdicts.contains(&Some(true)) { Some(true) } else { (!verdicts.contains(&None)).then_some(false) }
     }
 
     fn lives(&self) -> Vec<Life<'_>> {
