@@ -27,6 +27,7 @@ impl Model {
         related.extend(that_showed_version(own, &others, report));
         related.extend(that_issued_cursor(own, &others));
         related.extend(with_body(own, &others));
+        related.extend(with_same_write(own, &others));
         related.extend(with_wait(own, &others));
         let mut causes: Vec<Cause<'a>> = Vec::new();
         for (other, relation) in related {
@@ -100,14 +101,25 @@ fn with_body<'a>(own: &Exchange, others: &[&'a Exchange]) -> Vec<Related<'a>> {
     related
 }
 
-/// The requests that have waited for the same thing on the same node. Those that ended at the same time come first.
-fn with_wait<'a>(own: &Exchange, others: &[&'a Exchange]) -> Vec<Related<'a>> {
-    let overlaps = |other: &Exchange| match other.response {
+/// Whether a request that began before the end of `own` was still running at its beginning.
+fn overlaps(own: &Exchange, other: &Exchange) -> bool {
+    match other.response {
         Some((ended, _)) => ended >= own.began,
         None => other.began + ABANDONED_WITHIN >= own.began,
-    };
+    }
+}
+
+/// The last equal write that has raced with this one, on any node. It may have been refused, and so be no write of the story.
+fn with_same_write<'a>(own: &Exchange, others: &[&'a Exchange]) -> Option<Related<'a>> {
+    let races =
+        |other: &&Exchange| own.request.op.is_write() && other.request.op == own.request.op && overlaps(own, other);
+    Some((others.iter().copied().rfind(races)?, "the same write at the same time".to_owned()))
+}
+
+/// The requests that have waited for the same thing on the same node. Those that ended at the same time come first.
+fn with_wait<'a>(own: &Exchange, others: &[&'a Exchange]) -> Vec<Related<'a>> {
     let mut related = Vec::new();
-    for other in others.iter().copied().filter(|other| other.node == own.node && overlaps(other)) {
+    for other in others.iter().copied().filter(|other| other.node == own.node && overlaps(own, other)) {
         if let Some(wait) = shared_wait(&own.request, &other.request) {
             related.push((other, format!("waiting for {wait} on this node too")));
         }

@@ -101,6 +101,14 @@ fn a_repeat_has_the_first_request_with_its_idempotency_key() {
 }
 
 #[test]
+fn a_write_has_its_rival_on_another_node() {
+    let mut run = Run::new().asks(2, set("c"), at(7), 503, Value::Null).performs(set("c"), 8);
+    assert!(!run.story("").contains("the same write"));
+    run.exchanges[3].began = run.exchanges[2].began;
+    run.tells("the same write at the same time: /api/v1/config/n/k -> 503 at 1:7 (r2)");
+}
+
+#[test]
 fn a_read_has_the_requests_that_share_its_body_its_cursor_or_its_wait() {
     let page = json!({ "items": [1], "pagination": { "nextCursor": "c" } });
     let first = Run::new().reads("/api/v1/config/n?prefix=k", at(7), page.clone());
