@@ -1,4 +1,4 @@
-//! The laws of the drills, which are in `run/drills/`.
+//! The laws of the drills, the scenes that have a cluster of their own.
 
 /// Source: "Alarms" in the guide on failures, and "Master keys" in the one on deployment.
 pub const SETTINGS: &str = "alarms and secrets follow the settings of the nodes";

@@ -1,4 +1,5 @@
-//! The laws of the log and the snapshots without a node. Their models are in `run/storage/`.
+//! The laws of the log and the snapshots without a node. Their models are in `scenes/log.rs` and
+//! `scenes/snapshots.rs`.
 //!
 //! Source: the documentation of `confman::log`.
 

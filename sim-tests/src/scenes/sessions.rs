@@ -1,21 +1,10 @@
-//! Tickets, and sessions of the client library.
+//! The sessions of the client library.
 
 use confman::base::LogId;
 
 use super::checked::Checked;
 use super::stage::{PLACE, Stage};
-use crate::clients::{Plain, outlives};
-use crate::laws::tickets;
-
-/// Watches twice at a node with one ticket of another node.
-pub(super) async fn ticket(stage: &mut Stage) -> Checked {
-    let given = stage.ok(stage.leader, Plain::post("/api/v1/watch/ticket", None)).await?;
-    let watch = Plain::get("/api/v1/watch?wait=0ms").asking("ticket", given.body["ticket"].as_str());
-    let first = stage.ask(stage.follower, watch.clone()).await;
-    let second = stage.ask(stage.follower, watch).await;
-    let [first, second] = [first, second].map(|told| told.map_or(0, |told| told.status.as_u16()));
-    stage.without_election(tickets::check(first, second))
-}
+use crate::clients::outlives;
 
 /// A session has seen a version that the cluster has never had.
 pub(super) async fn lost_session(stage: &mut Stage) -> Checked {

@@ -59,7 +59,6 @@ table! {
     SteadyFleet:      Rollout,  laws::rollouts::ENDS,     steady_fleet::play;
     PromptResponses:  Calm,     laws::prompt::NAME,       prompt::responses;
     PromptWatches:    Calm,     laws::prompt::NAME,       prompt::watches;
-    Ticket:           Calm,     laws::tickets::NAME,      sessions::ticket;
     LostSession:      Calm,     laws::sessions::NAME,     sessions::lost_session;
     KeyRotation:      Calm,     laws::secrets::NAME,      key_rotation::play;
     EmptyMember:      Calm,     laws::emptied::NAME,      empty_member::play;

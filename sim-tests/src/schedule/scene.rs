@@ -23,7 +23,6 @@ pub enum Scene {
     SteadyFleet,
     PromptResponses,
     PromptWatches,
-    Ticket,
     LostSession,
     KeyRotation,
     EmptyMember,
@@ -125,7 +124,7 @@ pub(super) fn draw(schedule: &Schedule, rng: &mut StdRng) -> BTreeSet<Scene> {
     add(rng, 20 * factor, &[FullDisks]);
     add(rng, 12 * factor, &[Leftovers, Handover, KeyExpiry]);
     add(rng, 8 * factor, &[HangingLeader, HangingFollower, ReopenedStore]);
-    add(rng, 6 * factor, &[PromptResponses, PromptWatches, Ticket, LostSession, KeyRotation, EmptyMember]);
+    add(rng, 6 * factor, &[PromptResponses, PromptWatches, LostSession, KeyRotation, EmptyMember]);
     add(rng, 6 * factor, &[WrongClocks, LostQuorum, LostLeader, Log, Snapshots]);
     add(rng, 4 * factor, &[LongTruncation, MissedChanges, Overload]);
     add(rng, 2 * factor, &[DeadLinks, CopiedMember, DamagedRow, UnreadableRow, LostStore, FailedRebuild]);

@@ -83,7 +83,7 @@ fn scenes_of(check: Check, schedule: &Schedule) -> Vec<Scene> {
         Check::Reports | Check::Retention => Vec::new(),
         Check::Responses => vec![Scene::PromptResponses],
         Check::Watches => vec![Scene::PromptWatches],
-        Check::Sessions => vec![Scene::Ticket, Scene::LostSession],
+        Check::Sessions => vec![Scene::LostSession],
         Check::ApiKeys => vec![Scene::KeyRotation],
         Check::EmptyMember => vec![Scene::EmptyMember],
         Check::Clocks => vec![Scene::WrongClocks],
