@@ -19,6 +19,8 @@ mod project;
 mod reads;
 #[path = "tidy/released.rs"]
 mod released;
+#[path = "tidy/simulator.rs"]
+mod simulator;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -562,6 +564,16 @@ fn protocols_read_with_a_reader() {
 #[test]
 fn only_codecs_and_reexports_import_the_past() {
     assert_none(released::check(&sources()));
+}
+
+#[test]
+fn the_modules_of_the_simulator_import_downward() {
+    assert_none(simulator::check_layers(&sources()));
+}
+
+#[test]
+fn the_manual_names_each_law() {
+    assert_none(simulator::check_promises(&texts()));
 }
 
 #[test]

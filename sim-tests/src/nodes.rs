@@ -26,12 +26,14 @@ use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 
-use crate::cluster::{KeptHistory, Membership, NodeFactory, Observation, Outside, ReadIndex, SimNode};
+use crate::cluster::{NodeFactory, Outside, ReadIndex, SimNode};
+use crate::confidential;
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
 use crate::laws::votes::VoteTap;
 use crate::laws::{plain_text, rollouts, sizes};
+use crate::observation::{KeptHistory, Membership, Observation};
 use crate::runtime::MadRuntime;
 use crate::schedule::{Point, Schedule};
 
@@ -385,7 +387,7 @@ impl FrameTap for Tap {
 
     fn sent(&self, link: u64, from: Place, _to: Place, frame: &Bytes) -> Option<Point> {
         self.frames.sent(link, from, frame);
-        if let exposed @ Err(_) = plain_text::check(from, "a frame", frame) {
+        if let exposed @ Err(_) = confidential::check(from, "a frame", frame) {
             self.votes.laws().judge(crate::runtime::elapsed(), plain_text::NAME, exposed);
         }
         self.check_group_vote(from, frame);

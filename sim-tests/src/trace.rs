@@ -15,12 +15,12 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use crate::coverage::Point;
 use crate::exemptions::{Counts, Exemption};
 use crate::goal::{Detector, Goal, Symptom};
 use crate::host::meter::Cost;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::{cause, elapsed};
+use crate::sometimes::Point;
 
 /// The version of the format of the lines.
 pub const FORMAT: u32 = 2;

@@ -17,7 +17,7 @@ use madsim::runtime::{Handle, NodeHandle};
 use rand::Rng as _;
 use rand::rngs::StdRng;
 
-use crate::coverage;
+use crate::confidential;
 use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::entropy::SimEntropy;
 use crate::host::files::{Disk, DiskSettings, SimFiles, TakenFiles};
@@ -30,10 +30,10 @@ use crate::host::receivers::Inbox;
 use crate::host::spawn::SimSpawn;
 use crate::host::store::{Shelf, SimStores, TakenStores};
 use crate::host::workers::SimWorkers;
-use crate::laws::plain_text;
 use crate::runtime::{cause, elapsed};
 use crate::schedule::Point;
 use crate::seed::stream;
+use crate::sometimes;
 use crate::trace::{Actor, Event, Member, Trace};
 
 /// The separate machine on which a backup is restored.
@@ -257,7 +257,7 @@ impl World {
                 Stop::Crash => {
                     machine.disk.crash();
                     if machine.shelf.crash() > 0 {
-                        self.trace.sometimes(coverage::Point::StoreLostItsMemory);
+                        self.trace.sometimes(sometimes::Point::StoreLostItsMemory);
                     }
                 }
                 Stop::PowerLoss => {
@@ -458,7 +458,7 @@ impl Incarnation {
 
     /// The node puts these bytes into a place outside of its memory.
     pub fn exposes(&self, place: &str, bytes: &[u8]) {
-        self.note_exposure(plain_text::check(self.node, place, bytes));
+        self.note_exposure(confidential::check(self.node, place, bytes));
     }
 
     fn note_exposure(&self, checked: Result<(), String>) {
@@ -471,7 +471,7 @@ impl Incarnation {
     pub fn fatal(&self, reason: &str) {
         let Some(world) = self.world.upgrade().filter(|_| self.is_alive()) else { return };
         self.event("fatal", format_args!("{reason}"));
-        world.trace.sometimes(coverage::Point::StoppedItself);
+        world.trace.sometimes(sometimes::Point::StoppedItself);
         let death = Death { node: self.node, incarnation: self.number, at: elapsed(), reason: reason.to_owned() };
         world.deaths.lock().expect("no panic under this lock").push(death);
         world.stop(self.node, Stop::Crash);
@@ -500,7 +500,7 @@ pub fn current_node() -> Option<(u64, u32)> {
 pub fn log_for_current_node(level: &'static str, what: &str) {
     if let Some(process) = current_process() {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
-        process.note_exposure(plain_text::check_report(process.node, "a log line", what.as_bytes()));
+        process.note_exposure(confidential::check_report(process.node, "a log line", what.as_bytes()));
         if let Some(world) = process.world.upgrade() {
             world.lines.lock().expect("no panic under this lock").push(what.to_owned());
         }

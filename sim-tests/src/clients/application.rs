@@ -19,10 +19,12 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 
 use super::library_host::{Wire, client_host};
-use super::{Plain, Scan, Team};
-use crate::cluster::{ADMIN_KEY, url};
+use super::{Scan, Team};
+use crate::cluster::url;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model::{Followed, Life, fits};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep, within};
 use crate::schedule::{Application, NAMESPACES};
 

@@ -5,11 +5,12 @@ use bytes::Bytes;
 use confman::host::Clock;
 
 use super::transport::{Reply, Seen};
-use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::history::Exchange;
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::clock::SimClock;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model;
+use crate::model::Exchange;
 use crate::runtime::{cause, elapsed};
 use crate::trace::{Actor, Event, Member};
 
@@ -96,7 +97,7 @@ impl<'a> Attempt<'a> {
                     500 | 504 => "unknown",
                     _ => "refused",
                 };
-                let version = crate::history::version_of(response).map(|version| format!(" at {version}"));
+                let version = crate::model::version_of(response).map(|version| format!(" at {version}"));
                 (outcome, format!("{}{}", response.status().as_u16(), version.unwrap_or_default()))
             }
             Some(Reply::NotDelivered(why)) => ("refused", why.clone()),

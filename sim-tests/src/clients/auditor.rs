@@ -7,7 +7,8 @@ use rand::rngs::StdRng;
 use serde_json::Value;
 
 use super::transport::{Reply, call};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::{Laws, audit};
 use crate::runtime::{elapsed, sleep, within};

@@ -17,12 +17,13 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::library_host::{Wire, client_host};
-use super::{Plain, Team, planner};
-use crate::cluster::{ADMIN_KEY, node_of_url, url};
-use crate::history::{Answered, Exchange};
+use super::{Team, planner};
+use crate::cluster::{node_of_url, url};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::clients;
-use crate::model::{self, Moment, Op, Read, Step, Write};
+use crate::model::{self, Answered, Exchange, Moment, Op, Read, Step, Write};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, within};
 
 /// The precision of the timeout of an operation.

@@ -14,7 +14,8 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 
 use super::transport::{Reply, Seen, call};
-use crate::cluster::{ADMIN_KEY, Cluster, node_of_url, url};
+use crate::cluster::{Cluster, node_of_url, url};
+use crate::confidential::ADMIN_KEY;
 use crate::host::clock::{ClockSkew, SimClock};
 use crate::host::net::Place;
 use crate::runtime::elapsed;

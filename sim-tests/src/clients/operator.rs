@@ -16,7 +16,8 @@ use rand::rngs::StdRng;
 use serde_json::json;
 
 use super::{Reply, call};
-use crate::cluster::{ADMIN_KEY, Cluster, node_of_url};
+use crate::cluster::{Cluster, node_of_url};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::members::Asked;
 use crate::laws::{Laws, renames, undisturbed};

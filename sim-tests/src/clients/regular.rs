@@ -6,7 +6,8 @@ use confman::client::{Client, ClientConfig, Error};
 use confman::wire::ValueType;
 
 use super::library_host::client_host;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::Place;
 use crate::laws::sessions;
 use crate::runtime::elapsed;

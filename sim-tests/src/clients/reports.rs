@@ -10,9 +10,11 @@ use serde_json::Value;
 use tokio::sync::oneshot;
 use tower::ServiceExt;
 
-use crate::cluster::{ADMIN_KEY, Cluster, Observation};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::laws::responses::causes;
 use crate::laws::{Laws, reports};
+use crate::observation::Observation;
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, elapsed, sleep, within};
 

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::served;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 
 const PLACE: Place = FIRST_CLIENT + 980;

@@ -11,12 +11,12 @@ use bytes::Bytes;
 use http_body_util::BodyExt;
 use tower::ServiceExt;
 
-use super::transport::Listens;
 use crate::cluster::SimNode;
-use crate::history::version_of;
 use crate::host::flights::{Flight, Progress};
 use crate::host::points::Points;
 use crate::laws::waiting::{Streamed, first_change};
+use crate::model::version_of;
+use crate::plain::Listens;
 use crate::runtime::{elapsed, within};
 use crate::schedule::Point;
 

@@ -1,5 +1,4 @@
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
@@ -10,13 +9,13 @@ use tokio::sync::oneshot;
 use super::attempt::Attempt;
 use super::serving::Serving;
 use crate::cluster::Cluster;
-use crate::coverage::Point;
 use crate::host::flights::Flight;
 use crate::host::net::{FIRST_CLIENT, Lot, Place};
 use crate::laws::responses::Served;
 use crate::runtime::cause::{self, Caused};
 use crate::runtime::{Guarded, elapsed, sleep};
 use crate::schedule;
+use crate::sometimes::Point;
 use crate::trace::{Actor, Event, Member, Trace};
 
 /// The result of sending a request.
@@ -27,10 +26,6 @@ pub enum Reply {
     /// The connection broke after the request was sent.
     Broken,
 }
-
-/// An extension of requests for a stream, which has no end: how long to read it.
-#[derive(Clone, Copy)]
-pub(super) struct Listens(pub Duration);
 
 /// An extension of the requests of the client library: the versions that it has seen.
 #[derive(Clone)]
@@ -101,7 +96,7 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
                             response,
                             began,
                             process: &server,
-                            is_stopping: cluster.is_stopping(node),
+                            is_stopping: own.is_stopping(node),
                             world,
                             schedule,
                         };

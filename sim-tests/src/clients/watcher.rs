@@ -8,11 +8,12 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
+use super::Team;
 use super::library::Library;
-use super::{Plain, Team};
-use crate::cluster::ADMIN_KEY;
-use crate::history::versions;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::FIRST_CLIENT;
+use crate::model::versions;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::NAMESPACES;
 use crate::workload::Draw;

@@ -1,7 +1,6 @@
 //! The nodes of a run. Only this module starts and stops the code of the nodes.
 
 pub mod leaders;
-mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -20,24 +19,20 @@ use confman::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
 use confman::http::Entrance;
 use confman::raft::Member;
 use confman::secrets::MasterKeys;
-pub use reports::{KeptHistory, Membership, Observation};
 use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
 
-use crate::coverage::Point;
-use crate::history::History;
+use crate::confidential::{ADMIN_KEY, PEER_PASSWORD};
 use crate::host::issuer;
 use crate::host::net::FrameTap;
-pub use crate::laws::plain_text::ADMIN_KEY;
-use crate::laws::plain_text::PEER_PASSWORD;
+use crate::laws::History;
 use crate::laws::votes::VoteTap;
+use crate::observation::{KeptHistory, Observation, PANICKED};
 use crate::runtime::cause::{Caused, aside};
 use crate::runtime::{Guarded, Panicked, elapsed, within};
 use crate::schedule::{self, Schedule};
+use crate::sometimes::Point;
 use crate::world::{COPIES, Incarnation, RESTORED, Stop, World};
-
-/// The beginning of the reason why a node does not start, if that is a panic.
-pub const PANICKED: &str = "panicked at its start";
 
 /// The free disk space that a node needs, in segments of its log.
 pub const RESERVED_SEGMENTS: u64 = 4;

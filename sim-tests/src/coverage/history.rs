@@ -3,10 +3,9 @@ use std::time::Duration;
 
 use confman::base::GroupId;
 
-use super::Point;
-use crate::history::{Answered, Exchange};
-use crate::host::receivers::Message;
-use crate::model::{Moment, Op, Read, Step, Write};
+use crate::model::{Answered, Exchange, Moment, Op, Read, Step, Write};
+use crate::receiver::Message;
+use crate::sometimes::Point;
 use crate::trace::Trace;
 
 /// Counts a request by its response, and reports the coverage points that they show.

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::Xxh3Default;
 
-use crate::history::{Answered, Exchange};
-use crate::model::Op;
+use crate::model::{Answered, Exchange, Op};
 use crate::runtime::elapsed;
 use crate::schedule::{Fault, What};
 use crate::trace::Trace;

@@ -9,9 +9,22 @@ use axum::http::StatusCode;
 use confman::base::{GroupId, LogId};
 
 use crate::host::flights::{Flight, Progress};
-use crate::laws::durable::Fate;
 use crate::model::Does;
 use crate::schedule::Class;
+
+/// What has become of a log entry.
+#[derive(Clone, Debug, Default)]
+pub struct Fate {
+    pub id: LogId,
+    pub does: Does,
+    /// When it was first on a disk.
+    pub seen: Duration,
+    /// The leader of its term.
+    pub leader: Option<u64>,
+    /// Whether that leader has truncated it.
+    pub is_discarded: bool,
+    pub is_committed: bool,
+}
 
 const TIMED_OUT: &str = "a write was executed, and got 504 from its leader";
 const FORWARD_TIMED_OUT: &str = "a forwarded write was executed, and got 504";

@@ -3,8 +3,8 @@ use std::time::Duration;
 
 use confman::base::LogId;
 
-use super::Point;
-use crate::cluster::Observation;
+use crate::observation::Observation;
+use crate::sometimes::Point;
 use crate::trace::Trace;
 
 /// Reports the coverage points that the reports of the nodes show.

@@ -1,41 +1,24 @@
 //! An identity provider. It signs tokens with Ed25519, changes its key every few seconds, and withdraws the older ones.
 //! During the faults, it is unreachable for each node for some seconds at a time.
 
-mod ed25519;
-
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::http::{Request, Response};
-use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use bytes::Bytes;
 use confman::config::{ClaimGrant, OidcConfig};
 use confman::host::{BoxFuture, Connection, SendError, Transport};
 use confman::model::{Grant, Namespace, Role};
-pub use ed25519::sign;
 use rand::RngExt;
 use serde_json::{Value, json};
 
 use crate::runtime::{elapsed, sleep};
 use crate::seed::stream;
+use crate::tokens::{self, AUDIENCE, GROUPS, URL, published_keys};
 use crate::world::Incarnation;
 
-pub const URL: &str = "https://login.test";
-pub const AUDIENCE: &str = "confman";
-/// The values of the claim `groups`, each with a role and its namespace. The empty name is everything.
-pub const GROUPS: [(&str, &str, &str); 7] = [
-    ("readers", "reader", ""),
-    ("a-writers", "writer", "a"),
-    ("x-admins", "admin", "a/x"),
-    ("publishers", "publisher", ""),
-    ("a-secrets", "reader", "a"),
-    ("a-secrets", "secrets", "a"),
-    ("operators", "admin", ""),
-];
-/// How long a key signs. It is also published for the same time before and after that.
-const KEY_PERIOD: Duration = Duration::from_secs(5);
 /// A node can or cannot reach the provider for whole periods of this length.
 const OUTAGE_PERIOD: Duration = Duration::from_secs(3);
 
@@ -85,23 +68,6 @@ pub fn config() -> OidcConfig {
         principal_claim: "sub".to_owned(),
         grants: GROUPS.map(grant).into(),
     }
-}
-
-/// The number of the key that signs at a time of the run.
-pub fn signing_key(at: Duration) -> u64 {
-    at.as_secs() / KEY_PERIOD.as_secs()
-}
-
-/// The numbers of the keys that it publishes at a time of the run.
-pub fn published_keys(at: Duration) -> RangeInclusive<u64> {
-    signing_key(at).saturating_sub(1)..=signing_key(at) + 1
-}
-
-/// A token whose header names the first key, and that the second one has signed.
-pub fn token(named: u64, signing: u64, claims: &Value) -> String {
-    let header = json!({ "alg": "EdDSA", "kid": named.to_string() });
-    let signed = [&header, claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
-    format!("{signed}.{}", sign(signing, &signed))
 }
 
 impl Inner {
@@ -182,6 +148,6 @@ impl Connection for Line {
 
 /// As a JSON Web Key (RFC 8037).
 fn public_key(number: u64) -> Value {
-    let point = ed25519::public_key(number);
+    let point = tokens::public_key(number);
     json!({ "kty": "OKP", "crv": "Ed25519", "use": "sig", "kid": number.to_string(), "x": point })
 }

@@ -18,11 +18,11 @@ use rand::rngs::StdRng;
 
 use super::files::{Disk, DiskSettings};
 use super::workers::assert_at_work;
-use crate::coverage;
 use crate::host::meter::Cost;
 use crate::runtime::progress::count_call;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Point, StoreLoss};
+use crate::sometimes;
 use crate::trace::Trace;
 use crate::world::Incarnation;
 
@@ -307,10 +307,10 @@ impl Shelf {
             let how = said_to_be.unwrap_or(drawn);
             let lost = if said_to_be.is_some() { lost.max(1) } else { lost };
             let (became, point) = match how {
-                StoreLoss::OpensShort => (contents.shorten(lost), coverage::Point::StoreCameBackShort),
-                StoreLoss::DoesNotOpen => (contents.do_not_open(), coverage::Point::StoreBroke),
-                StoreLoss::OpensEmpty => (contents.empty(), coverage::Point::StoreCameBackEmpty),
-                StoreLoss::IsGone => ("is gone".to_owned(), coverage::Point::StoreVanished),
+                StoreLoss::OpensShort => (contents.shorten(lost), sometimes::Point::StoreCameBackShort),
+                StoreLoss::DoesNotOpen => (contents.do_not_open(), sometimes::Point::StoreBroke),
+                StoreLoss::OpensEmpty => (contents.empty(), sometimes::Point::StoreCameBackEmpty),
+                StoreLoss::IsGone => ("is gone".to_owned(), sometimes::Point::StoreVanished),
             };
             if how != StoreLoss::OpensShort || lost > 0 {
                 trace.sometimes(point);

@@ -1,4 +1,4 @@
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// The other members refuse a member whose data was deleted. It has forgotten its votes and the entries that it has
 /// acknowledged, so it must not vote or store entries under its old ID.

@@ -11,13 +11,13 @@ use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
 use super::waiting::{self, Abilities};
 use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts, story, tickets, tokens};
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
+use crate::confidential::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
-use crate::history::{Answered, Exchange, History};
 use crate::host::issuer::Fetch;
-use crate::host::receivers::Message;
-use crate::model::{self, Audited, ErasedValue, Logs, Model, Polls, Restored};
+use crate::laws::History;
+use crate::model::{self, Answered, Audited, ErasedValue, Exchange, Logs, Model, Polls, Restored};
+use crate::plain::Plain;
+use crate::receiver::Message;
 use crate::runtime::elapsed;
 use crate::trace::Trace;
 

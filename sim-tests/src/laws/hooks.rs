@@ -1,4 +1,4 @@
-use crate::host::receivers::Message;
+use crate::receiver::Message;
 use crate::world::RESTORED;
 
 /// A hook gets each event that it matches, from its creation on, at least once. A message arrives only after its

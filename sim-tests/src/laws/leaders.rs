@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// Election safety: at most one leader in a term.
 ///

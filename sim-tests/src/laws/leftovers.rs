@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// A node without requests keeps nothing that it no longer needs: snapshots and stores that it has replaced or not
 /// completed, log entries that a snapshot has, watches, and tasks. Otherwise its disk or its memory fills up.

@@ -3,7 +3,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman::base::LogId;
 
 use super::Laws;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// The members of the cluster are those that operators have requested. Nobody joins or leaves without a request, and a
 /// change that was reported as done is not undone. A refused removal has no effect, also later. A learner becomes a
@@ -123,7 +123,7 @@ impl Laws {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::Membership;
+    use crate::observation::Membership;
 
     fn seen(index: u64, voters: &[u64], learners: &[u64]) -> Observation {
         let (voters, learners) = (voters.iter().copied().collect(), learners.iter().copied().collect());

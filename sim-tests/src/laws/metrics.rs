@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use super::Laws;
 use super::reports::{check_has, samples};
-use super::{Laws, plain_text};
-use crate::cluster::Observation;
+use crate::confidential;
+use crate::observation::Observation;
 use crate::runtime::elapsed;
 use crate::world::Incarnation;
 
@@ -44,7 +45,7 @@ impl Laws {
         let checked = check_gauges(seen, &now)
             .and(check_counters(&before, &now))
             .and(inner.refusals.0.get(&key).map_or(Ok(()), |refused| check_refusals(refused, &now)))
-            .and(plain_text::check_report(process.node, "its metrics", text.as_bytes()));
+            .and(confidential::check_report(process.node, "its metrics", text.as_bytes()));
         let about = inner.trace.last_of(process.node);
         let checked = checked.map_err(|what| (NAME, format!("node {}: {what}", process.node)));
         inner.note(elapsed(), checked, about.as_slice());

@@ -1,4 +1,4 @@
-use crate::history::Answered;
+use crate::model::Answered;
 
 /// A change of the members that cannot work is refused with its reason. Neither such a change nor one that is already
 /// done changes anything.

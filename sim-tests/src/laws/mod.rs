@@ -36,6 +36,7 @@ pub mod prompt;
 pub mod quorum;
 pub mod read_index;
 pub mod ready;
+mod record;
 pub mod recovered;
 pub mod recovery;
 pub mod renames;
@@ -71,9 +72,10 @@ use std::time::Duration;
 
 use confman::base::{GroupId, Level, LogId};
 pub use history::Ending;
+pub use record::History;
 use tokio::sync::oneshot;
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 use crate::runtime::cause;
 use crate::trace::{Member, Trace};
 use crate::world::Incarnation;

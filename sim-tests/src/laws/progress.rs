@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// The term, the committed index and the applied index of a running process never go back.
 ///

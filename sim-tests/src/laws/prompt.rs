@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 
-use crate::history::Answered;
+use crate::model::Answered;
 
 /// Without faults and with a stable leader, every node responds to every request promptly, with its outcome.
 ///

@@ -1,7 +1,7 @@
 use confman::base::Level;
 
 use super::Laws;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// A ready node has the secrets of its cluster. If all members began with the newest version, it also uses the newest
 /// formats, even if one of them was silent at first.

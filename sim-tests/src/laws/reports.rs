@@ -1,6 +1,6 @@
 use serde_json::{Value, json};
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// The report of a node names a log entry, and the hash of the state at exactly this entry. An alarm about different
 /// states is raised only if they are different.

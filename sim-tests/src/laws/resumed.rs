@@ -1,7 +1,7 @@
 use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
-use crate::history::Answered;
+use crate::model::Answered;
 
 /// A list or a watch whose position is in a backup continues at the restored cluster, unless the history no longer has
 /// that position. One whose position was lost is refused, so that its client reads again.

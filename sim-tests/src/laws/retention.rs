@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use confman::base::LogId;
 
-use crate::cluster::KeptHistory;
+use crate::observation::KeptHistory;
 use crate::schedule::History;
 
 /// Old revisions are removed only if they are older than the retention, or if there is more history than its maximum

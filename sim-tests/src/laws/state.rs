@@ -2,7 +2,7 @@ use std::collections::BTreeMap;
 
 use confman::base::LogId;
 
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// Nodes that have applied the same log entry have the same state hash and audit chain. An index has one entry.
 ///

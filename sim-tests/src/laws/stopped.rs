@@ -2,7 +2,7 @@ use confman::inspect::Report;
 use serde_json::{Value, json};
 
 use super::reports::check_has;
-use crate::cluster::{Observation, PANICKED};
+use crate::observation::{Observation, PANICKED};
 
 /// The data directory of a stopped node has all that the node has reported. `confman inspect` shows it, and a backup can
 /// be made from it. If a file is missing or changed, the node starts with all of it, or refuses and says where the damage

@@ -3,8 +3,7 @@
 //! `explain/model.js` reads these lines. A heading ends with a colon, and a line below it with the ID of its request.
 
 use super::Violation;
-use crate::history::Exchange;
-use crate::model::{Model, Request};
+use crate::model::{Exchange, Model, Request};
 
 /// `id` is that of the request, and empty for the read of an application.
 pub(super) fn add(violation: &mut Violation, model: &Model, request: &Request, id: &str, all: &[Exchange]) {

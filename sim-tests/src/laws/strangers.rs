@@ -1,4 +1,4 @@
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// A node with a copy of the data of a running member gets no entries, and does not take the place of the member. The
 /// same applies if it has a wrong secret, or none.

@@ -1,8 +1,7 @@
 use std::time::Duration;
 
 use super::waiting::Abilities;
-use crate::history::{Answered, Exchange};
-use crate::model::{Model, Op, Read};
+use crate::model::{Answered, Exchange, Model, Op, Read};
 
 /// A ticket is valid for 30 seconds on the clock of its node. A fault can make that clock faster or slower.
 const VALID_AT_LEAST: Duration = Duration::from_secs(20);

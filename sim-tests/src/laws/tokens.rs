@@ -1,8 +1,7 @@
 use std::time::Duration;
 
-use crate::history::{Answered, Exchange};
 use crate::host::issuer::Fetch;
-use crate::model::Token;
+use crate::model::{Answered, Exchange, Token};
 
 /// A node accepts a token if and only if it has the key of its signature. It has the keys of its last fetch, also while
 /// the provider is down. A token whose key may be newer than that is 503. The model checks claims and grants.
@@ -56,7 +55,7 @@ impl Keys {
         // After a start, it has the keys of any earlier fetch: it may not have saved the later ones.
         let possible = if current.iter().any(is_start) { &own[..] } else { current };
         let is_beyond = |fetch: &&Fetch| fetch.keys.as_ref().is_some_and(|keys| *keys.start() > key);
-        let is_invented = key > *crate::host::issuer::published_keys(ended).end();
+        let is_invented = key > *crate::tokens::published_keys(ended).end();
         Keys {
             may_have_it: possible.iter().any(has_it),
             may_lack_it: !current.iter().all(has_it),

@@ -5,7 +5,7 @@ use confman::base::Level;
 
 use super::Laws;
 use super::retention::CLOCK_RATE_MAX;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// After all nodes run the new version and an operator requests it, every node uses the new formats.
 pub const NAME: &str = "an upgraded cluster uses its new formats";
@@ -82,7 +82,7 @@ impl Laws {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::Membership;
+    use crate::observation::Membership;
 
     fn seen(level: Level, members: &[u64]) -> Observation {
         let membership = Membership { voters: members.iter().copied().collect(), ..Membership::default() };

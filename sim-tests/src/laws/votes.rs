@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 
 use super::Laws;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 use crate::runtime::elapsed;
 
 /// A node votes for one candidate per term, also after crashes and power losses. It never forgets a term in which it

@@ -12,10 +12,10 @@ use super::state::{Stamp, text};
 use super::tokens::{Token, is_token};
 use super::{Model, consul};
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange};
-use crate::host::issuer::published_keys;
-use crate::host::receivers::is_allowed;
 use crate::lookup::Lookup;
+use crate::model::{Answered, Exchange};
+use crate::receiver::is_allowed;
+use crate::tokens::published_keys;
 
 /// The principal of [`Credential::Admin`].
 pub const ADMIN: &str = "simulated@client";

@@ -16,7 +16,7 @@ use super::logs::Does;
 use super::pattern::{brief, shorten};
 use super::request::{Op, Read, Request, Role, Write, is_within};
 use super::state::{Change, Cut, Id, text};
-use crate::history::Exchange;
+use crate::model::Exchange;
 
 /// The story has at most this many writes, and two of one row unless the request has only that one.
 const TOLD_MAX: usize = 8;

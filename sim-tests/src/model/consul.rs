@@ -15,7 +15,7 @@ use super::request::{Condition, Consul, Content, Op, Read, Request, Tree, Write}
 use super::state::{Change, Cut, Id, revision};
 use super::tree::entry_named;
 use super::{Model, kinds};
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 /// The label that has the flags of an entry.
 pub(super) const FLAGS: &str = "consul.flags";

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug, Write as _};
 
 use super::request::{Op, Request, Write};
-use crate::history::Answered;
+use crate::model::Answered;
 
 /// Whether a node could not serve a request, or does not know the outcome of a write.
 pub(super) fn is_failure(request: &Request, told: &Answered) -> bool {

@@ -6,6 +6,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `request.rs`, `parse.rs`, `rules.rs` | requests as plain data, their forms in HTTP, and their limits |
+//! | `exchange.rs` | a request with its response |
 //! | `logs.rs` | the committed entries of all groups, and the limits of their histories |
 //! | `routes.rs`, `splits.rs` | the groups of namespaces, and the splits that change them |
 //! | `state.rs` | all changes, and the rows at any revision |
@@ -39,6 +40,7 @@ mod entries;
 mod environments;
 mod erasure;
 mod etags;
+mod exchange;
 mod files;
 mod inherited;
 mod kinds;
@@ -83,13 +85,14 @@ pub use applications::{Followed, Life, fits};
 use confman::base::{LogId, WallTime};
 use erasure::Applied;
 pub use erasure::ErasedValue;
+pub use exchange::{Answered, Exchange, decompressed, version_of, versions};
 pub use kinds::kind_of;
 pub use layouts::JOINED;
 pub use logs::{Checked, Does, Logged, Logs};
 pub use members::Members;
 pub use needs::Needs;
-pub use pages::pages_may_end_early;
 use pages::{Copies, Cursors};
+pub use pages::{check_page_size, pages_may_end_early};
 pub use parse::parse;
 pub use pattern::shorten;
 use pattern::{Variables, brief};
@@ -106,7 +109,6 @@ pub use tokens::{Token, is_token};
 pub use tree::consul_name;
 
 use crate::exemptions::{Excuses, Exemption};
-use crate::history::{Answered, Exchange};
 use crate::lookup::Lookup;
 
 pub const NAME: &str = "each response is one that the model allows";

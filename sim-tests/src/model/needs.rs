@@ -13,7 +13,7 @@ use super::reviews::may_have_stages;
 use super::state::{Change, Id, State};
 use super::tree::consul_name;
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 /// All that a response can wait for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

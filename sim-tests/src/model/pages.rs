@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use confman::base::limits::PAGE_ITEMS_BYTES;
 use serde_json::{Value, json};
 
 use super::environments::is_secret;
@@ -94,7 +95,7 @@ impl Reading<'_> {
         }
         // Only a low limit is worth the time: a drill checks the usual one. The items of a search are always small.
         if confman::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
-            crate::laws::sizes::check_page(&self.stored_items(&position))?;
+            check_page_size(&self.stored_items(&position))?;
         }
         let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);
         let mut withheld = Vec::from_iter(told.body["withheld"].as_array().into_iter().flatten());
@@ -158,4 +159,13 @@ impl Reading<'_> {
             _ => Ok(()),
         }
     }
+}
+
+/// Only a single item may be larger than a page.
+pub fn check_page_size(items: &[Value]) -> Result<(), String> {
+    let (bytes, bytes_max) = (items.iter().map(|item| item.to_string().len()).sum::<usize>(), PAGE_ITEMS_BYTES.get());
+    if items.len() > 1 && bytes > bytes_max {
+        return Err(format!("its items have {bytes} bytes, and a page has at most {bytes_max}"));
+    }
+    Ok(())
 }

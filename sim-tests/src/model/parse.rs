@@ -12,8 +12,8 @@ use super::request::{
     Condition, Content, Credential, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write,
 };
 use super::state::{Id, text};
-use crate::cluster::ADMIN_KEY;
-use crate::history::versions;
+use crate::confidential::ADMIN_KEY;
+use crate::model::versions;
 
 const DEFAULT_LIMIT: usize = 50;
 

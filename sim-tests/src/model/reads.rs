@@ -15,7 +15,7 @@ use super::request::{Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange, versions};
+use crate::model::{Answered, Exchange, versions};
 
 /// A response, and all that is needed to check it.
 pub struct Reading<'a> {

@@ -12,7 +12,7 @@ use confman::base::{GroupId, LogId, WallTime};
 use super::logs::Logs;
 use super::request::{Op, Read, Request};
 use super::state::{Cut, State};
-use crate::history::{Answered, Exchange, versions};
+use crate::model::{Answered, Exchange, versions};
 
 /// The newest version at each time: by node or of all nodes, and by group.
 #[derive(Default)]

@@ -17,8 +17,8 @@ use super::state::{Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
 use crate::exemptions::Excuses;
-use crate::history::{Answered, Exchange, version_of};
 use crate::lookup::Lookup;
+use crate::model::{Answered, Exchange, version_of};
 
 /// The audit log of the cluster, by revision.
 pub type Audited = BTreeMap<LogId, Vec<Value>>;

@@ -10,7 +10,7 @@ use super::logs::Does;
 use super::request::{Op, Write};
 use super::state::{Change, Id};
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 impl Model {
     /// Checks that a write without the member `secret` has made a secret only if its leader can have seen one.

@@ -9,7 +9,7 @@ use super::pages::{Item, Position};
 use super::reads::Reading;
 use super::request::Read;
 use super::state::{Cut, Id, text};
-use crate::history::versions;
+use crate::model::versions;
 
 /// The number of characters that are shown on each side of a match, within its line.
 const CONTEXT: usize = 40;

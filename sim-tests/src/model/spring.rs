@@ -9,7 +9,7 @@ use super::pattern::Variables;
 use super::request::Spring;
 use super::state::{Cut, text};
 use super::{Model, files};
-use crate::history::{Answered, Exchange, versions};
+use crate::model::{Answered, Exchange, versions};
 
 /// The name and the entries of each source, the strongest first.
 type Sources<'a> = Vec<(String, Vec<&'a Value>)>;

@@ -12,8 +12,8 @@ use confman::base::{GroupId, WallTime};
 use confman::model::{GroupState, Namespace, Registry, Take};
 
 use super::*;
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
+use crate::confidential::ADMIN_KEY;
+use crate::plain::Plain;
 
 const ENTRY: &str = "/api/v1/config/n/k";
 

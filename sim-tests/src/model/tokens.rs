@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::access::Caller;
 use super::request::{Grant, Request, Role};
 use super::state::text;
-use crate::host::issuer::{self, AUDIENCE, GROUPS, URL};
+use crate::tokens::{self, AUDIENCE, GROUPS, URL};
 
 /// A node may accept a token for this long after its expiry, because the clock of the provider may differ.
 const LEEWAY: Duration = Duration::from_secs(30);
@@ -45,7 +45,7 @@ impl Token {
         let key = text(&decoded(header)?["kid"]).parse().ok()?;
         let claims = decoded(claims)?;
         let is_for_us = claims["iss"] == URL && values(&claims["aud"]).iter().any(|it| it == AUDIENCE);
-        if !is_for_us || claims["events"].is_object() || signature != issuer::sign(key, signed) {
+        if !is_for_us || claims["events"].is_object() || signature != tokens::sign(key, signed) {
             return None;
         }
         let matching = GROUPS.iter().filter(|(group, ..)| values(&claims["groups"]).iter().any(|it| it == group));

@@ -13,7 +13,7 @@ use super::consul::FLAGS;
 use super::pattern::brief;
 use super::request::{Name, Tree};
 use super::state::{Cut, revision, text};
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 const SEGMENTS_MAX: usize = 8;
 const SEGMENT_BYTES_MAX: usize = 64;

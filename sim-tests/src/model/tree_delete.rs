@@ -11,7 +11,7 @@ use super::access::Caller;
 use super::logs::Does;
 use super::request::{Name, Role};
 use super::state::{Cut, text};
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 /// The maximum number of keys in one transaction.
 const KEYS_MAX: usize = 512;

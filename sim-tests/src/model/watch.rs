@@ -14,7 +14,7 @@ use super::pattern::brief;
 use super::reads::Reading;
 use super::request::{Name, Read};
 use super::state::{Change, Id, revision, text};
-use crate::history::{Answered, versions};
+use crate::model::{Answered, versions};
 
 fn events(told: &Answered) -> &[Value] {
     told.body["events"].as_array().map_or(&[], Vec::as_slice)

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::history::Answered;
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::served;
+use crate::model::Answered;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 use crate::world::{RESTORED, Stop};
 

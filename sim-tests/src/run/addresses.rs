@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::{Course, Stopped};
+use super::Course;
 use crate::cluster::Cluster;
 use crate::laws::addresses;
-use crate::probes::eventually;
+use crate::probes::{Stopped, eventually};
 
 impl Course {
     /// Waits until every member knows the addresses of all members.

@@ -7,12 +7,14 @@ use confman::base::GroupId;
 use futures_util::future::try_join_all;
 use madsim::task::JoinHandle;
 
-use super::leaders::{group_now, head, newest_registry};
-use super::{Course, Stopped, spawn};
+use super::Course;
 use crate::clients::{Client, Team, Watcher};
 use crate::cluster::Cluster;
+use crate::cluster::leaders::{group_now, head, newest_registry};
 use crate::host::net::{Disturbance, Effect};
 use crate::laws::served;
+use crate::probes::Stopped;
+use crate::runtime::cause::spawn;
 use crate::runtime::elapsed;
 
 /// A long run with splits has this many more watchers.

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::leaders::newest_registry;
-use super::{Course, Stopped};
+use super::Course;
 use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
 use crate::laws::erasure;
 use crate::model::ErasedValue;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 
 const PAUSE: Duration = Duration::from_secs(1);

@@ -4,14 +4,17 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::leaders::who_leads_main;
+use super::Course;
 use super::settle::as_the_leader_has_it;
-use super::{Course, Stopped};
-use crate::clients::{Operator, Plain};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::clients::Operator;
+use crate::cluster::Cluster;
+use crate::cluster::leaders::who_leads_main;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::members::Asked;
 use crate::laws::{recovered, served};
+use crate::plain::Plain;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Feature;
 

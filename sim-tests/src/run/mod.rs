@@ -36,13 +36,12 @@ use observer::Observer;
 pub use report::{HARNESS_FAILED, Report, Verdict};
 
 use crate::clients::{IndexReader, Scan, check_reports, verify_audits};
-use crate::cluster::leaders::{self, groups_survive};
+use crate::cluster::leaders::groups_survive;
 use crate::cluster::{Cluster, NodeFactory};
-use crate::history::History;
 use crate::host::net::Losses;
 use crate::laws::timers::Timeline;
 use crate::laws::waiting::Abilities;
-use crate::laws::{AfterViolation, Laws, durable, hangs, served, votes::VoteTap};
+use crate::laws::{AfterViolation, History, Laws, durable, hangs, served, votes::VoteTap};
 use crate::probes::{self, Stopped, power};
 use crate::runtime::cause::spawn;
 use crate::runtime::progress::{self, Hang};

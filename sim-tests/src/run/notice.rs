@@ -3,9 +3,9 @@ use std::collections::BTreeMap;
 use confman::api::{GroupReport, RaftRole};
 use confman::base::GroupId;
 
-use crate::cluster::Observation;
 use crate::host::net::Place;
 use crate::nodes::role_name;
+use crate::observation::Observation;
 use crate::trace::Member;
 use crate::world::Incarnation;
 

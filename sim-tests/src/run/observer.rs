@@ -8,11 +8,12 @@ use confman::api::{Groups, RaftRole, Readiness};
 use confman::base::{GroupId, LogId, WallTime};
 
 use super::notice::Notices;
-use crate::cluster::{Cluster, Observation};
+use crate::cluster::Cluster;
 use crate::coverage;
 use crate::host::clock::true_wall;
 use crate::laws::waiting::{Abilities, Leadership, Progress};
 use crate::laws::{Laws, clocks, damage, deaths};
+use crate::observation::Observation;
 use crate::runtime::cause::unprompted;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Point;

@@ -4,10 +4,11 @@ use std::mem::discriminant;
 use std::time::Duration;
 
 use super::Played;
-use crate::coverage::{Point, Sort, branches, number_of, sites};
+use crate::coverage::{Sort, branches, number_of, sites};
 use crate::host::net::Lost;
 use crate::laws::Violation;
 use crate::schedule::{Operation, Scene, Schedule, What, When};
+use crate::sometimes::Point;
 use crate::trace::{Trace, moment, short};
 
 /// The result of a run.

@@ -5,13 +5,16 @@ use std::time::Duration;
 use confman::base::GroupId;
 use serde_json::{Value, json};
 
-use super::leaders::{newest_registry, replicas, who_leads};
-use super::{Course, Stopped};
-use crate::clients::{Plain, scrape};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use super::Course;
+use crate::clients::scrape;
+use crate::cluster::Cluster;
+use crate::cluster::leaders::{newest_registry, replicas, who_leads};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::reports;
 use crate::nodes::role_name;
+use crate::plain::Plain;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Expect;
 

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
 
-use crate::clients::Plain;
 use crate::cluster::Cluster;
-use crate::history::Answered;
 use crate::laws::resumed;
-use crate::model::{Credential, Op, Read};
+use crate::model::{Answered, Credential, Op, Read};
+use crate::plain::Plain;
 use crate::probes::restored::insist;
 
 /// Of each kind, so many requests are sent again on each side of the backup.

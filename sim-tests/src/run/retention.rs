@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use confman::base::GroupId;
 
-use super::leaders::newest_registry;
-use super::{Course, Stopped};
+use super::Course;
 use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
 use crate::laws::Laws;
 use crate::laws::retention::{self, Retention};
+use crate::probes::Stopped;
 use crate::runtime::cause::Caused;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::History;

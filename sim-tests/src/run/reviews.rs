@@ -7,14 +7,18 @@ use confman::base::WallTime;
 use confman::host::Clock;
 use serde_json::Value;
 
-use super::leaders::{head, newest_registry};
-use super::{Course, Stopped, spawn};
-use crate::clients::{Plain, Scan};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use super::Course;
+use crate::clients::Scan;
+use crate::cluster::Cluster;
+use crate::cluster::leaders::{head, newest_registry};
+use crate::confidential::ADMIN_KEY;
 use crate::host::clock::SimClock;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::timers::{self, Timeline};
 use crate::laws::{hooks, served};
+use crate::plain::Plain;
+use crate::probes::Stopped;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Share;
 

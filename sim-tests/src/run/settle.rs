@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use confman::base::NodeId;
 
-use super::{Course, Stopped};
+use super::Course;
 use crate::clients::Operator;
-use crate::cluster::{Cluster, Membership};
+use crate::cluster::Cluster;
 use crate::laws::members::Asked;
 use crate::laws::{reports, served};
+use crate::observation::Membership;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Schedule, What};
 use crate::seed::stream;

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Course, Stopped};
+use super::Course;
 use crate::cluster::Cluster;
 use crate::host::net::{Disturbance, Effect};
 use crate::laws::served;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 
 /// Shorter than a first election.

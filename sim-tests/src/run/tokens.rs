@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{Course, Stopped};
-use crate::clients::Plain;
+use super::Course;
 use crate::cluster::Cluster;
-use crate::host::issuer;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::{served, tokens};
+use crate::plain::Plain;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
+use crate::tokens::{signing_key, token};
 
 const PLACE: Place = FIRST_CLIENT + 957;
 const PAUSE: Duration = Duration::from_secs(1);
@@ -25,9 +26,9 @@ impl Course {
                 self.laws.judge(elapsed(), tokens::NAME, Err(format!("node {first} does not fetch the keys again")));
                 return Err(Stopped::Violation);
             }
-            let key = issuer::signing_key(elapsed()) + 2;
+            let key = signing_key(elapsed()) + 2;
             for node in lacking() {
-                Plain::get("/api/v1/me").send(cluster, PLACE, node, &issuer::token(key, key, &json!({}))).await;
+                Plain::get("/api/v1/me").send(cluster, PLACE, node, &token(key, key, &json!({}))).await;
             }
             sleep(PAUSE).await;
         }

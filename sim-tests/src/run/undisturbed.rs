@@ -6,10 +6,11 @@ use std::time::Duration;
 use confman::api::RaftRole;
 use madsim::task::JoinHandle;
 
-use super::leaders::newest_registry;
-use super::{Course, spawn};
+use super::Course;
 use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
 use crate::laws::undisturbed;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);

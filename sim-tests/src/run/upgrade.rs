@@ -6,11 +6,13 @@ use std::time::Duration;
 use confman::base::Level;
 use serde_json::{Value, json};
 
-use super::{Course, LONGEST_RUN, Stopped};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use super::{Course, LONGEST_RUN};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::upgrade;
+use crate::plain::Plain;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 
 /// The time limit for an upgrade.

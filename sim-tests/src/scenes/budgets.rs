@@ -7,9 +7,9 @@ use super::checked::{Checked, require};
 use super::new_cluster;
 use super::requests::{sets, txn};
 use super::stage::{SECOND, Stage};
-use crate::clients::Plain;
 use crate::host::meter::Cost::{self, *};
-use crate::host::receivers::HOST;
+use crate::plain::Plain;
+use crate::receiver::HOST;
 use crate::runtime::sleep;
 use crate::world::Stop;
 

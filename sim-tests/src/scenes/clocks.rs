@@ -8,10 +8,11 @@ use serde_json::json;
 
 use super::checked::{Checked, Undecided, needs};
 use super::stage::{CAUSE, PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::laws::clocks;
 use crate::laws::members::Asked;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 
 /// A year.

@@ -9,12 +9,12 @@ use rand::seq::IndexedRandom;
 use super::checked::{Checked, needs};
 use super::prompt::polls;
 use super::stage::{CAUSE, PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
 use crate::cluster::leaders::{group_now, head, leads_a_group, replicas, who_leads};
-use crate::history::Answered;
+use crate::confidential::ADMIN_KEY;
 use crate::host::files::{Disk, DiskFault};
 use crate::laws::prompt::{self, Prompt};
+use crate::model::Answered;
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep, within};
 

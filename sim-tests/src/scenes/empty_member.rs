@@ -7,10 +7,11 @@ use serde_json::json;
 
 use super::checked::{Checked, needs};
 use super::stage::{CAUSE, PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::laws::prompt::{self, Prompt};
 use crate::laws::{emptied, served};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Expect;
 use crate::world::Stop;

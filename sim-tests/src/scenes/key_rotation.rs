@@ -10,10 +10,11 @@ use serde_json::{Value, json};
 
 use super::checked::Checked;
 use super::stage::{PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::clock::SimClock;
 use crate::laws::secrets;
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 

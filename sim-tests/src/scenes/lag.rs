@@ -8,10 +8,11 @@ use serde_json::json;
 
 use super::checked::{Checked, needs, require};
 use super::stage::{CAUSE, PATIENCE, Stage};
-use crate::clients::{Plain, Scan};
+use crate::clients::Scan;
 use crate::cluster::leaders::{group_now, who_leads_main};
 use crate::host::files::DiskFault;
 use crate::laws::members::Asked;
+use crate::plain::Plain;
 use crate::probes::must_serve;
 use crate::runtime::{elapsed, sleep};
 

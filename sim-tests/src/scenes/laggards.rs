@@ -7,8 +7,8 @@ use super::new_cluster::{self, SEGMENT_BYTES};
 use super::requests::lead;
 use super::space::{keep_history, large_write};
 use super::stage::{CAUSE, SECOND, Stage, soon, with_low};
-use crate::clients::Plain;
 use crate::host::files::DiskFault;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 
 const VALUE: &str = "stored-by-mistake";

@@ -7,10 +7,10 @@ use super::checked::{Checked, require, same};
 use super::new_cluster;
 use super::requests::{propose, secret, sets, step, txn};
 use super::stage::{CAUSE, SECOND, Stage};
-use crate::clients::Plain;
 use crate::host::files::DiskFault;
-use crate::host::receivers::HOST;
-use crate::laws::sizes;
+use crate::model::check_page_size;
+use crate::plain::Plain;
+use crate::receiver::HOST;
 use crate::runtime::{elapsed, sleep};
 
 /// What is limited, the limit, the status beyond it, and the request with a size or a number.
@@ -150,7 +150,7 @@ async fn of_pages(stage: &Stage) -> Checked {
         format!("diff/none?against={heir}&effective=true"),
     ] {
         let told = stage.ok(1, Plain::get(format!("/api/v1/{path}&limit=1000"))).await?;
-        sizes::check_page(told.items()).map_err(|what| format!("{path:.40}: {what}"))?;
+        check_page_size(told.items()).map_err(|what| format!("{path:.40}: {what}"))?;
         require(told.items().len() > 400, "a page is far from full")?;
     }
     Ok(())

@@ -9,11 +9,13 @@ use rand::RngExt;
 
 use super::checked::{Checked, needs};
 use super::stage::Stage;
-use crate::clients::{Plain, Regular};
+use crate::clients::Regular;
+use crate::cluster::Cluster;
 use crate::cluster::leaders::{leads_a_group, who_leads};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Place};
 use crate::laws::{cut_off, failover, served};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 
 /// The places of the users that are cut off from the leader.

@@ -9,7 +9,7 @@ use super::checked::{Checked, require, same};
 use super::new_cluster;
 use super::requests::{MEMBERS, lead};
 use super::stage::{SECOND, Stage, soon};
-use crate::clients::Plain;
+use crate::plain::Plain;
 use crate::runtime::sleep;
 use crate::world::Stop;
 

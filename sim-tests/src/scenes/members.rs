@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 use super::new_cluster::{self, SPARES};
 use super::requests::{MEMBERS, lead};
 use super::stage::{CAUSE, SECOND, Stage, soon};
-use crate::clients::Plain;
+use crate::plain::Plain;
 
 use super::checked::{Checked, require, same};
 use crate::host::files::DiskFault;

@@ -7,14 +7,15 @@ use serde_json::{Value, json};
 
 use super::checked::{Checked, needs};
 use super::stage::{CAUSE, PLACE, Stage};
-use crate::clients::Plain;
+use crate::cluster::admin_key;
 use crate::cluster::leaders::{group_now, newest_registry, replicas};
-use crate::cluster::{ADMIN_KEY, admin_key};
+use crate::confidential::ADMIN_KEY;
 use crate::host::files::DiskFault;
 use crate::laws::prompt::{self, Prompt};
 use crate::laws::reports::{check_has, samples};
 use crate::laws::traces::{self, TRACE};
 use crate::nodes::role_name;
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{FollowerWrites, History};

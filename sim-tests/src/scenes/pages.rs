@@ -8,10 +8,9 @@ use serde_json::Value;
 
 use super::checked::Checked;
 use super::stage::Stage;
-use crate::clients::Plain;
 use crate::cluster::leaders::{head, newest_registry};
-use crate::laws::sizes;
-use crate::model::shorten;
+use crate::model::{check_page_size, shorten};
+use crate::plain::Plain;
 use crate::schedule::NAMESPACES;
 use crate::seed::stream;
 
@@ -73,7 +72,7 @@ async fn first_items(stage: &Stage, path: &str) -> Result<Vec<Value>, String> {
     let (mut items, mut page) = (Vec::new(), first.clone().asking("consistency", ["linearizable"]));
     for _ in 0..PAGES_MAX {
         let Some(told) = stage.ask(stage.follower, page).await.filter(|told| told.status == 200) else { break };
-        sizes::check_page(told.items()).map_err(|what| format!("{path}: {what}"))?;
+        check_page_size(told.items()).map_err(|what| format!("{path}: {what}"))?;
         items.extend_from_slice(told.items());
         items.extend(told.next_cursor().is_none().then_some(Value::Null));
         let Some(cursor) = told.next_cursor().filter(|_| items.len() < ITEMS_MAX) else { break };

@@ -10,11 +10,12 @@ use serde_json::json;
 
 use super::checked::{Checked, Undecided};
 use super::stage::{PLACE, Stage};
-use crate::clients::Plain;
+use crate::cluster::Cluster;
 use crate::cluster::leaders::group_now;
-use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::history::Answered;
+use crate::confidential::ADMIN_KEY;
 use crate::laws::prompt::{self, Prompt};
+use crate::model::Answered;
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 

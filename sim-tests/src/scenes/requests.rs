@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::clients::Plain;
+use crate::plain::Plain;
 
 pub(super) const MEMBERS: &str = "/api/v1/cluster/members";
 

@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::checked::{Checked, needs};
 use super::stage::Stage;
-use crate::clients::Plain;
-use crate::history::Answered;
 use crate::laws::{expiry, served};
+use crate::model::Answered;
+use crate::plain::Plain;
 use crate::probes::restored::restart;
 use crate::runtime::elapsed;
 use crate::world::{RESTORED, Stop};

@@ -8,9 +8,10 @@ use super::checked::{Checked, same};
 use super::new_cluster;
 use super::requests::{lead, secret};
 use super::stage::{CAUSE, SECOND, Stage};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, admin_key};
+use crate::cluster::admin_key;
+use crate::confidential::ADMIN_KEY;
 use crate::nodes::master_keys;
+use crate::plain::Plain;
 use crate::runtime::sleep;
 
 const STEPS: usize = 24;

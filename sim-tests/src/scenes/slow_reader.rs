@@ -12,9 +12,9 @@ use tower::ServiceExt;
 
 use super::checked::{Checked, Undecided};
 use super::stage::{LOOK_EVERY, PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
+use crate::confidential::ADMIN_KEY;
 use crate::model;
+use crate::plain::Plain;
 use crate::runtime::cause::Caused;
 use crate::runtime::sleep;
 

@@ -5,8 +5,8 @@ use serde_json::json;
 use super::checked::{Checked, require, same};
 use super::new_cluster;
 use super::stage::{CAUSE, SECOND, Stage, soon};
-use crate::clients::Plain;
 use crate::host::files::DiskFault;
+use crate::plain::Plain;
 use crate::runtime::sleep;
 
 const NODES: [u64; 3] = [1, 2, 3];

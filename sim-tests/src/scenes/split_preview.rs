@@ -8,9 +8,10 @@ use serde_json::{Value, json};
 
 use super::checked::{Checked, needs};
 use super::stage::Stage;
-use crate::clients::{Plain, Scan};
+use crate::clients::Scan;
 use crate::laws::reports::check_has;
 use crate::model::is_within;
+use crate::plain::Plain;
 use crate::schedule::NAMESPACES;
 
 /// The number of transactions that a dry run names.

@@ -8,8 +8,9 @@ use confman::client::Feed;
 use super::checked::{Checked, require};
 use super::new_cluster;
 use super::stage::{PLACE, SECOND, Stage};
-use crate::clients::{Plain, instance_feed};
+use crate::clients::instance_feed;
 use crate::model::{Op, Read};
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::sleep;
 

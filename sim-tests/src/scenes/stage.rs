@@ -13,13 +13,14 @@ use rand::seq::IteratorRandom;
 use serde_json::{Value, json};
 
 use super::checked::{Checked, Undecided};
-use crate::clients::{Backup, Operator, Plain, Reply, call};
+use crate::clients::{Backup, Operator, Reply, call};
 use crate::cluster::leaders::{groups_survive, head, newest_registry, who_leads};
-use crate::cluster::{ADMIN_KEY, Cluster, SimNode};
-use crate::history::Answered;
+use crate::cluster::{Cluster, SimNode};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::{Laws, reports};
-use crate::model::shorten;
+use crate::model::{Answered, shorten};
+use crate::plain::Plain;
 use crate::probes;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};

@@ -8,11 +8,12 @@ use serde_json::{Value, json};
 
 use super::checked::{Checked, needs};
 use super::stage::Stage;
-use crate::clients::{FATAL, Plain, Program, REFUSED, Scan, Team};
-use crate::cluster::ADMIN_KEY;
+use crate::clients::{FATAL, Program, REFUSED, Scan, Team};
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::rollouts::{ENDS, QUIET, WAIT};
 use crate::laws::{applications, served};
+use crate::plain::Plain;
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 

@@ -17,11 +17,11 @@ use rand::seq::IndexedRandom;
 
 use super::checked::{Checked, needs};
 use super::stage::{CAUSE, Stage};
-use crate::clients::Plain;
-use crate::cluster::Observation;
 use crate::cluster::leaders::{newest_registry, replicas};
 use crate::host::workers::at_work;
 use crate::laws::{prompt, stopped};
+use crate::observation::Observation;
+use crate::plain::Plain;
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, MadRuntime, Panicked, sleep, within};
 use crate::seed::stream;

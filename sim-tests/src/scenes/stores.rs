@@ -10,10 +10,10 @@ use serde_json::json;
 
 use super::checked::Checked;
 use super::stage::{CAUSE, LOOK_EVERY, PLACE, Stage};
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
 use crate::cluster::leaders::group_now;
+use crate::confidential::ADMIN_KEY;
 use crate::host::files::DiskFault;
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Point, Where};
 

@@ -4,10 +4,10 @@ use serde_json::json;
 
 use super::draw::{Draw, Drawn};
 use super::kinds::Kind;
-use crate::clients::Plain;
 use crate::host::clock::true_wall_at;
-use crate::host::issuer::{self, AUDIENCE, GROUPS, URL};
+use crate::plain::Plain;
 use crate::schedule::Share;
+use crate::tokens::{self, AUDIENCE, GROUPS, URL};
 
 pub(super) const TICKET: &str = "/api/v1/watch/ticket";
 /// The expiry of most tokens, in seconds since 1970. No fault puts a clock that far ahead.
@@ -28,7 +28,7 @@ impl Draw<'_> {
         };
         let subject = self.pick(&["ada", "bob"]);
         let mut claims = json!({ "iss": URL, "aud": AUDIENCE, "sub": subject, "groups": groups, "exp": FAR_AHEAD });
-        let mut key = issuer::signing_key(self.memory.now);
+        let mut key = tokens::signing_key(self.memory.now);
         let mut is_forged = false;
         match self.pick(&Vec::from_iter(0..30)) {
             0..3 => key = key.saturating_sub(self.pick(&[1, 2, 3])),
@@ -43,7 +43,7 @@ impl Draw<'_> {
             11 => is_forged = true,
             _ => {}
         }
-        issuer::token(key, key + u64::from(is_forged), &claims)
+        tokens::token(key, key + u64::from(is_forged), &claims)
     }
 
     /// Sometimes replaces the key of a watch with a ticket, which may be used or old.

@@ -12,9 +12,9 @@ use serde_json::Value;
 
 use super::credentials::TICKET;
 use super::{AGAIN, ASK_PLAN, Memory, PLAN, Session, WATCH, kind_named};
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
+use crate::confidential::ADMIN_KEY;
 use crate::model::{Name, is_within};
+use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share, Workload};
 
 /// Half of the draws from a list take one of this many last items.

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use super::draw::{Draw, Drawn};
 use super::kinds::Kind;
-use crate::clients::Plain;
-use crate::laws::plain_text::MARK;
+use crate::confidential::MARK;
+use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
 pub const PARENT_KINDS: &[Kind] = &[

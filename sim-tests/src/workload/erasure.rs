@@ -2,7 +2,7 @@
 
 use super::draw::Draw;
 use super::kinds::Kind;
-use crate::clients::Plain;
+use crate::plain::Plain;
 
 pub const ERASURE_KINDS: &[Kind] = &[("erase", 4, |d| {
     if d.one_in(2) {

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::REVIEWED;
 use super::draw::{Draw, Drawn, escaped};
-use crate::clients::Plain;
 use crate::model::JOINED;
+use crate::plain::Plain;
 use crate::schedule::Share;
 
 /// Keys that nest. Some collide in a nested file, in an indexed one, or as variables.

@@ -4,8 +4,9 @@ use serde_json::{Value, json};
 
 use super::draw::Draw;
 use super::kinds::Kind;
-use crate::clients::Plain;
-use crate::host::receivers::{HOST, LIMITS};
+use crate::host::receivers::LIMITS;
+use crate::plain::Plain;
+use crate::receiver::HOST;
 use crate::schedule::Share;
 
 /// The hook with the format of Slack. Its receiver has no limit.

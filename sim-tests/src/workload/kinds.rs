@@ -8,7 +8,7 @@ use super::draw::{Draw, escaped};
 use super::{
     CONSUL_KINDS, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
 };
-use crate::clients::Plain;
+use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
 /// The name in a schedule, the usual weight, and how to draw it.

@@ -7,8 +7,7 @@ use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
 use super::{Drawn, REVIEWER};
-use crate::history::Answered;
-use crate::model::{Name, consul_name};
+use crate::model::{Answered, Name, consul_name};
 
 /// What all clients know, like a team that shares it.
 #[derive(Default)]

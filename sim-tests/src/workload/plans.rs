@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::draw::Draw;
 use super::kinds::Kind;
-use crate::clients::Plain;
-use crate::laws::plain_text::MARK;
+use crate::confidential::MARK;
+use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share};
 
 /// The client makes and executes the plan, as the commands do.

@@ -2,8 +2,8 @@
 
 use super::draw::{CONSUL, Draw, escaped};
 use super::kinds::Kind;
-use crate::clients::Plain;
 use crate::model::consul_name;
+use crate::plain::Plain;
 use crate::schedule::Share;
 
 pub const CONSUL_KINDS: &[Kind] = &[

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use super::draw::{Draw, Drawn, escaped};
 use super::kinds::Kind;
 use super::memory::KnownChange;
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
-use crate::host::receivers::HOST;
+use crate::confidential::ADMIN_KEY;
 use crate::model::Name;
+use crate::plain::Plain;
+use crate::receiver::HOST;
 use crate::schedule::Share;
 
 /// The beginning of the keys whose values are all numbers.

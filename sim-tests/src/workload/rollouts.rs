@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{Draw, Kind};
-use crate::clients::Plain;
 use crate::model::ADMIN;
+use crate::plain::Plain;
 
 pub const ROLLOUT_KINDS: &[Kind] = &[
     ("advance", 2, |d| d.step("advance", |it| it.progress.is_object())),

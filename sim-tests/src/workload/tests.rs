@@ -9,12 +9,12 @@ use madsim::runtime::Runtime;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::clients::Plain;
 use crate::cluster::Cluster;
 use crate::exemptions::not_drawn;
-use crate::history::Answered;
 use crate::host::net::FIRST_CLIENT;
+use crate::model::Answered;
 use crate::nodes::RealNodes;
+use crate::plain::Plain;
 use crate::runtime::sleep;
 use crate::schedule::generate;
 use crate::seed::stream;

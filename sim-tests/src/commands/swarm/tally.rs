@@ -4,9 +4,10 @@ use serde::Serialize;
 
 use super::pairs;
 use crate::commands::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use crate::coverage::rare;
 use crate::coverage::sites::Site;
-use crate::coverage::{Point, rare};
 use crate::exemptions::Counts;
+use crate::sometimes::Point;
 
 /// The prefixes of the counts of client operations.
 const OPERATIONS: [&str; 2] = ["writes ", "reads "];

@@ -13,9 +13,9 @@ use super::inode::Inode;
 pub use super::settings::DiskSettings;
 use super::tap::{Change, DiskTap, DurableFiles};
 use super::wrongs::{DiskFault, Wrongs};
-use crate::coverage::Point;
 use crate::runtime::elapsed;
 use crate::schedule::Damaged;
+use crate::sometimes::Point;
 
 impl Default for DiskSettings {
     fn default() -> DiskSettings {

@@ -28,9 +28,9 @@ use traffic::Traffic;
 use wire::Wire;
 pub use wire::transmission;
 
-use crate::coverage::Point;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule;
+use crate::sometimes::Point;
 use crate::trace::{Member, Trace};
 use crate::world::{Incarnation, Stop};
 

@@ -1,5 +1,5 @@
 use super::machine::Machine;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// A node applies only entries that are durable on its own disk, in its log or in a snapshot.
 ///

@@ -3,7 +3,7 @@ use std::collections::BTreeMap;
 use confman::base::LogId;
 
 use super::machine::Machine;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// Leader completeness: the leader of a term has every entry that was committed in earlier terms.
 ///

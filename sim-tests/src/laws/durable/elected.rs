@@ -2,7 +2,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::machine::Machine;
 use super::members::Members;
-use crate::cluster::Observation;
+use crate::observation::Observation;
 
 /// Every leader was elected: a quorum of the voters has its vote for the leader on disk.
 ///

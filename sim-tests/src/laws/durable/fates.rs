@@ -6,22 +6,8 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId};
 
 use super::log::Event;
+use crate::coverage::rare::Fate;
 use crate::laws::Laws;
-use crate::model::Does;
-
-/// One entry.
-#[derive(Clone, Debug, Default)]
-pub struct Fate {
-    pub id: LogId,
-    pub does: Does,
-    /// When it was first on a disk.
-    pub seen: Duration,
-    /// The leader of its term.
-    pub leader: Option<u64>,
-    /// Whether that leader has truncated it.
-    pub is_discarded: bool,
-    pub is_committed: bool,
-}
 
 /// The entries of one group.
 #[derive(Default)]

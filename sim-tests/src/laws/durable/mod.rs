@@ -37,14 +37,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
-pub use fates::Fate;
 use log::Event;
 use machine::Machine;
 
 use super::Laws;
-use crate::cluster::Observation;
 use crate::host::files::{Change, DiskTap, DurableFiles};
 use crate::model::Logged;
+use crate::observation::Observation;
 use crate::runtime::{cause, elapsed};
 
 /// The error contains the name of the violated law, and a description.

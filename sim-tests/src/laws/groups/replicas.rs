@@ -7,8 +7,8 @@ use confman::base::{GroupId, LogId};
 use confman::model::Registry;
 
 use super::{ABSTAINS, BORN_ONCE, ONE_GROUP, UNNOTICED};
-use crate::cluster::Observation;
 use crate::laws::{Laws, leaders, progress, state};
+use crate::observation::Observation;
 use crate::runtime::elapsed;
 
 /// The replicas of all groups other than group 0.

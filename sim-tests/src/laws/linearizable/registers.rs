@@ -8,9 +8,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::entry::Told;
 use super::{Does, Searched, Step, judge_entry};
-use crate::history::{Answered, Exchange};
 use crate::laws::history::Broken;
-use crate::model::{Name, Op, Read, Write, consul_name};
+use crate::model::{Answered, Exchange, Name, Op, Read, Write, consul_name};
 
 /// Collects the exchanges of a run.
 #[derive(Default)]

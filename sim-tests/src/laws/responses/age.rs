@@ -9,9 +9,9 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId};
 
 use super::Served;
-use crate::history::version_of;
 pub use crate::laws::liveness::current::NAME;
 use crate::laws::liveness::current::Staleness;
+use crate::model::version_of;
 use crate::runtime::elapsed;
 
 /// The precision of the age that a node reports.

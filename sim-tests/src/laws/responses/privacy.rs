@@ -3,8 +3,8 @@
 use memchr::memmem;
 
 use super::Served;
-use crate::history::decompressed;
-use crate::laws::plain_text;
+use crate::confidential;
+use crate::model::decompressed;
 
 pub const NAME: &str = "no cache may keep a secret, and no report has one";
 
@@ -14,7 +14,7 @@ const CONFIDENTIAL: [&str; 3] = ["/api/v1/watch/ticket", "/api/v1/backup", "/api
 pub(super) fn check(served: &Served<'_>) -> Result<(), String> {
     let node = served.process.node;
     if ["/api/v1/debug", "/metrics"].contains(&served.path()) {
-        plain_text::check_report(node, "its report", served.response.body())?;
+        confidential::check_report(node, "its report", served.response.body())?;
     }
     match served.header("cache-control") {
         Some("no-store") => return Ok(()),
@@ -28,7 +28,8 @@ pub(super) fn check(served: &Served<'_>) -> Result<(), String> {
     // The result of a test has nothing of its hook.
     let is_confidential =
         CONFIDENTIAL.iter().any(|start| served.path().starts_with(start)) && !served.path().ends_with("/test");
-    let has_secret = memmem::find(&body, plain_text::MARK.as_bytes()).is_some() || plain_text::has_key_string(&body);
+    let has_secret =
+        memmem::find(&body, confidential::MARK.as_bytes()).is_some() || confidential::has_key_string(&body);
     if has_secret || (is_confidential && served.response.status().is_success() && !body.is_empty()) {
         return Err("it has a secret or a credential, so its Cache-Control must be no-store".to_owned());
     }

@@ -6,9 +6,9 @@ use confman::base::LogId;
 use serde_json::json;
 
 use super::*;
+use crate::confidential::MARK;
 use crate::host::files::{DiskFault, DiskSettings};
 use crate::host::net::NetSettings;
-use crate::laws::plain_text::MARK;
 use crate::runtime::sleep;
 use crate::schedule::{Scene, generate_scene};
 use crate::trace::Trace;

@@ -18,9 +18,8 @@ pub use replicas::{Leadership, Progress, Replicas};
 use replicas::{REPORTS_WITHIN, Stretch};
 
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange};
 use crate::host::net::Disturbed;
-use crate::model::{Model, Needs, Op, Read};
+use crate::model::{Answered, Exchange, Model, Needs, Op, Read};
 
 pub const NAME: &str = "a node that can answer does so at once";
 

@@ -5,9 +5,8 @@ use std::time::Duration;
 use confman::base::LogId;
 
 use super::Cause;
-use crate::history::{Answered, Exchange, version_of};
-use crate::model::Model;
 use crate::model::request::{Op, Read, Request};
+use crate::model::{Answered, Exchange, Model, version_of};
 
 /// The most requests that are told for an idempotency key, and for a wait.
 const EACH_MAX: usize = 2;

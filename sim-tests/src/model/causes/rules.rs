@@ -6,12 +6,11 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId};
 
 use super::{Cause, describe, parents};
-use crate::history::{Exchange, version_of};
-use crate::model::Model;
 use crate::model::logs::Does;
 use crate::model::request::{Credential, Op, Read, Request, Write};
 use crate::model::state::{Change, Cut, Id};
 use crate::model::writes::with_parents;
+use crate::model::{Exchange, Model, version_of};
 
 /// The most changes of an API key that are told, besides its creation.
 const KEY_CHANGES_MAX: usize = 2;

@@ -22,7 +22,7 @@ use super::Model;
 use super::environments::is_secret;
 use super::request::Name;
 use super::state::{Change, Cut, Id, Stamp, State, revision, text};
-use crate::history::{Answered, Exchange};
+use crate::model::{Answered, Exchange};
 
 const ACTION: &str = "config.erase";
 /// Files are searched for this many of the first bytes of a value.

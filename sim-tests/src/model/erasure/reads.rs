@@ -6,11 +6,10 @@ use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{Applied, Erased, name_of};
-use crate::history::Exchange;
-use crate::model::Model;
 use crate::model::reads::Reading;
 use crate::model::request::{Moment, Read};
 use crate::model::state::{Cut, Id, revision, text};
+use crate::model::{Exchange, Model};
 
 impl Reading<'_> {
     /// The erasures that the node had applied when it read.
@@ -135,7 +134,7 @@ impl Reading<'_> {
         oldest: LogId,
     ) -> Result<(), String> {
         let group = self.logs.owner(text(&entry["namespace"]));
-        let next = crate::history::versions(text(&self.told.body["next"]));
+        let next = crate::model::versions(text(&self.told.body["next"]));
         let position = if next.is_empty() { from } else { &next };
         let Some(begin) = self.index_of_position(position, group) else { return Ok(()) };
         if begin >= oldest.index.0 {

@@ -6,13 +6,13 @@ use confman::base::WallTime;
 use serde_json::Value;
 
 use super::reads::KeyState;
-use crate::history::versions;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
 use crate::model::parse::content;
 use crate::model::request::{Content, Moment};
 use crate::model::state::text;
+use crate::model::versions;
 use crate::model::writes::content_of;
 
 /// The body of a request for a plan.

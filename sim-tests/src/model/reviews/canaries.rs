@@ -7,10 +7,9 @@ use serde_json::{Value, json};
 
 use super::items;
 use super::rollouts::{Decision, bake, fate, stage};
-use crate::history::{Answered, Exchange};
-use crate::model::Model;
 use crate::model::request::{Op, Read};
 use crate::model::state::text;
+use crate::model::{Answered, Exchange, Model};
 
 /// An instance can count towards a share for this long after its last poll: 30 s, and the delays of a leader.
 const COUNTED_FOR: Duration = Duration::from_secs(60);

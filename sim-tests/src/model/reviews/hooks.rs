@@ -23,8 +23,6 @@ use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::{items, matches};
-use crate::history::Exchange;
-use crate::host::receivers::{HOST, Message};
 use crate::lookup::Lookup;
 use crate::model::access::Caller;
 use crate::model::inherited::Inheritance;
@@ -32,7 +30,8 @@ use crate::model::pattern::{any, some_text};
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, text};
 use crate::model::writes::Writing;
-use crate::model::{Expected, Model};
+use crate::model::{Exchange, Expected, Model};
+use crate::receiver::{HOST, Message};
 
 pub fn manages(caller: &Caller, hook: &Value) -> bool {
     caller.has(Role::Admin, Some(text(&hook["namespace"])))

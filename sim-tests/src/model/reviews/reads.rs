@@ -9,12 +9,12 @@ use serde_json::Value;
 
 use super::{changes, hooks};
 use crate::exemptions::Exemption;
-use crate::history::{Answered, Exchange, versions};
 use crate::model::access::Caller;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
+use crate::model::{Answered, Exchange, versions};
 
 use crate::model::{Expected, Logs, Model, Restored};
 

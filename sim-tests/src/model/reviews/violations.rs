@@ -10,14 +10,13 @@ use serde_json::Value;
 
 use super::policies::refusals;
 use super::{changes, items};
-use crate::history::{Answered, Exchange};
-use crate::model::Model;
 use crate::model::access::Caller;
 use crate::model::pattern::brief;
 use crate::model::reads::Reading;
 use crate::model::request::{Name, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::{Writing, content_of};
+use crate::model::{Answered, Exchange, Model};
 
 /// A check ends with this many.
 const VIOLATIONS_MAX: usize = 1_000;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::host::receivers::Message;
+use crate::receiver::Message;
 
 const URL: &str = "http://receiver.test/hook";
 

@@ -11,11 +11,11 @@ use rand::RngExt;
 
 use super::Faults;
 use super::milestones::Baseline;
-use crate::clients::Plain;
-use crate::cluster::ADMIN_KEY;
 use crate::cluster::leaders::{claims, group_now, head, voters};
+use crate::confidential::ADMIN_KEY;
 use crate::host::flights::Flight;
 use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Frames, Place};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{At, Fault, Milestone, Rare, When};
 use crate::seed::stream;

@@ -12,12 +12,15 @@ use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 use site::Site;
 
-use super::{Course, Stopped};
-use crate::clients::{Plain, Scan};
-use crate::cluster::{ADMIN_KEY, Cluster};
+use super::Course;
+use crate::clients::Scan;
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::laws::fleets::{BACK_WITHIN, NEVER, Outcome, PASSES, SHARE, STOPS, time_limit};
 use crate::laws::rollouts::EVIDENCE;
 use crate::laws::served;
+use crate::plain::Plain;
+use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Fleet, Fleets};
 use crate::world::Stop;

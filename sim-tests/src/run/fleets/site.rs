@@ -12,7 +12,7 @@ use super::process::{self, Exit};
 use crate::cluster::Cluster;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::fleets::{NEVER, Process};
-use crate::run::spawn;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 use crate::scenes::FLEET;
 use crate::schedule::{Fleet, Incident};

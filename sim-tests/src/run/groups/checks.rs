@@ -7,11 +7,12 @@ use confman::keys::{space_of, split};
 use confman::model::GroupState;
 
 use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
 use crate::laws::groups::SETTLES;
 use crate::laws::served;
-use crate::run::leaders::newest_registry;
+use crate::probes::Stopped;
+use crate::run::Course;
 use crate::run::settle::as_the_leader_has_it;
-use crate::run::{Course, Stopped};
 use crate::runtime::{elapsed, sleep};
 
 const PAUSE: Duration = Duration::from_millis(50);

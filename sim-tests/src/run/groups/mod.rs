@@ -8,10 +8,12 @@ use std::time::Duration;
 
 use madsim::task::JoinHandle;
 
-use super::{Course, Stopped, spawn};
+use super::Course;
 use crate::cluster::Cluster;
 use crate::laws::groups::SETTLES;
 use crate::laws::served;
+use crate::probes::Stopped;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, within};
 use crate::schedule::GroupPlan;
 

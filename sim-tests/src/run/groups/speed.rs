@@ -7,13 +7,16 @@ use std::time::Duration;
 
 use confman::model::Namespace;
 
-use super::{spawn, steps};
-use crate::clients::Plain;
-use crate::cluster::{ADMIN_KEY, Cluster};
+use super::steps;
+use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::FIRST_CLIENT;
 use crate::laws::groups::{SCALES, SETTLES};
-use crate::run::leaders::newest_registry;
-use crate::run::{Course, Stopped};
+use crate::plain::Plain;
+use crate::probes::Stopped;
+use crate::run::Course;
+use crate::runtime::cause::spawn;
 use crate::runtime::elapsed;
 use crate::schedule::{GroupPlan, NAMESPACES};
 

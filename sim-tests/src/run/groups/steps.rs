@@ -10,18 +10,20 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
-use super::spawn;
-use crate::clients::{Plain, admin_client};
-use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::coverage::Point;
+use crate::clients::admin_client;
+use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::groups::SETTLES;
 use crate::laws::members::Asked;
 use crate::laws::{Laws, undisturbed};
-use crate::run::leaders::newest_registry;
+use crate::plain::Plain;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{GroupChange, GroupStep, NAMESPACES, STEP};
 use crate::seed::stream;
+use crate::sometimes::Point;
 
 const OPERATOR: Place = FIRST_CLIENT + 970;
 const PAUSE: Duration = Duration::from_millis(100);

@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 
 use super::lasting::Troubles;
 use super::requests::Requests;
-use crate::run::leaders::{claims, voters};
+use crate::cluster::leaders::{claims, voters};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Schedule;
 

@@ -8,8 +8,8 @@ use futures_util::future::{join_all, try_join};
 
 use super::lasting::Troubles;
 use super::requests::{PAUSE, Requests};
+use crate::cluster::leaders::{claims, voters};
 use crate::host::files::DiskFault;
-use crate::run::leaders::{claims, voters};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::Trouble;
 

@@ -7,11 +7,10 @@ use confman::base::GroupId;
 use tokio::sync::oneshot;
 
 use crate::cluster::Cluster;
+use crate::cluster::leaders::claims;
 use crate::host::files::DiskFault;
 use crate::host::net::{Disturbance, Effect, Net};
-use crate::run::leaders::claims;
-use crate::run::spawn;
-use crate::runtime::cause::unprompted;
+use crate::runtime::cause::{spawn, unprompted};
 use crate::runtime::within;
 use crate::schedule::{Lasting, Trouble, Way};
 use crate::trace::Member;

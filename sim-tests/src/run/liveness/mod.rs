@@ -17,15 +17,15 @@ use lasting::{Seats, Troubles};
 use probes::Probes;
 use requests::Requests;
 
+use super::Course;
 use super::faults::Faults;
-use super::leaders::group_now;
-use super::{Course, Stopped};
 use crate::clients::Scan;
 use crate::cluster::Cluster;
+use crate::cluster::leaders::group_now;
 use crate::host::net::{Disturbance, Effect};
 use crate::laws::liveness::blame::NAME as BLAMES;
 use crate::laws::liveness::{ONLY_SLOW, PIPELINED, RESTARTS, STILL_COUNTS, service};
-use crate::probes::ending_of;
+use crate::probes::{Stopped, ending_of};
 use crate::runtime::elapsed;
 use crate::scenes::FLEET;
 use crate::schedule::{Backlog, DiskTrial, Liveness, NAMESPACES};

@@ -10,11 +10,12 @@ use futures_util::future::{join_all, select, select_all};
 
 use super::lasting::Seats;
 use super::requests::{PAUSE, Requests};
+use crate::cluster::leaders::{applied, claims, voters};
 use crate::laws::liveness::catch_up::{self, CatchUp};
 use crate::laws::liveness::current::{self, NOTICE};
 use crate::laws::liveness::service::{KEEPS_LEADER, RECONNECT, SERVES, Service};
-use crate::run::leaders::{applied, claims, voters};
-use crate::run::{Course, Stopped};
+use crate::probes::Stopped;
+use crate::run::Course;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Liveness, Trouble};
 

@@ -7,13 +7,15 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId};
 use futures_util::future::try_join_all;
 
-use crate::clients::{Plain, Reply, call};
-use crate::cluster::{ADMIN_KEY, Cluster};
-use crate::history::{Answered, version_of};
+use crate::clients::{Reply, call};
+use crate::cluster::Cluster;
+use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::liveness::catch_up::ENTRY_BYTES;
 use crate::laws::liveness::current::Staleness;
 use crate::laws::liveness::service;
+use crate::model::{Answered, version_of};
+use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep, within};
 use crate::schedule::{Knobs, Liveness};
 

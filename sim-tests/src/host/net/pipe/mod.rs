@@ -14,8 +14,8 @@ pub(super) use ends::{End, PipeReceiver, PipeSender};
 
 use super::wire::PACKET_BYTES;
 use super::{Lot, Net, Place, arrival};
-use crate::coverage::Point;
 use crate::runtime::{elapsed, within};
+use crate::sometimes::Point;
 use crate::trace::Member;
 use crate::world::Incarnation;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::host::receivers::Message;
+use crate::receiver::Message;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE_MIN: Duration = Duration::from_secs(1);
@@ -142,7 +142,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::host::receivers::Outcome;
+    use crate::receiver::Outcome;
 
     /// A message about revision 1:9 with two events. The receiver responds at once.
     fn message(second: u64, status: u16, part: Option<(u64, u64)>) -> Message {

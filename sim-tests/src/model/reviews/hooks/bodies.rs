@@ -7,13 +7,13 @@ use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::Life;
-use crate::host::receivers::Message;
 use crate::model::Model;
 use crate::model::audit::Audit;
 use crate::model::environments::is_secret;
 use crate::model::erasure::Applied;
 use crate::model::pattern::{Variables, any, brief, optional, some_text};
 use crate::model::state::{Change, Cut, Id, text};
+use crate::receiver::Message;
 
 /// These actions are the type of a message only if it has no other.
 const ACCOMPANYING: [&str; 3] = ["policy.override", "change.reason", "change.approval-void"];

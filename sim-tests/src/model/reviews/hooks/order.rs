@@ -6,10 +6,9 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId};
 
 use super::{Life, Requests, bodies};
-use crate::history::Exchange;
-use crate::host::receivers::Message;
-use crate::model::Model;
 use crate::model::state::{Change, Stamp, text};
+use crate::model::{Exchange, Model};
+use crate::receiver::Message;
 
 /// An event that a hook must get.
 struct Owed<'a> {

@@ -9,12 +9,11 @@ use serde_json::Value;
 
 use super::Life;
 use super::order::Arrivals;
-use crate::history::{Answered, Exchange, version_of, versions};
-use crate::host::receivers::Message;
-use crate::model::Model;
 use crate::model::request::{Op, Read, Write};
 use crate::model::reviews::items;
 use crate::model::state::{Cut, Id, revision, text};
+use crate::model::{Answered, Exchange, Model, version_of, versions};
+use crate::receiver::Message;
 
 /// A hook in a response.
 pub(super) struct Report<'a> {

@@ -8,9 +8,9 @@ use confman::base::WallTime;
 use sha2::{Digest, Sha256};
 
 use super::{Life, Requests, is_after, subject};
-use crate::history::Answered;
-use crate::host::receivers::Message;
+use crate::model::Answered;
 use crate::model::state::{Change, text};
+use crate::receiver::Message;
 
 /// A signing key of a hook.
 struct Key<'a> {

@@ -4,6 +4,9 @@ use std::collections::BTreeSet;
 
 use confman::base::{Level, LogId, WallTime};
 
+/// The beginning of the reason why a node does not start, if that is a panic.
+pub const PANICKED: &str = "panicked at its start";
+
 /// The history of entries that a node keeps.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeptHistory {
