@@ -1,8 +1,7 @@
 use std::time::Duration;
 
 use super::waiting::Abilities;
-use crate::history::{Answered, Exchange};
-use crate::model::{Model, Op, Read};
+use crate::model::{Answered, Exchange, Model, Op, Read};
 
 /// A ticket is valid for 30 seconds on the clock of its node. A fault can make that clock faster or slower.
 const VALID_AT_LEAST: Duration = Duration::from_secs(20);
@@ -48,25 +47,4 @@ pub fn check_use(
         _ => return Ok(()),
     };
     Err(format!("node {} {what}\n  {}: {}", told.node, watch.id, watch.text))
-}
-
-/// Checks the statuses of two watches with the same ticket.
-pub fn check(first: u16, second: u16) -> Result<(), String> {
-    if (first, second) == (200, 401) {
-        Ok(())
-    } else {
-        Err(format!("the first watch with a ticket was told {first}, and the second one {second}"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_ticket_for_none_or_for_two_is_seen() {
-        check(200, 401).unwrap();
-        assert!(check(401, 401).is_err());
-        assert!(check(200, 200).is_err());
-    }
 }
