@@ -38,7 +38,8 @@ pub enum Rare {
     /// The leader drops the entry, and another leader commits it. With five voters, the leader truncates its log as in
     /// figure 8 of the Raft paper. With fewer, a snapshot replaces its log.
     DiscardedAndCommitted,
-    /// So many requests stay where they are, in the network or in their nodes.
+    /// The request stays where it is, in the network or in its node. So do up to `requests - 1` later ones, each of
+    /// another class.
     Held { until: Milestone, requests: u64 },
     /// The node takes part in Raft, but its forwarded writes and its questions to other nodes stay in the network.
     HeldForwards { until: Milestone },
@@ -146,7 +147,7 @@ pub(super) fn add(schedule: &mut Schedule, rng: &mut StdRng) {
     let mut at = At::first(Point::EntrySent, rng.random_range(0..=schedule.disturbed_ms / 4));
     match &mut rare {
         Rare::Held { until, requests } => {
-            *requests = rng.random_range(1..=if *until == Milestone::Snapshot { 2 } else { 4 });
+            *requests = *pick(rng, &[1, 3, 6, 6]);
             at.from_ms = time_before(schedule, *until, rng).unwrap_or(at.from_ms);
             aim_at_any_class(schedule, &mut at, *until, rng);
         }

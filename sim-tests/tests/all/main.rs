@@ -9,6 +9,7 @@ mod host;
 mod like;
 mod points;
 mod program;
+mod rare;
 #[path = "../../../tests/support/skip.rs"]
 mod skip;
 #[path = "../../../tests/support/wait.rs"]

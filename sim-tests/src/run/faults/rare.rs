@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
 use rand::RngExt;
+use rand::seq::SliceRandom;
 
 use super::Faults;
 use super::milestones::Baseline;
@@ -17,7 +18,7 @@ use crate::host::flights::Flight;
 use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Frames, Place};
 use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::{At, Fault, Milestone, Rare, When};
+use crate::schedule::{At, Class, Fault, Milestone, Point, Rare, Where};
 use crate::seed::stream;
 use crate::world::Stop;
 
@@ -30,11 +31,12 @@ const SENT_WITHIN: Duration = Duration::from_millis(20);
 const LATE_MS_MAX: u64 = 100;
 /// The time in which followers have synced an entry and have responded.
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_millis(100);
-/// The client that fills the log and the history, and the size of its values.
+/// The client that fills the log and the history. A snapshot is due only when the log is as large as the state.
 const FILLER: Place = FIRST_CLIENT + 950;
-const FILLER_BYTES: usize = 2_500;
-/// Its pause after each write, and its timeout.
-const FILLER_PAUSE: Duration = Duration::from_millis(100);
+const FILLER_BYTES: usize = 10_000;
+const FILLER_WRITES_MAX: usize = 15;
+const FILLER_PAUSE: Duration = Duration::from_millis(40);
+const FILLER_PATIENCE: Duration = Duration::from_millis(200);
 
 /// A running fault.
 struct Script {
@@ -59,9 +61,7 @@ impl Faults {
             Rare::Discarded => script.discards(),
             Rare::DiscardedAndCommitted => script.discards_and_commits(),
             Rare::Held { until, requests } => {
-                if let When::At(at) = &fault.when {
-                    (1..requests).for_each(|nth| script.holds_another(&At { nth, ..at.clone() }));
-                }
+                script.holds_others(requests.saturating_sub(1) as usize, until);
                 script.flight.hold(fault.id);
                 script.lets_pass(until);
             }
@@ -102,11 +102,13 @@ impl Script {
     async fn fills_until(&self, group: GroupId, holds: impl Fn() -> bool) {
         let cluster = &self.faults.0.cluster;
         let namespace = self.namespace().filter(|_| group != GroupId::MAIN).unwrap_or("probe");
+        let mut written = 0;
         while !holds() && elapsed() < self.deadline {
-            if let Some((_, leader)) = claims(cluster, group) {
+            if let Some((_, leader)) = claims(cluster, group).filter(|_| written < FILLER_WRITES_MAX) {
                 let value = format!("{}|{}", elapsed().as_nanos(), "f".repeat(FILLER_BYTES));
-                let write = Plain::set(&format!("{namespace}/-/filler"), &value).within(FILLER_PAUSE);
-                write.send(cluster, FILLER, leader, ADMIN_KEY).await;
+                let write = Plain::set(&format!("{namespace}/-/filler"), &value).within(FILLER_PATIENCE);
+                let told = write.send(cluster, FILLER, leader, ADMIN_KEY).await;
+                written += usize::from(told.is_some_and(|told| !told.status.is_server_error()));
             }
             sleep(FILLER_PAUSE).await;
         }
@@ -253,7 +255,21 @@ impl Script {
         self.until(|| installs() > before).await;
     }
 
-    /// Also holds a later request at the same kind of call.
+    /// Also holds the next requests of so many classes. For a snapshot, they are requests of the same node.
+    fn holds_others(&self, count: usize, until: Milestone) {
+        let mut classes = Class::ALL;
+        classes.shuffle(&mut stream(self.faults.0.seed, &format!("fault/{}/classes", self.id)));
+        for class in classes.into_iter().take(count) {
+            // A page is mostly served at once.
+            let point = if class == Class::Page { Point::RequestSent } else { Point::RequestWaits };
+            let mut at = At { during: Some(class.name().to_owned()), ..At::first(point, 0) };
+            if until == Milestone::Snapshot {
+                at.node = Where::Node(self.flight.node);
+            }
+            self.holds_another(&at);
+        }
+    }
+
     fn holds_another(&self, at: &At) {
         let faults = self.faults.clone();
         let id = self.id;
