@@ -46,7 +46,7 @@ impl History {
 
     /// Returns the number of the exchange.
     pub fn add(&self, mut exchange: Exchange) -> usize {
-        if exchange.request.op == Op::Write(Write::RotateKeyring) {
+        if matches!(exchange.request.op, Op::Write(Write::RotateKeyring { .. })) {
             self.laws.rotation_asked();
         }
         let Inner { exchanges, tickets, .. } = &mut *self.lock();

@@ -351,7 +351,7 @@ impl Model {
         real_time::check_session(&self.state, request, told)?;
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
         match &request.op {
-            Op::Write(Write::RotateKeyring) => return self.check_rotation(exchange, told),
+            Op::Write(Write::RotateKeyring { .. }) => return self.check_rotation(exchange, told),
             Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
                 return Err("it must not show the secret".to_owned());
             }

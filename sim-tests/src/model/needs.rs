@@ -99,10 +99,6 @@ impl Model {
             self.excuses().grant(Exemption::TestsOfHooks);
             return None;
         }
-        if request.ticket.is_some() || !request.clocks.is_empty() {
-            self.excuses().grant(Exemption::WaitForCredential);
-            return None;
-        }
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
         if asks_all_members(&self.state, &request.op) {
@@ -269,7 +265,7 @@ impl Scope {
 fn asks_all_members(state: &State, op: &Op) -> bool {
     match op {
         Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
-        _ => matches!(op, Op::Write(Write::RotateKeyring) | Op::Read(Read::Instances(_) | Read::Canaries(_))),
+        _ => matches!(op, Op::Write(Write::RotateKeyring { .. }) | Op::Read(Read::Instances(_) | Read::Canaries(_))),
     }
 }
 

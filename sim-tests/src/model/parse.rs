@@ -203,7 +203,9 @@ impl Http<'_> {
                 Write::SetHook((*name).to_owned(), hook)
             }
             ("DELETE", "hooks", [name]) => Write::DeleteHook((*name).to_owned()),
-            ("POST", "keyring", ["rotate"]) => Write::RotateKeyring,
+            ("POST", "keyring", ["rotate"]) => {
+                Write::RotateKeyring { is_forced: self.parameter("force") == Some("true") }
+            }
             ("POST", "hooks", [name, "skip"]) => {
                 Write::SkipMessage((*name).to_owned(), string("revision").and_then(|it| it.parse().ok()))
             }

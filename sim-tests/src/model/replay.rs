@@ -32,6 +32,8 @@ pub struct Executions {
     effects: Lookup<String, LogId>,
     of_operations: Lookup<String, LogId>,
     pub level_raised: Option<LogId>,
+    /// The entries that have created or replaced the keyring.
+    pub keyrings: Vec<LogId>,
     /// The entries of group 0 after which a split is in progress, each with the time at which it was first on a disk.
     pub splitting: Vec<(LogId, Duration)>,
     /// See [`Model::fired`].
@@ -162,8 +164,12 @@ impl Model {
                         replay.state.change(&stamp, Action::from(event.action).as_str(), "", id, None);
                         replay.state.note(first, "detail", event.detail.clone().into());
                     }
-                    Does::Keyring(_) if audited.contains_key(at) => {
-                        replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None)
+                    Does::Keyring(_) if let Some(events) = audited.get(at) => {
+                        replay.state.change(&stamp(""), "keyring.set", "", Id::Keyring, None);
+                        // The second of two rotations at once has an event too, and leaves the keyring as it is.
+                        if events.iter().any(|event| event["oldDigest"] != event["newDigest"]) {
+                            replay.executions.keyrings.push(*at);
+                        }
                     }
                     Does::RaiseLevel(level) => {
                         replay.executions.level_raised.get_or_insert(*at);

@@ -126,7 +126,9 @@ pub enum Write {
     SkipMessage(String, Option<LogId>),
     /// With the time for which the old key signs too.
     RotateHook(String, Duration),
-    RotateKeyring,
+    RotateKeyring {
+        is_forced: bool,
+    },
     /// Deletes the entries whose names in Consul's KV API begin with this text.
     DeleteTree(String),
 }

@@ -112,7 +112,7 @@ impl Op {
                 W::Step(..) | W::DeleteTree(_) => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
-                W::RotateKeyring => vec![(Role::Admin, Some(""))],
+                W::RotateKeyring { .. } => vec![(Role::Admin, Some(""))],
             },
             Op::Read(R::Key(_) | R::Keys | R::Audit(None, _)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
@@ -231,7 +231,7 @@ impl Op {
         if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_) | W::Erase(_))
         | Op::Write(W::SkipMessage(..) | W::RotateHook(..))
         | Op::Write(
-            W::SetHook(..) | W::DeleteHook(_) | W::RotateKeyring | W::SetNamespace { parents: Some(_), .. },
+            W::SetHook(..) | W::DeleteHook(_) | W::RotateKeyring { .. } | W::SetNamespace { parents: Some(_), .. },
         ) = self
         {
             return 3;

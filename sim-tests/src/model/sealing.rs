@@ -42,7 +42,7 @@ impl Model {
     /// A rotation succeeds exactly if its entry has replaced the keyring. Of two at once, one is refused.
     pub(super) fn check_rotation(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let own = Does::Keyring(exchange.id.clone());
-        let replacements = self.state.changes(&Id::Keyring).map(|change| change.stamp.at);
+        let replacements = self.executions.keyrings.iter().copied();
         let replacements = Vec::from_iter(replacements.filter_map(|at| Some((at, self.logs.entry(at)?))));
         let has_replaced = replacements.iter().any(|(_, logged)| logged.does == own);
         match (has_replaced, told.status.as_u16()) {
@@ -58,7 +58,11 @@ impl Model {
         if told.slug() != "secret-conflict" {
             return Err("it must succeed, because no other rotation has come between".to_owned());
         }
-        self.excuses().grant(Exemption::MasterKeys);
+        // Without a new master key, only a forced rotation replaces a keyring. No client installs one.
+        let is_unforced = exchange.request.op == Op::Write(Write::RotateKeyring { is_forced: false });
+        if !is_unforced || replacements.iter().all(|(_, logged)| logged.seen > exchange.ended()) {
+            self.excuses().grant(Exemption::MasterKeys);
+        }
         Ok(())
     }
 }

@@ -108,7 +108,10 @@ impl Abilities {
             // After a split, a request begins again in the new group, which must first elect a leader.
             let is_starting = |group| self.replicas.leader(group, wait.until.saturating_sub(WITHIN_STEPS)).is_none();
             let waits_for_start = |after: Needs| born.iter().any(|group| after.uses(*group) && is_starting(*group));
-            if !born.is_empty() {
+            let has_ticket_or_token = exchange.request.ticket.is_some() || !exchange.request.clocks.is_empty();
+            if has_ticket_or_token && wait.since == began {
+                model.excuses().grant(Exemption::WaitForCredential);
+            } else if !born.is_empty() {
                 if !model.needs(exchange, told, last).is_some_and(waits_for_start) {
                     model.excuses().grant(Exemption::WaitAcrossSplit);
                 }

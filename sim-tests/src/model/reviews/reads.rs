@@ -163,7 +163,7 @@ impl Model {
             }
             (Write::Erase(_), 409) => told.slug() == "group-conflict" && self.may_meet_a_split(exchange),
             // The node that is asked compares the master keys. Like a read, that needs only its own API keys.
-            (Write::RotateKeyring, 409) if told.slug() == "secret-conflict" => {
+            (Write::RotateKeyring { .. }, 409) if told.slug() == "secret-conflict" => {
                 self.secrets.refusals(&exchange.request).is_empty() && self.check_rotation(exchange, told).is_ok()
             }
             _ => false,
