@@ -53,7 +53,7 @@ impl Model {
         if names_the_past(request) || report.contains("compacted") {
             rules.add_floors();
         }
-        rules.add_splits();
+        rules.add_splits(report.contains("group"));
         if report.contains("upgrade-in-progress") {
             rules.add_upgrade();
         }
@@ -203,9 +203,10 @@ impl<'a> Rules<'a, '_> {
         floors.into_iter().for_each(|line| self.add_fact(line));
     }
 
-    fn add_splits(&mut self) {
+    /// A report that speaks of groups gets all splits, because a request can reach namespaces that it does not name.
+    fn add_splits(&mut self, is_about_groups: bool) {
         let Model { logs, state, .. } = self.model;
-        let is_over_groups = self.namespaces.is_empty() || self.request.op.spans_groups();
+        let is_over_groups = is_about_groups || self.namespaces.is_empty() || self.request.op.spans_groups();
         let mut last_birth = 0;
         for group in logs.groups().filter(|group| *group != GroupId::MAIN) {
             let Some(split) = state.changes(&Id::Group(group.to_string())).next() else { continue };
