@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,6 +10,7 @@ use rand::rngs::StdRng;
 use super::content::Content;
 use super::damage::{self, Damage};
 use super::inode::Inode;
+use super::names::{NameChange, Names, parent};
 pub use super::settings::DiskSettings;
 use super::tap::{Change, DiskTap, DurableFiles};
 use super::wrongs::{DiskFault, Wrongs};
@@ -51,76 +52,6 @@ struct Inner {
     busy_for: Duration,
     /// The first file that got this name before its content was synced.
     renamed_early: Option<String>,
-}
-
-#[derive(Clone, Default)]
-struct Names {
-    files: BTreeMap<String, File>,
-    folders: BTreeSet<String>,
-}
-
-#[derive(Clone)]
-enum NameChange {
-    Create { path: String, file: File },
-    Rename { from: String, to: String, file: File },
-    Remove { path: String, file: File },
-    CreateFolder { path: String },
-}
-
-impl NameChange {
-    fn folder(&self) -> &str {
-        match self {
-            NameChange::Create { path, .. } | NameChange::Remove { path, .. } => parent(path),
-            NameChange::CreateFolder { path } => parent(path),
-            NameChange::Rename { to, .. } => parent(to),
-        }
-    }
-}
-
-impl Names {
-    /// Applies a change, also if earlier changes were lost.
-    fn make(&mut self, change: &NameChange) {
-        let is = |names: &Names, path: &str, file: &File| names.files.get(path).is_some_and(|f| Arc::ptr_eq(f, file));
-        match change {
-            NameChange::Create { path, file } => {
-                self.files.insert(path.clone(), file.clone());
-            }
-            NameChange::Rename { from, to, file } => {
-                if is(self, from, file) {
-                    self.files.remove(from);
-                }
-                self.files.insert(to.clone(), file.clone());
-            }
-            NameChange::Remove { path, file } => {
-                if is(self, path, file) {
-                    self.files.remove(path);
-                }
-            }
-            NameChange::CreateFolder { path } => {
-                self.folders.insert(path.clone());
-            }
-        }
-    }
-
-    fn has_folder(&self, folder: &str) -> bool {
-        folder.is_empty() || self.folders.contains(folder)
-    }
-
-    fn drop_orphans(&mut self) {
-        let reachable = |folders: &BTreeSet<String>, mut folder: &str| {
-            while !folder.is_empty() {
-                if !folders.contains(folder) {
-                    return false;
-                }
-                folder = parent(folder);
-            }
-            true
-        };
-        let folders = std::mem::take(&mut self.folders);
-        self.folders = folders.iter().filter(|folder| reachable(&folders, folder)).cloned().collect();
-        let Names { files, folders } = self;
-        files.retain(|path, _| reachable(folders, parent(path)));
-    }
 }
 
 /// The files that were taken away from a disk.
@@ -599,10 +530,6 @@ fn check_path(path: &str) -> io::Result<()> {
         ));
     }
     Ok(())
-}
-
-fn parent(path: &str) -> &str {
-    path.rsplit_once('/').map_or("", |(folder, _)| folder)
 }
 
 fn not_found(path: &str) -> io::Error {

@@ -4,6 +4,7 @@ mod content;
 mod damage;
 mod disk;
 mod inode;
+mod names;
 mod sectors;
 mod settings;
 mod tap;
