@@ -30,7 +30,7 @@ use crate::world::Stop;
 /// The place of the scenes on the network.
 pub(super) const PLACE: Place = FIRST_CLIENT + 989;
 /// The cause of the faults and outages of scenes. Those of the schedule have smaller numbers.
-pub(super) const CAUSE: u64 = u64::MAX - 4;
+pub(super) const CAUSE: u64 = 1 << 32;
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Longer than the write timeout of the nodes.
