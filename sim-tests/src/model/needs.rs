@@ -212,7 +212,11 @@ impl Model {
         let logs = &self.logs;
         let born = Vec::from_iter(logs.groups().filter(|group| logs.birth(*group) <= known));
         let owner = |namespace| Some(logs.owner(namespace)).filter(|it| born.contains(it)).unwrap_or(GroupId::MAIN);
-        let owners = Vec::from_iter(op.namespaces().into_iter().map(owner));
+        let mut namespaces = op.namespaces();
+        if let Op::Read(Read::Spring(spring)) = op {
+            namespaces.extend(spring.shared.iter().map(String::as_str));
+        }
+        let owners = Vec::from_iter(namespaces.into_iter().map(owner));
         let is_of_namespace = match op {
             Op::Read(Read::Watch { namespace, .. }) => namespace.is_some(),
             Op::Read(_) => !op.spans_groups() && !owners.is_empty(),

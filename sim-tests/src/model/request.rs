@@ -249,6 +249,8 @@ pub struct Tree {
 pub struct Spring {
     /// The namespaces of the profile and of the application, each with the name of its source.
     pub named: [(String, String); 2],
+    /// The `application` namespaces. Clients write no entries there, but a node reads their groups too.
+    pub shared: [String; 2],
     /// Empty for the current state.
     pub label: Vec<LogId>,
     /// The extension of a file. Empty for the property sources.

@@ -28,7 +28,8 @@ pub(super) fn parse_path(path: &str) -> Option<Spring> {
     let application = application.replace("(_)", "/");
     let (outer, inner) = (format!("{parent}{application}"), format!("{parent}{application}/{profile}"));
     let named = [(inner.clone(), format!("{inner} ({application}-{profile})")), (outer.clone(), outer)];
-    Some(Spring { named, label: versions(label), format: format.to_owned() })
+    let shared = [format!("{parent}application/{profile}"), format!("{parent}application")];
+    Some(Spring { named, shared, label: versions(label), format: format.to_owned() })
 }
 
 impl Model {
@@ -44,10 +45,11 @@ impl Model {
             let own = versions.iter().find(|it| it.group() == group).or(versions.first())?;
             Some(logs.cut(group, logs.index_in(group, *own).filter(|_| logs.has(*own))?))
         };
-        let [inner, outer] = spring.named.each_ref().map(|(namespace, _)| match &spring.label[..] {
+        let states = |namespace: &str| match &spring.label[..] {
             [] => self.shown.during(state, logs, namespace, exchange),
             label => Vec::from_iter(at(label, namespace)),
-        });
+        };
+        let [inner, outer] = spring.named.each_ref().map(|(namespace, _)| states(namespace));
         let is_one_group = logs.owner(&spring.named[0].0) == logs.owner(&spring.named[1].0);
         let pairs = inner.iter().flat_map(|one| outer.iter().map(move |other| [one, other]));
         let mut pairs = pairs.filter(|[one, other]| !is_one_group || one.0 == other.0);
@@ -59,8 +61,8 @@ impl Model {
         };
         let may_have_secret = |cuts| guarded(&self.sources_of(spring, cuts)).iter().any(|it| it.contains(&true));
         let may_be_gone = || {
-            let mut named = spring.named.iter().zip([&inner, &outer]);
-            named.any(|((namespace, _), states)| self.may_lack_one_of(states, namespace, exchange))
+            let all = spring.named.iter().map(|(namespace, _)| namespace).chain(&spring.shared);
+            all.filter(|it| caller.reads(it)).any(|it| self.may_lack_one_of(&states(it), it, exchange))
         };
         let erased = |cuts| {
             let sources = self.sources_of(spring, cuts);
