@@ -17,9 +17,11 @@ pub struct Message {
     /// The task of the node that has sent it.
     pub task: u64,
     pub at: Duration,
-    /// The same time on the two clocks of the node.
+    /// The same time on the monotonic clock of the node.
     pub local: Duration,
-    pub wall: WallTime,
+    /// The node has taken the time of day to be between these two.
+    pub earliest: WallTime,
+    pub latest: WallTime,
     pub method: Method,
     pub url: String,
     pub headers: HeaderMap,

@@ -170,6 +170,11 @@ impl World {
         self.exposed.lock().expect("no panic under this lock").clone().map_or(Ok(()), Err)
     }
 
+    /// By how much the time of a node can have differed from the true one so far. It goes by the clocks of a majority.
+    pub fn clock_error(&self) -> Duration {
+        self.nodes().into_iter().map(|node| self.clock(node).largest_error()).sum()
+    }
+
     fn machines(&self) -> MutexGuard<'_, BTreeMap<u64, Machine>> {
         self.machines.lock().expect("no panic under this lock")
     }

@@ -2,12 +2,12 @@
 
 use axum::http::{Method, Request};
 use bytes::Bytes;
-use confman::host::Clock;
+use confman::base::WallTime;
 
 use super::transport::{Reply, Seen};
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
-use crate::host::clock::SimClock;
+use crate::host::clock::true_wall;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model;
 use crate::model::Exchange;
@@ -78,7 +78,10 @@ impl<'a> Attempt<'a> {
 
     fn read_clock(&self) {
         if let Some(number) = self.number {
-            self.cluster.history().add_clock(number, || SimClock::new(self.cluster.world().clock(self.node)).wall());
+            self.cluster.history().add_clocks(number, || {
+                let error = self.cluster.world().clock_error();
+                [WallTime(true_wall().0.saturating_sub(error.as_millis() as u64)), true_wall().after(error)]
+            });
         }
     }
 

@@ -334,7 +334,7 @@ impl Cluster {
         let Inner { world, schedule, .. } = &*self.0;
         let disturbed_ms = if schedule.is_undisturbed() { 0 } else { schedule.disturbed_ms };
         Outside {
-            receivers: world.inbox.line(process, host.clock.clone()),
+            receivers: world.inbox.line(process, host.clock.clone(), world),
             issuer: world.issuer.line(process, world.seed, Duration::from_millis(disturbed_ms)),
         }
     }

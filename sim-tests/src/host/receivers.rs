@@ -5,7 +5,7 @@
 //! disturbed, it refuses large messages and some others for good, and responds with many statuses.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use axum::http::{Request, Response};
@@ -17,10 +17,11 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use time::OffsetDateTime;
 
+use crate::host::clock::true_wall;
 use crate::receiver::{HOST, Message, Outcome, is_allowed};
 use crate::runtime::{cause, elapsed, sleep};
 use crate::seed::stream;
-use crate::world::Incarnation;
+use crate::world::{Incarnation, World};
 
 /// The limits of picky receivers, in bytes. Above `max` they respond with 413, and above `cut` they close the connection.
 pub const LIMITS: [&str; 6] = ["max-1200", "max-1200", "max-2500", "max-30000", "max-1000000", "cut-66000"];
@@ -64,6 +65,7 @@ struct Line {
     inbox: Inbox,
     process: Arc<Incarnation>,
     clock: Arc<dyn Clock>,
+    world: Weak<World>,
 }
 
 impl fmt::Display for Message {
@@ -85,8 +87,8 @@ impl Inbox {
         self.0.lock().expect("no panic under this lock")
     }
 
-    pub fn line(&self, process: &Arc<Incarnation>, clock: Arc<dyn Clock>) -> Arc<dyn Receivers> {
-        Arc::new(Line { inbox: self.clone(), process: process.clone(), clock })
+    pub fn line(&self, process: &Arc<Incarnation>, clock: Arc<dyn Clock>, world: &Arc<World>) -> Arc<dyn Receivers> {
+        Arc::new(Line { inbox: self.clone(), process: process.clone(), clock, world: Arc::downgrade(world) })
     }
 
     /// 0 ends the disturbance.
@@ -164,12 +166,14 @@ fn http_date(time: WallTime) -> String {
 impl Line {
     fn message(&self, request: Request<Bytes>) -> Message {
         let (parts, bytes) = request.into_parts();
+        let error = self.world.upgrade().map(|world| world.clock_error()).unwrap_or_default();
         let message = Message {
             node: self.process.node,
             task: cause::task(),
             at: elapsed(),
             local: self.clock.now().0,
-            wall: self.clock.wall(),
+            earliest: WallTime(true_wall().0.saturating_sub(error.as_millis() as u64)),
+            latest: true_wall().after(error),
             method: parts.method,
             url: parts.uri.to_string(),
             headers: parts.headers,
@@ -193,7 +197,7 @@ impl Receivers for Line {
             let (fate, takes) = self.inbox.draw(&message);
             message.is_accepted = !matches!(fate, Fate::Down | Fate::Refused(_) | Fate::Busy | Fate::Closed);
             self.process.event("hook", format_args!("{} to {}: {fate:?}", message.revision(), message.url));
-            let wall = message.wall;
+            let sent = WallTime(message.header("webhook-timestamp").parse().unwrap_or(0) * 1_000);
             let number = self.inbox.add(message);
             sleep(takes).await;
             let (status, pause) = match fate {
@@ -208,7 +212,7 @@ impl Receivers for Line {
             let response = Response::builder().status(status.ok_or("the connection has failed")?);
             let response = match fate {
                 Fate::Busy => response.header("retry-after", pause.as_secs()),
-                Fate::Closed => response.header("retry-after", http_date(wall.after(pause))),
+                Fate::Closed => response.header("retry-after", http_date(sent.after(pause))),
                 Fate::Refused(300..400) => response.header("location", format!("http://{HOST}/moved")),
                 _ => response,
             };

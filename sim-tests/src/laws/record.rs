@@ -75,11 +75,11 @@ impl History {
         }
     }
 
-    /// Reads the clock of the node of an exchange, if that decides about its token.
-    pub fn add_clock(&self, number: usize, wall: impl FnOnce() -> WallTime) {
+    /// Records the times that a node may go by, if they decide about the token of an exchange.
+    pub fn add_clocks(&self, number: usize, times: impl FnOnce() -> [WallTime; 2]) {
         let request = &mut self.lock().exchanges[number].request;
         if matches!(&request.credential, Credential::Secret(text) if is_token(text)) {
-            request.clocks.push(wall());
+            request.clocks.extend(times());
         }
     }
 

@@ -183,14 +183,14 @@ impl Model {
                         replay.splits.prepare(take, &replay.state, *at);
                     }
                     Does::Cancel(split) => replay.splits.cancel(*split),
-                    Does::Born(split) => replay.splits.born(*split),
+                    Does::Born(split) => replay.splits.born(*split, &logs, *at),
                     Does::Trim(floor) if *group != GroupId::MAIN || !replay.splits.is_copying() => {
                         logs.trim(*at, logged.seen, *floor);
                     }
                     Does::Nothing | Does::Members(_) | Does::Keyring(_) | Does::EraseCopies(_) => {}
                     Does::Trim(_) | Does::Prepare { .. } | Does::Sweep => {}
                 }
-                if *group == GroupId::MAIN && replay.splits.is_copying() {
+                if *group == GroupId::MAIN && (replay.splits.is_copying() || replay.splits.is_sweeping(*at)) {
                     replay.executions.splitting.push((*at, logged.seen));
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
@@ -280,7 +280,8 @@ impl<'a> Replay<'a> {
             checked,
             logs,
             planned: &splits.planned,
-            is_splitting: stamp.at.group() == GroupId::MAIN && splits.is_copying(),
+            is_splitting: stamp.at.group() == GroupId::MAIN
+                && (splits.is_copying() || (splits.is_sweeping(stamp.at) && !took_effect)),
             override_reason: None,
             condition: Condition::default(),
         }

@@ -17,7 +17,7 @@ pub struct Request {
     pub credential: Credential,
     /// The ticket of a watch. Then `credential` is the one that has got the ticket.
     pub ticket: Option<String>,
-    /// For a token: the wall clock of the node when the request arrived, and when it ended.
+    /// For a token: the earliest and the latest time that its node can have had, at its arrival and at its end.
     pub clocks: Vec<WallTime>,
     pub idempotency_key: Option<String>,
     /// The versions that it must see, including those of its session.

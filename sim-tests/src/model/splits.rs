@@ -18,6 +18,8 @@ pub struct Splits {
     phase: Option<Phase>,
     /// The group of the last split that was not refused. A cancelled split uses up its number.
     last: GroupId,
+    /// The last step that removes its rows from group 0.
+    last_sweep: Option<LogId>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -32,13 +34,18 @@ impl Splits {
         self.phase.is_some()
     }
 
+    /// Whether a further step removes rows after this entry of group 0. A new leader can propose one step too many.
+    pub fn is_sweeping(&self, at: LogId) -> bool {
+        self.last_sweep.is_some_and(|last| at < last)
+    }
+
     /// Begins a split, unless it must be refused.
     pub fn prepare(&mut self, take: &Take, state: &State, at: LogId) {
         let group = GroupId(self.last.0 + 1);
         let mut planned = self.planned.clone();
         planned.0.push((group, take.clone()));
         if !self.is_copying() && self.planned.can_give(take) && obstacle_to_split(state, &planned, at).is_none() {
-            *self = Splits { planned, phase: Some(Phase::Preparing), last: group };
+            *self = Splits { planned, phase: Some(Phase::Preparing), last: group, last_sweep: None };
         }
     }
 
@@ -63,8 +70,11 @@ impl Splits {
     }
 
     /// A majority has the new group on disk.
-    pub fn born(&mut self, group: GroupId) {
+    pub fn born(&mut self, group: GroupId, logs: &Logs, at: LogId) {
         if self.phase == Some(Phase::Starting) && group == self.last {
+            let later = logs.entries[&GroupId::MAIN].iter().skip_while(|(id, _)| *id <= at);
+            let own = later.take_while(|(_, logged)| !matches!(logged.does, Does::Born(other) if other != group));
+            self.last_sweep = own.filter(|(_, logged)| logged.does == Does::Sweep).map(|(id, _)| *id).last();
             self.phase = None;
         }
     }

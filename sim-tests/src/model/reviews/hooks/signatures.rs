@@ -64,8 +64,9 @@ pub(super) fn check(life: &Life<'_>, messages: &[&Message], requests: &Requests<
     let mut last_of_task = BTreeMap::new();
     for message in messages {
         let before = last_of_task.insert(message.task, *message);
-        // The node has read its clock between the two messages. Its clock can also have jumped.
-        let since = before.filter(|before| !has_jumped(before, message)).map(|before| before.wall);
+        // The node has read its clock between the two messages.
+        let since =
+            before.map(|it| WallTime(message.earliest.0.saturating_sub((message.at - it.at).as_millis() as u64 + 1)));
         check_headers(message, since).map_err(|what| format!("{message} {what}"))?;
         if !(0..keys.len()).any(|newest| is_signed(message, &keys, newest, since)) {
             let signatures = message.header("webhook-signature");
@@ -73,11 +74,6 @@ pub(super) fn check(life: &Life<'_>, messages: &[&Message], requests: &Requests<
         }
     }
     Ok(())
-}
-
-fn has_jumped(before: &Message, message: &Message) -> bool {
-    let passed = (message.local - before.local).as_millis() as u64;
-    message.wall.0.abs_diff(before.wall.0 + passed) > 2
 }
 
 fn check_headers(message: &Message, since: Option<WallTime>) -> Result<(), String> {
@@ -88,7 +84,7 @@ fn check_headers(message: &Message, since: Option<WallTime>) -> Result<(), Strin
         return Err(format!("has the invalid webhook-id {:?}", message.id));
     }
     let seconds: u64 = message.header("webhook-timestamp").parse().map_err(|_| "has no webhook-timestamp")?;
-    match since.filter(|since| !(since.0 / 1_000..=message.wall.0 / 1_000).contains(&seconds)) {
+    match since.filter(|since| !(since.0 / 1_000..=message.latest.0 / 1_000).contains(&seconds)) {
         Some(_) => Err(format!("has the webhook-timestamp {seconds}, which is not that of its attempt")),
         None => Ok(()),
     }
@@ -105,7 +101,7 @@ fn is_signed(message: &Message, keys: &[Key<'_>], newest: usize, since: Option<W
     let has = |key: &Key<'_>| signatures.iter().any(|signature| key.may_have_signed(message, signature));
     match (signatures.len(), key.overlap_until) {
         (1, None) => has(key),
-        (1, Some(until)) => has(key) && message.wall >= until,
+        (1, Some(until)) => has(key) && message.latest >= until,
         (2, Some(until)) => has(key) && has(&keys[newest - 1]) && since.is_none_or(|since| since < until),
         _ => false,
     }
