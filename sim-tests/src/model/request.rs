@@ -17,7 +17,7 @@ pub struct Request {
     pub credential: Credential,
     /// The ticket of a watch. Then `credential` is the one that has got the ticket.
     pub ticket: Option<String>,
-    /// For a token: the wall clock of the node when the request arrived, and when it ended.
+    /// For a token: the earliest and the latest time that its node can have had, at its arrival and at its end.
     pub clocks: Vec<WallTime>,
     pub idempotency_key: Option<String>,
     /// The versions that it must see, including those of its session.
@@ -249,6 +249,8 @@ pub struct Tree {
 pub struct Spring {
     /// The namespaces of the profile and of the application, each with the name of its source.
     pub named: [(String, String); 2],
+    /// The `application` namespaces. Clients write no entries there, but a node reads their groups too.
+    pub shared: [String; 2],
     /// Empty for the current state.
     pub label: Vec<LogId>,
     /// The extension of a file. Empty for the property sources.
