@@ -57,7 +57,7 @@ fn the_archive_of_a_real_cluster_becomes_a_schedule_that_runs() {
     let mut dev = confman("dev --demo --json --port 32400");
     let _dev = Dev(dev.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
     let succeeds = |words: &str| {
-        let output = confman(words).output().unwrap();
+        let output = confman(words).args(["--dev", "confman-data"]).output().unwrap();
         if output.status.success() { Ok(()) } else { Err(format!("{words}: {output:?}")) }
     };
     // The demo ends with its instances.
