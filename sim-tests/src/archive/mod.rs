@@ -5,15 +5,15 @@
 //! | file | purpose |
 //! |---|---|
 //! | here | the files of an archive |
-//! | `tar.rs` | unpacks them |
+//! | `packed.rs` | unpacks them |
 //! | `likeness.rs` | the schedule with its nodes and groups, and the list of what it lacks |
 //! | `settings.rs` | from settings to the knobs of a schedule |
 //! | `features.rs` | from the data and the requests of a cluster to features |
 
 mod features;
 mod likeness;
+mod packed;
 mod settings;
-mod tar;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -121,7 +121,7 @@ impl Archive {
 impl Files {
     fn unpack(file: File) -> io::Result<Files> {
         let mut files = BTreeMap::new();
-        for (path, content) in tar::unpack(file)? {
+        for (path, content) in packed::unpack(file)? {
             // Somebody may have unpacked the archive to read it, and packed it again.
             if let Some((_, name)) = path.trim_start_matches("./").split_once('/') {
                 files.insert(name.to_owned(), content);

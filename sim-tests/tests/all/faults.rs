@@ -138,7 +138,7 @@ fn calm(faults: Vec<Fault>) -> Schedule {
         disturbed_ms: 7_000,
         faults,
         expect: Expect::Holds,
-        drill: None,
+        scenes: [].into(),
         fleets: None,
         ..base
     }
@@ -150,7 +150,7 @@ fn fault(who: Who, for_ms: u64, what: What) -> Fault {
 
 #[track_caller]
 fn does(faults: Vec<Fault>, shows: impl FnOnce(&Events) -> bool) {
-    // Without the longer checks, because their writes would cause more snapshots and syncs.
+    // Without watchers and scenes, because their writes would cause more snapshots and syncs.
     let mut schedule = calm(faults.clone());
     schedule.workload.watchers = 0;
     let (_, events) = holds(&schedule);
@@ -334,7 +334,8 @@ fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
     let mut all = (0..).map(|seed| generate_with(seed, &[Feature::Long]));
     let long =
         all.find(|it| it.faults.len() > 8 && it.machines() == 3 && it.expect == Expect::Holds && it.groups.is_none());
-    let mut whole = Schedule { disturbed_ms: 6_000, drill: None, ..long.expect("many seeds have so many faults") };
+    let mut whole =
+        Schedule { disturbed_ms: 6_000, scenes: [].into(), ..long.expect("many seeds have so many faults") };
     // A look follows what has happened.
     whole.workload.shares.remove(&Share::Look);
     let mut less = whole.clone();

@@ -10,6 +10,7 @@ mod like;
 mod points;
 mod program;
 mod rare;
+mod scenes;
 #[path = "../../../tests/support/skip.rs"]
 mod skip;
 #[path = "../../../tests/support/wait.rs"]

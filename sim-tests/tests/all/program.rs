@@ -7,7 +7,8 @@ use std::process::{Command, Output};
 const LIMIT: [&str; 2] = ["--limit-s", "900"];
 
 pub fn sim(arguments: &[&str]) -> Output {
-    let limit = if arguments.contains(&LIMIT[0]) || arguments[0] == "schedule" { &[][..] } else { &LIMIT };
+    let limit =
+        if arguments.contains(&LIMIT[0]) || ["schedule", "scenes"].contains(&arguments[0]) { &[][..] } else { &LIMIT };
     let (program, help) = (program(), "build it, or name it with CONFMAN_SIM: see src/docs/development.md");
     let output = Command::new(&program).args(arguments).args(limit).output();
     output.unwrap_or_else(|error| panic!("{}: {error}: {help}", program.display()))
