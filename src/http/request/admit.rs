@@ -16,7 +16,7 @@ use super::write::IDEMPOTENCY_KEY;
 use super::{accept, body, read, session};
 use crate::api::Caller;
 use crate::api::{Audience, Client, Credentials, Reader, Wanted};
-use crate::base::{GroupId, NodeId, SessionToken};
+use crate::base::{GroupId, NodeId};
 use crate::host::{AnyVisitor, CertificateExpiry};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint, Parameter, in_path};
@@ -163,11 +163,17 @@ pub(crate) async fn serve(
     query.hop()?;
     query.is_true(REVEAL.name)?;
     let is_read = endpoint.effect == Effect::Read;
-    let (mut asked, mut session) = (Consistency::default(), SessionToken::default());
+    let mut asked = Consistency::default();
+    let session = match endpoint.effect {
+        // It needs none. But the client keeps the session of the response, which must have all that the client has seen.
+        Effect::None => session::given(&parts.headers).unwrap_or_default(),
+        _ => {
+            refuse_what_has_no_meaning(endpoint, &parts.headers)?;
+            session::given(&parts.headers)?
+        }
+    };
     let query = Arc::new(query);
     if endpoint.effect != Effect::None {
-        refuse_what_has_no_meaning(endpoint, &parts.headers)?;
-        session = session::given(&parts.headers)?;
         asked = consistency::asked(&parts.headers, &query, &session, is_read)?;
         read::freshness(endpoint, &parts.headers, &query, &asked.wanted, GroupId::MAIN)?;
     }
