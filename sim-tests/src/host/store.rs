@@ -54,6 +54,7 @@ struct Inner {
     stores: BTreeMap<String, Contents>,
     /// The effect of the next power loss. If it is `None`, it is drawn.
     next_loss: Option<StoreLoss>,
+    has_changed_row: bool,
 }
 
 /// The stores that were taken away from a machine.
@@ -195,6 +196,7 @@ impl Shelf {
             commits_left: 0,
             stores,
             next_loss: None,
+            has_changed_row: false,
         })))
     }
 
@@ -259,11 +261,18 @@ impl Shelf {
 
     /// The same with a value that is made from the old one.
     pub fn change_row(&self, range: &KeyRange, change: impl Fn(&[u8]) -> Bytes) {
-        for contents in self.lock().stores.values_mut() {
+        let mut inner = self.lock();
+        inner.has_changed_row = true;
+        for contents in inner.stores.values_mut() {
             if let Some((key, value)) = scan(&contents.rows, range, 1, Direction::Forward).pop() {
                 contents.change(key, Some(change(&value)));
             }
         }
+    }
+
+    /// Whether [`change_row`](Self::change_row) was ever called.
+    pub fn has_changed_row(&self) -> bool {
+        self.lock().has_changed_row
     }
 
     /// Whether a store still has the result of [`damage_row`](Self::damage_row).

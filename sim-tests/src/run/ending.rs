@@ -94,7 +94,7 @@ impl Course {
 
     /// Reads all policies. Returns all change requests and all hooks.
     pub(super) async fn scans_reviews(&self, scan: Scan<'_>) -> Result<(Vec<Value>, Vec<Value>), Stopped> {
-        if !self.schedule.workload.has_reviews() {
+        if !self.schedule.workload.has_reviews() && self.schedule.fleets.is_none() {
             return Ok(Default::default());
         }
         self.served(scan.items("/api/v1/policies").await)?;

@@ -62,6 +62,7 @@ impl Past<'_> {
                 each(&|node| !self.world.disk(node).past_faults().is_empty() || self.world.paused_until(node).is_some())
             }
             "state-damaged" => each(&|node| self.had_disk_error(&[node])),
+            "state-hash-mismatch" => named.iter().any(|node| self.world.shelf(*node).has_changed_row()),
             "clocks-differ" | "log-time-ahead" => {
                 self.machines().into_iter().any(|node| !self.world.clock(node).largest_error().is_zero())
             }
@@ -97,7 +98,8 @@ impl Past<'_> {
     fn had_disk_error(&self, nodes: &[u64]) -> bool {
         let has_error = |node: &u64| {
             let disk = self.world.disk(*node);
-            (0..=self.world.incarnation(*node)).any(|number| disk.has_hurt(number))
+            let was_hurt = (0..=self.world.incarnation(*node)).any(|number| disk.has_hurt(number));
+            was_hurt || self.world.shelf(*node).has_changed_row()
         };
         self.schedule.expect != Expect::Holds || nodes.iter().any(has_error)
     }

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::Served;
+use crate::confidential::ADMIN_KEY;
 use crate::runtime::elapsed;
 
 pub const NAME: &str = "a request waits as long as it has asked for";
@@ -16,6 +17,8 @@ const WAIT: Duration = Duration::from_secs(25);
 const PRECISION: Duration = Duration::from_millis(50);
 /// A gateway needs this long to notice that a replica is silent.
 const GATEWAY_NOTICES: Duration = Duration::from_secs(2);
+/// A node asks the leader about an API key that it does not know, before the timeout of the read begins.
+const KEY_CHECK: Duration = Duration::from_secs(1);
 
 pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let took = elapsed() - served.began;
@@ -31,7 +34,9 @@ pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
     let timeout = duration("timeout").unwrap_or(READ_TIMEOUT).min(READ_TIMEOUT);
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
-    if has_given_up && !was_paused && took > timeout + wait + held + gateway + clock_error + PRECISION {
+    let credentials = ["authorization", "x-api-key"].map(|name| served.asks(name).unwrap_or_default());
+    let key_check = if credentials.iter().any(|it| it.ends_with(ADMIN_KEY)) { Duration::ZERO } else { KEY_CHECK };
+    if has_given_up && !was_paused && took > key_check + timeout + wait + held + gateway + clock_error + PRECISION {
         return Err(format!("it is refused after {took:?}, with a timeout of {timeout:?}"));
     }
     Ok(())

@@ -31,7 +31,10 @@ impl Run {
 
 #[test]
 fn the_causes_of_a_read_are_the_earlier_writes_of_its_entry() {
-    let story = Run::new().reads(ENTRY, at(7), Value::Null).story("");
+    let mut run = Run::new().reads(ENTRY, at(7), Value::Null);
+    // The time zero stands for a write that no client has asked for.
+    run.exchanges[0].began = Duration::from_millis(1);
+    let story = run.story("");
     let writes = "the writes that it depends on";
     assert_eq!(
         story,
@@ -58,7 +61,8 @@ fn a_revert_has_its_change_request_and_the_quota_of_its_entries_whatever_else_wa
 
 #[test]
 fn a_write_has_its_heirs_and_their_policies_and_a_read_its_parents() {
-    let run = Run::new().performs(Plain::put("/api/v1/namespaces/heir", json!({ "parents": ["n"] })), 8);
+    let mut run = Run::new().performs(Plain::put("/api/v1/namespaces/heir", json!({ "parents": ["n"] })), 8);
+    run.audited.insert(at(8), vec![json!({ "action": "namespace.set" })]);
     let run = run.performs(Plain::put("/api/v1/policies/heir", json!({ "approvals": 1 })).asking("force", [true]), 9);
     let parents = "the rules in force: 1:8 namespace.set heir, parents [] -> [n] (r2)";
     run.clone().reads("/api/v1/config/heir/k?effective=true", at(9), Value::Null).tells(parents);
