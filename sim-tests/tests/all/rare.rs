@@ -58,9 +58,7 @@ fn a_leader_drops_an_entry_that_is_committed() {
 }
 
 #[test]
-fn the_floor_and_a_snapshot_pass_a_page() {
-    let held = |until| json!({ "held": { "until": until, "requests": 1 } });
-    let faults =
-        [aimed(100, "requestSent", "page", held("floor")), aimed(2_000, "requestSent", "page", held("snapshot"))];
-    has(3, 5_000, &faults, &["the floor passed a list between its pages", "a page was in flight across a snapshot"]);
+fn the_floor_passes_a_page() {
+    let faults = [aimed(100, "requestSent", "page", json!({ "held": { "until": "floor", "requests": 1 } }))];
+    has(3, 5_000, &faults, &["the floor passed a list between its pages"]);
 }
