@@ -16,7 +16,7 @@ use crate::laws::prompt::{self, Prompt};
 use crate::model::Answered;
 use crate::plain::Plain;
 use crate::runtime::cause::spawn;
-use crate::runtime::{elapsed, sleep, within};
+use crate::runtime::{elapsed, sleep, sleep_until, within};
 
 const ENTRY: &str = "calm/disks";
 /// Much longer than a response may take.
@@ -33,6 +33,8 @@ const READS_LATE_BY: Duration = Duration::from_millis(600);
 const REOPENED_WITHIN: Duration = Duration::from_millis(1_200);
 /// A node repeats a failed read for its watches after a second.
 const WATCHES_WITHIN: Duration = Duration::from_secs(2);
+/// The time in which a node gets the few entries that it has missed.
+const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(1);
 /// The time in which a watch reaches a node and starts.
 const WATCH_STARTS_WITHIN: Duration = Duration::from_millis(500);
 
@@ -226,6 +228,8 @@ async fn with_a_hanging_leader(stage: &Stage, followers: &[u64]) -> Result<(), S
         }
     }
     disk.mend(CAUSE);
+    // The calls that hang already return only then, and the next scene may need this node.
+    sleep_until(until + CAUGHT_UP_WITHIN).await;
     told
 }
 
