@@ -63,12 +63,14 @@ fn a_revert_has_its_change_request_and_the_quota_of_its_entries_whatever_else_wa
 fn a_write_has_its_heirs_and_their_policies_and_a_read_its_parents() {
     let mut run = Run::new().performs(Plain::put("/api/v1/namespaces/heir", json!({ "parents": ["n"] })), 8);
     run.audited.insert(at(8), vec![json!({ "action": "namespace.set" })]);
-    let run = run.performs(Plain::put("/api/v1/policies/heir", json!({ "approvals": 1 })).asking("force", [true]), 9);
+    let policy = json!({ "approvals": 0, "required": ["k"] });
+    let run = run.performs(Plain::put("/api/v1/policies/heir", policy).asking("force", [true]), 9);
     let parents = "the rules in force: 1:8 namespace.set heir, parents [] -> [n] (r2)";
     run.clone().reads("/api/v1/config/heir/k?effective=true", at(9), Value::Null).tells(parents);
     let run = run.performs(set("c"), 10);
     run.tells(parents);
-    run.tells("the rules in force: 1:9 policy.set heir: approvals 1");
+    run.tells("the rules in force: 1:9 policy.set heir: approvals 0");
+    run.tells("it covers a descendant");
 }
 
 #[test]
