@@ -324,9 +324,13 @@ fn a_fault_at_a_point_strikes_in_that_call() {
     });
 }
 
+fn timeless(operation: &Operation) -> Operation {
+    Operation { at_ms: None, and_ns: 0, ..operation.clone() }
+}
+
 /// The operations by ID, without their times.
 fn by_id(operations: &[Operation]) -> BTreeMap<String, Operation> {
-    operations.iter().map(|each| (each.id.clone(), Operation { at_ms: None, and_ns: 0, ..each.clone() })).collect()
+    operations.iter().map(|each| (each.id.clone(), timeless(each))).collect()
 }
 
 #[test]
@@ -340,10 +344,12 @@ fn to_take_a_fault_out_leaves_the_operations_as_they_were() {
     whole.workload.shares.remove(&Share::Look);
     let mut less = whole.clone();
     less.faults.retain(|fault| fault.id % 2 == 0);
-    let (whole, less) = (by_id(&holds(&whole).0), by_id(&holds(&less).0));
+    let (clients, whole, less) = (whole.workload.clients, holds(&whole).0, holds(&less).0);
     let mut common = 0;
-    for (id, operation) in &whole {
-        if let Some(same) = less.get(id) {
+    for client in 1..=clients {
+        let [whole, less] = [&whole, &less].map(|all| all.iter().filter(move |it| it.client == client).map(timeless));
+        // An operation can keep the node and the key of the one before it, and a fault changes how many get their turn.
+        for (operation, same) in whole.zip(less).take_while(|(one, other)| one.id == other.id) {
             assert_eq!(same, operation);
             common += 1;
         }
