@@ -6,7 +6,7 @@ use confman::base::LogId;
 use serde_json::json;
 
 use super::*;
-use crate::confidential::MARK;
+use crate::confidential::{ADMIN_KEY, MARK};
 use crate::host::files::{DiskFault, DiskSettings};
 use crate::host::net::NetSettings;
 use crate::runtime::sleep;
@@ -57,7 +57,8 @@ impl Case {
             sleep(Duration::from_secs(10)).await;
             let began = elapsed();
             sleep(Duration::from_millis(self.took_ms)).await;
-            let request = Request::get(self.uri).header("x-request-id", "id").body(Bytes::new()).unwrap();
+            let request = Request::get(self.uri).header("x-request-id", "id").header("x-api-key", ADMIN_KEY);
+            let request = request.body(Bytes::new()).unwrap();
             let mut response = Response::builder().status(self.status).header("x-request-id", "id");
             for (name, value) in self.headers {
                 response = response.header(name, value);
