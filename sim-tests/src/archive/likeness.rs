@@ -26,13 +26,14 @@ const PREFIXES: [&str; 7] = ["a/x", "a/xy", "b/x", "c/x", "d/x", "e", "f"];
 /// With so many namespaces, the workload has several hash slots.
 const NAMESPACES_FOR_SLOTS: usize = 7;
 /// These features decide the nodes, the settings or the faults. All others are parts of the workload.
-const OF_THE_CLUSTER: [Feature; 9] = [
+const OF_THE_CLUSTER: [Feature; 10] = [
     Feature::Fleets,
     Feature::Groups,
     Feature::Members,
     Feature::Upgrade,
     Feature::Damage,
     Feature::Theme,
+    Feature::Topic,
     Feature::Drill,
     Feature::Long,
     Feature::Liveness,

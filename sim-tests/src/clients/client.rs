@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use super::library::Library;
 use super::looks::Looks;
+use super::routines::Progress;
 use super::sending::Silence;
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
@@ -20,6 +21,7 @@ use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::{Laws, clients};
 use crate::model::{Answered, Name, consul_name};
 use crate::plain::Plain;
+use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
@@ -55,6 +57,7 @@ pub struct Client {
     library: Option<Library>,
     session: Session,
     last: Option<Operation>,
+    routine: Progress,
 }
 
 impl Team {
@@ -98,7 +101,9 @@ impl Team {
             txn.send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY).await;
         }
         let mut parents = Vec::new();
-        for namespace in NAMESPACES[..namespaces.min(3)].iter().rev().filter(|_| self.workload.first_parents) {
+        // Routines know one parent, and set their policies on it.
+        let line = namespaces.min(if self.workload.routines.is_empty() { 3 } else { 2 });
+        for namespace in NAMESPACES[..line].iter().rev().filter(|_| self.workload.first_parents) {
             let path = format!("/api/v1/namespaces/{}", namespace.replace('/', "%2F"));
             Plain::put(path, json!({ "parents": parents }))
                 .send(&self.cluster, FIRST_CLIENT + 1, node, ADMIN_KEY)
@@ -134,7 +139,9 @@ impl Team {
             let key = json!({ "name": format!("{REVIEWER}{number}"), "grants": [{ "role": "publisher" }] });
             let (id, name) = (&format!("first{number}"), ((*namespace).to_owned(), String::new()));
             let mut all = vec![Plain::post("/api/v1/keys", Some(key))];
-            for kind in ["setHook", "setPolicy"].into_iter().filter(|kind| workload.mix.contains_key(*kind)) {
+            // Routines set the policies that they need.
+            let kinds: &[&str] = if workload.routines.is_empty() { &["setHook", "setPolicy"] } else { &["setHook"] };
+            for kind in kinds.iter().filter(|kind| workload.mix.contains_key(**kind)) {
                 all.push(Draw { rng, workload, memory: &self.memory(), id, name: name.clone() }.request(kind).plain);
             }
             for plain in all {
@@ -149,7 +156,15 @@ impl Client {
     pub fn new(number: u64, team: Arc<Team>) -> Client {
         let patience = Duration::from_millis(team.workload.patience_ms);
         let library = (number <= team.workload.with_library).then(|| Library::new(&team, number, patience));
-        Client { number, team, began: elapsed(), library, session: Session::default(), last: None }
+        Client {
+            number,
+            team,
+            began: elapsed(),
+            library,
+            session: Session::default(),
+            last: None,
+            routine: Progress::default(),
+        }
     }
 
     /// Works until the team ends, or until it has done all of its listed operations that have a time.
@@ -172,7 +187,8 @@ impl Client {
             }
             (operation.at_ms, operation.and_ns) =
                 (Some(at.as_millis() as u64), u64::from(at.subsec_nanos() % 1_000_000));
-            self.carry_out(self.or_look(operation)).await;
+            let operation = self.in_context(operation);
+            self.carry_out(operation).await;
         }
         self
     }
@@ -182,7 +198,8 @@ impl Client {
         let listed = self.listed(false);
         for count in 1..=if listed.is_none() { self.team.workload.calm_operations } else { 0 } {
             let operation = self.draw(format!("c{}-calm{count}", self.number), &self.team.cluster.members()).0;
-            self.carry_out(self.or_look(operation)).await;
+            let operation = self.in_context(operation);
+            self.carry_out(operation).await;
         }
         for operation in listed.into_iter().flatten() {
             self.carry_out(operation).await;
@@ -219,8 +236,17 @@ impl Client {
             pause_us => pause_us,
         };
         let (client, node) = (self.number, *nodes.choose(rng).expect("a cluster has nodes"));
-        let mut operation =
-            Operation { id, client, at_ms: None, and_ns: 0, node, kind, namespace: namespace.to_owned(), key };
+        let mut operation = Operation {
+            id,
+            client,
+            at_ms: None,
+            and_ns: 0,
+            node,
+            kind,
+            namespace: namespace.to_owned(),
+            key,
+            options: Vec::new(),
+        };
         if let Some(last) = self.last.clone() {
             operation.node = if keeps_node && nodes.contains(&last.node) { last.node } else { node };
             if keeps_name {
@@ -228,6 +254,13 @@ impl Client {
             }
         }
         (operation, Duration::from_micros(pause_us))
+    }
+
+    /// The next step of a routine, a look, or else the drawn operation.
+    fn in_context(&mut self, drawn: Operation) -> Operation {
+        let rng = &mut self.team.rng(&format!("{}/routine", drawn.id));
+        let operation = self.routine.advance(drawn, &self.team.workload, rng);
+        if operation.options.is_empty() { self.or_look(operation) } else { operation }
     }
 
     /// Sometimes replaces an operation with a look at the last rare event.
@@ -250,19 +283,22 @@ impl Client {
         team.cluster.world().points.begin_operation(kind);
         team.cluster.world().flights.begin_operation(&operation);
         let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
-        let rival = team
-            .workload
+        let workload = &*team.workload.of_operation(&operation);
+        let rival = workload
             .has_option(Share::Rival, rng)
             .then(|| *team.cluster.in_service().choose(rng).expect("a cluster has nodes"));
         if rival.is_some() && kind.starts_with("consul") {
             team.reads_index(FIRST_CLIENT + self.number, *node, &name).await;
         }
         let (drawn, racing, plain) = {
-            let mut draw = Draw { rng, workload: &team.workload, memory: &team.memory(), id, name };
+            let mut draw = Draw { rng, workload, memory: &team.memory(), id, name };
             let drawn = draw.request(kind);
             let plain = draw.complete(&drawn, &self.session).with("x-request-id", id);
             let plain =
                 if kind == WATCH { plain } else { plain.within(Duration::from_millis(team.workload.patience_ms)) };
+            for write in draw.crowd() {
+                self.send_aside(*node, write.within(plain.patience));
+            }
             (drawn, draw.racing(kind, &plain), plain)
         };
         let (is_write, manages) = (drawn.plain.method != Method::GET, team.workload.has_option(Share::Managed, rng));
@@ -272,6 +308,8 @@ impl Client {
                 command.executes(*node, id, &drawn.plain, rng.random()).await;
                 Some(None)
             }
+            // The library has only the key of the admin.
+            Some(_) if operation.options.iter().any(|it| [Share::OwnKey, Share::OldKey].contains(it)) => None,
             Some(library) => library.perform(*node, id, &drawn.plain, manages).await,
             None => None,
         };
@@ -292,6 +330,13 @@ impl Client {
             team.looks().after_write(&operation, told.map(|told| told.node));
         }
         self.last = Some(operation);
+    }
+
+    /// Sends a request without waiting for it. The model checks its response.
+    fn send_aside(&self, node: u64, request: Plain) {
+        let cluster = self.team.cluster.clone();
+        let place = FIRST_CLIENT + self.number;
+        spawn(async move { request.send(&cluster, place, node, "").await });
     }
 
     /// Repeats a write until it has an outcome, if that is safe. Reads the pages of a list, also from other nodes.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
-use confman::base::RequestId;
+use confman::base::{LogId, RequestId};
 use confman::client::{ChangeStep, Client, ClientConfig, Error, Pages, Watch};
 use confman::plan::Pace;
 use confman::wire::{self, Slug};
@@ -227,9 +227,19 @@ impl Library {
             _ => self.violate(model::shorten(&format!("{id} ends with {result:?}, after {told:?}"))),
         }
         if let Some(version) = told.as_ref()?.version {
+            self.check_session(id, version);
             self.wire().seen.entry(version.group()).and_modify(|seen| *seen = version.max(*seen)).or_insert(version);
         }
         told
+    }
+
+    /// Checks that the session includes the version of a result. The next read would show that only at a node that lags.
+    fn check_session(&self, id: &str, version: LogId) {
+        let session = self.client.as_ref().and_then(|(_, client)| client.version()).unwrap_or_default();
+        let seen = model::versions(session.split('@').next().unwrap_or_default());
+        if !seen.iter().any(|seen| seen.group() == version.group() && *seen >= version) {
+            self.violate(format!("{id} has returned the state of {version}, and its session is {session:?}"));
+        }
     }
 
     /// The response that the client has reported as stale since the last call, with its node.

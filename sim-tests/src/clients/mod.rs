@@ -12,6 +12,7 @@ mod planner;
 mod reader;
 mod regular;
 mod reports;
+mod routines;
 mod scan;
 mod sending;
 mod serving;

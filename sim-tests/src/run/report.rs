@@ -11,6 +11,9 @@ use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::sometimes::Point;
 use crate::trace::{Trace, moment, short};
 
+/// A corpus has so many runs of each topic, because one takes only some choices of its routines.
+const RUNS_OF_A_TOPIC: u64 = 3;
+
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -94,12 +97,17 @@ impl Report {
 
     /// Each scene draws its own course, so it counts for two kinds of seeds.
     fn checks(&self) -> impl Iterator<Item = u64> {
-        let Schedule { seed, theme, liveness, .. } = &self.schedule;
+        let Schedule { seed, theme, liveness, workload, fleets, .. } = &self.schedule;
         let mut all = vec![format!("{theme:?}")];
         all.extend(self.scenes.iter().map(|scene| scene.name()));
         let lasting = liveness.iter().flat_map(|plan| &plan.lasting);
         let of_liveness = lasting.map(|it| Sort::Check.number((discriminant(&it.what), it.seat == 1)));
-        all.into_iter().map(move |name| Sort::Check.number((name, seed % 2))).chain(of_liveness)
+        let of_topic = workload.topic.iter().map(move |name| Sort::Check.number((name, seed % RUNS_OF_A_TOPIC)));
+        let fleets = fleets.iter().flat_map(|fleets| &fleets.all);
+        let harms = fleets.clone().filter_map(|it| Some(Sort::Check.number(("harm", discriminant(&it.effect?.harm)))));
+        let incidents = fleets.flat_map(|it| &it.incidents).map(|(_, it)| Sort::Check.number(discriminant(it)));
+        let named = all.into_iter().map(move |name| Sort::Check.number((name, seed % 2)));
+        named.chain(of_liveness).chain(of_topic).chain(harms).chain(incidents)
     }
 
     /// The verdict, with the command that repeats the run.

@@ -354,7 +354,8 @@ mod tests {
     #[test]
     fn operations_name_what_there_is_once() {
         let [id, kind, namespace, key] = ["c1-1", "get", "a", "k"].map(str::to_owned);
-        let one = Operation { id, client: 1, at_ms: Some(0), and_ns: 0, node: 1, kind, namespace, key };
+        let one =
+            Operation { id, client: 1, at_ms: Some(0), and_ns: 0, node: 1, kind, namespace, key, options: Vec::new() };
         let listed = |operations| {
             let mut schedule = with(vec![]).listed(operations);
             schedule.workload.clients = 2;

@@ -71,6 +71,8 @@ pub enum Feature {
     Damage,
     /// A combination of settings, workload and faults
     Theme,
+    /// Routines about one topic, with the features that they need
+    Topic,
     /// A drill after the run
     Drill,
     /// A long disaster instead of a dense run
@@ -88,7 +90,8 @@ impl Feature {
     fn percent(self) -> u32 {
         use Feature::*;
         match self {
-            Reviews | Parents | Secrets | Files | Theme => 45,
+            Reviews | Parents | Secrets | Files | Topic => 45,
+            Theme => 60,
             Consul | Applications | References => 35,
             Spring | Plans | Groups | Erasure | Tickets => 25,
             Hooks | Tokens => 18,
@@ -105,6 +108,7 @@ impl Feature {
         match (self.min(other), self.max(other)) {
             (Rollouts | Fleets | Groups | Liveness, Liveness) => false,
             (Members | Upgrade, Damage) | (_, Liveness) => true,
+            (Theme, Topic) | (Topic, Long) => true,
             _ => false,
         }
     }
@@ -130,7 +134,7 @@ impl Feature {
         let is_drawn = |feature: &&Feature| match (feature, has_groups) {
             _ if FLEET_SEEDS.contains(&seed) => false,
             (Groups, Some(has_groups)) => has_groups,
-            (Liveness, _) if !of_digit.is_empty() => false,
+            (Liveness | Topic, _) if !of_digit.is_empty() => false,
             _ => stream(seed, &format!("schedule/feature/{feature:?}")).random_ratio(feature.percent(), 100),
         };
         let mut all = BTreeSet::new();
@@ -157,6 +161,7 @@ impl Feature {
             Feature::Upgrade => schedule.knobs.upgrade_after_ms.is_some(),
             Feature::Damage => schedule.expect != Expect::Holds,
             Feature::Theme => schedule.theme.is_some(),
+            Feature::Topic => !workload.routines.is_empty(),
             Feature::Drill => schedule.scenes.iter().any(|scene| scene.is_drill()),
             Feature::Long => !schedule.is_dense && schedule.liveness.is_none(),
             Feature::Liveness => schedule.liveness.is_some(),

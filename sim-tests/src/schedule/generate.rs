@@ -4,6 +4,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
+use super::topic::Topic;
 use super::{
     At, Damaged, Expect, Fault, Feature, FollowerWrites, History, Knobs, Point, Scene, Schedule, Share, Theme, VERSION,
     What, When, Where, Who, Whose, Workload, dense, draw, limits, members, rare, scene, theme,
@@ -32,8 +33,10 @@ pub fn generate_with(seed: u64, forced: &[Feature]) -> Schedule {
     with_features(seed, &Feature::of_seed(seed, forced))
 }
 
-/// The same with exactly these features, which must not exclude each other.
+/// The same with these features, which must not exclude each other. Only a topic adds more.
 pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
+    let topic = features.contains(&Feature::Topic).then(|| Topic::of_seed(seed));
+    let features = &topic.map_or(features.clone(), |topic| topic.features_with(features));
     let has = |feature| features.contains(&feature);
     let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
@@ -142,6 +145,9 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
         }
     }
     schedule.scenes = scene::draw(&schedule, &mut stream(seed, "schedule/scenes"));
+    if let Some(topic) = topic {
+        topic.add_to(&mut schedule);
+    }
     if has(Feature::Drill) {
         scene::add_drill(&mut schedule);
     }

@@ -74,6 +74,7 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("raft::read_index::BUSY_READERS", &[1, 2]),
     ("apply::usage::CHANGES_SINCE_COUNT_MAX", &[0, 2]),
     ("node::retention::CHECK_INTERVAL", &[200]),
+    ("node::shredder::LOOK_INTERVAL", &[700]),
 ];
 
 /// Low values for the limits of reviews and environments.

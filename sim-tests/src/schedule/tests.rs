@@ -37,7 +37,8 @@ fn it_reads_as_an_engineer_would_write_it() {
     ]);
     assert_eq!(printed, expected);
     let [id, kind, namespace, key] = ["c1-7", "set", "a", "k1"].map(str::to_owned);
-    let set = Operation { id, client: 1, at_ms: Some(40), and_ns: 0, node: 3, kind, namespace, key };
+    let set =
+        Operation { id, client: 1, at_ms: Some(40), and_ns: 0, node: 3, kind, namespace, key, options: Vec::new() };
     let expected = serde_json::json!({
         "id": "c1-7", "client": 1, "atMs": 40, "node": 3, "do": "set", "namespace": "a", "key": "k1",
     });

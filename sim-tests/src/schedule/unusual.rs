@@ -7,6 +7,7 @@ impl Schedule {
     pub fn unusual(&self) -> Vec<String> {
         let (knobs, mut lines) = (&self.knobs, Vec::new());
         lines.extend(self.liveness.iter().flat_map(|plan| plan.unusual(knobs)));
+        lines.extend(self.workload.topic.iter().map(|name| format!("the topic `{name}`")));
         if knobs.history != History::default() {
             lines.push(format!("history of {} ms or {} bytes", knobs.history.retention_ms, knobs.history.bytes));
         }

@@ -1,5 +1,6 @@
 //! The clients of a run, and what they draw their requests from.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rand::RngExt;
@@ -7,7 +8,7 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::is_zero;
+use super::{Routine, is_zero};
 use crate::seed::stream;
 use crate::workload::{KINDS, REVIEW_KINDS};
 
@@ -17,6 +18,9 @@ pub const NAMESPACES: [&str; 12] = ["a/x", "a", "a/xy", "a/x/deep", "b/x", "c/x"
 
 /// Clients whose pauses are at most this long sometimes pause for seconds.
 pub const FAST_PAUSE_MS: u64 = 100;
+
+/// In a routine, the options that distract from it are so many times as rare.
+const DISTRACTIONS_DIVISOR: u32 = 10;
 
 /// See the module.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -61,6 +65,12 @@ pub struct Workload {
     /// The percentage of the operations that have each option, of those that can have it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shares: BTreeMap<Share, u32>,
+    /// The name of the topic that the routines come from. Only for information.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    /// If there are any, most operations are their steps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub routines: Vec<Routine>,
     /// Only these operations. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operations: Option<Vec<Operation>>,
@@ -170,6 +180,29 @@ pub enum Share {
     Token,
     /// A watch has a ticket.
     Ticket,
+    /// It is a step of a routine, and stays with its entry.
+    Routine,
+    /// It has the newest string of the API key that belongs to its entry.
+    OwnKey,
+    /// It has an earlier string of that key.
+    OldKey,
+    /// The value is 0 or 1, which all schemas and applications accept.
+    Small,
+    /// A change is published without its stages.
+    NoRollout,
+    /// Other clients write its entry, or that of the parent, at the same time.
+    Crowd,
+}
+
+impl Share {
+    /// Whether it would often keep a step of a routine from its effect.
+    fn distracts(self) -> bool {
+        use Share::*;
+        let refuses = [Condition, Secret, Token, Extreme, Teams, Cas, Race, Rival];
+        let replaces = [Repeat, Cache, Past, Head, Reviewed, NestedKey, DryRun, DraftDryRun, Folders];
+        let alters = [Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference];
+        refuses.contains(&self) || replaces.contains(&self) || alters.contains(&self)
+    }
 }
 
 /// An operation of a client. What else it has is drawn from its ID, and from what the clients know by then.
@@ -191,6 +224,9 @@ pub struct Operation {
     pub kind: String,
     pub namespace: String,
     pub key: String,
+    /// The options that it has in any case, as a step of a routine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<Share>,
 }
 
 /// The percentages that a seed chooses from.
@@ -239,8 +275,23 @@ impl Workload {
             calm_lag_ms: *pick(rng, &[0, 30]),
             mix,
             shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
+            topic: None,
+            routines: Vec::new(),
             operations: None,
         }
+    }
+
+    /// What the request of an operation is drawn from.
+    pub fn of_operation(&self, operation: &Operation) -> Cow<'_, Workload> {
+        if operation.options.is_empty() {
+            return Cow::Borrowed(self);
+        }
+        let mut own = self.clone();
+        for (_, percent) in own.shares.iter_mut().filter(|(share, _)| share.distracts()) {
+            *percent /= DISTRACTIONS_DIVISOR;
+        }
+        own.shares.extend(operation.options.iter().map(|option| (*option, 100)));
+        Cow::Owned(own)
     }
 
     /// Whether it has change requests, policies or hooks.

@@ -54,6 +54,7 @@ fn operation(number: u64) -> Operation {
         client: number % 5 + 1,
         at_ms: Some(number * 50),
         and_ns: 0,
+        options: Vec::new(),
         node: number % 3 + 1,
         kind,
         namespace,

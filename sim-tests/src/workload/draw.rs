@@ -202,6 +202,9 @@ impl Draw<'_> {
 
     /// Mostly one that covers the namespace. It may have ended.
     fn secret(&mut self) -> String {
+        if let Some(secret) = self.own_secret() {
+            return secret;
+        }
         if self.has_option(Share::Token) {
             return self.token();
         }
@@ -223,7 +226,7 @@ impl Draw<'_> {
 
     /// The namespace, or the one above it.
     pub(super) fn a_parent(&mut self) -> String {
-        let goes_up = self.one_in(3);
+        let goes_up = self.one_in(if self.is_in_routine() { 10 } else { 3 });
         self.name.0.rsplit_once('/').filter(|_| goes_up).map_or(&*self.name.0, |(parent, _)| parent).to_owned()
     }
 
@@ -247,6 +250,9 @@ impl Draw<'_> {
     }
 
     pub(super) fn api_key(&mut self) -> String {
+        if self.is_in_routine() {
+            return self.own_api_key();
+        }
         format!("key{}", self.rng.random_range(0..3))
     }
 

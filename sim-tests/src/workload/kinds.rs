@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::draw::{Draw, escaped};
+use super::routines::ROUTINE_KINDS;
 use super::{
     CONSUL_KINDS, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, REVIEWED, ROLLOUT_KINDS, SECRET_KINDS, SPRING_KINDS,
 };
@@ -131,7 +132,7 @@ pub const KINDS: &[Kind] = &[
 
 pub fn kind_named(name: &str) -> Option<&'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
-    let more = [super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS];
+    let more = [super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS, ROUTINE_KINDS];
     all.into_iter().chain(more).flatten().chain(LOOK_KINDS).find(|kind| kind.0 == name)
 }
 
@@ -140,7 +141,7 @@ impl Draw<'_> {
     pub(super) fn content(&mut self) -> Value {
         let number = self.pick(&[0, 1, 25, 1_000_003]);
         let mut content = match self.pick(&[0, 1, 2, 3, 4]) {
-            _ if self.name.1.starts_with(REVIEWED) => self.reviewed_content(),
+            _ if self.name.1.starts_with(REVIEWED) || self.has_option(Share::Small) => self.reviewed_content(),
             0 | 1 if self.has_option(Share::SameKeys) => self.reviewed_content(),
             _ if !self.has(Share::Type) => json!({ "value": self.value() }),
             0 => json!({ "type": "number", "value": number.to_string() }),
@@ -201,7 +202,11 @@ impl Draw<'_> {
         if self.one_in(10) {
             prefixes[0].clear();
         }
-        let roles = ["reader", "writer", "writer", "writer", "publisher", "admin", "admin"];
+        let mut roles = ["reader", "writer", "writer", "writer", "publisher", "admin", "admin"];
+        if self.is_in_routine() {
+            // The key often has to approve.
+            roles[2..4].fill("publisher");
+        }
         let grant =
             |prefix: String| json!({ "role": self.pick(&roles), "prefix": Some(prefix).filter(|it| !it.is_empty()) });
         prefixes.into_iter().map(grant).collect()

@@ -26,6 +26,8 @@ pub struct Memory {
     pub times: Vec<WallTime>,
     /// Each with the prefix of its first grant.
     pub secrets: Vec<(String, String)>,
+    /// All strings that each API key has had, by its name. The newest is the last.
+    pub key_strings: BTreeMap<String, Vec<String>>,
     /// Writes with an idempotency key.
     pub repeatable: Vec<Drawn>,
     /// Reads, each with the ETag of its response.
@@ -108,7 +110,10 @@ impl Memory {
         self.positions.extend(vectors.filter(|vector| vector.contains(',')).map(str::to_owned));
         match body["secret"].as_str().zip(body["apiKey"]["name"].as_str()) {
             Some((secret, name)) if name.starts_with(REVIEWER) => self.reviewers.push(secret.to_owned()),
-            Some((secret, _)) => self.secrets.push((secret.to_owned(), text(&body["apiKey"]["grants"][0]["prefix"]))),
+            Some((secret, name)) => {
+                self.secrets.push((secret.to_owned(), text(&body["apiKey"]["grants"][0]["prefix"])));
+                self.key_strings.entry(name.to_owned()).or_default().push(secret.to_owned());
+            }
             None => {}
         }
         [body]

@@ -15,6 +15,7 @@ mod plans;
 mod protocols;
 mod reviews;
 mod rollouts;
+mod routines;
 #[cfg(test)]
 mod tests;
 
@@ -29,3 +30,4 @@ pub use plans::{ASK_PLAN, PLAN, PLAN_KINDS};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};
 pub use rollouts::ROLLOUT_KINDS;
+pub use routines::parent_of;

@@ -98,10 +98,13 @@ impl Draw<'_> {
             drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
         } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
-            drawn.secret = self.recent(&self.memory.reviewers).unwrap_or(drawn.secret);
+            let reviewer = self.recent(&self.memory.reviewers);
+            drawn.secret = self.own_secret().or(reviewer).unwrap_or(drawn.secret);
         }
-        if ["/publish", "/advance"].iter().any(|it| drawn.plain.path.ends_with(it)) && self.has_option(Share::Required)
-        {
+        let skips_stages = ["/publish", "/advance"].iter().any(|it| drawn.plain.path.ends_with(it));
+        if skips_stages && self.is_in_routine() {
+            drawn.plain = drawn.plain.asking("override", self.has_option(Share::Override).then_some(self.id));
+        } else if skips_stages && self.has_option(Share::Required) {
             drawn.plain = drawn.plain.asking("override", self.one_in(2).then_some(self.id));
         }
         let is_action = is_of_hook && drawn.plain.method == Method::POST;
@@ -134,6 +137,9 @@ impl Draw<'_> {
 
     /// A value for the key of a change request. Schemas refuse some of them.
     pub(super) fn reviewed_content(&mut self) -> Value {
+        if self.has_option(Share::Small) {
+            return json!({ "type": "number", "value": self.pick(&["0", "1"]) });
+        }
         let number = self.pick(&[0, 1, 1, 7, 25, 25, 1_000_003]).to_string();
         json!({ "type": self.pick(&["number", "number", "number", "json", "yaml", "string"]), "value": number })
     }
@@ -148,6 +154,9 @@ impl Draw<'_> {
 
     /// Mostly a recent one that suits a step. `None` if the clients should propose one first.
     pub(super) fn change(&mut self, suits: fn(&KnownChange) -> bool) -> Option<KnownChange> {
+        if let Some(own) = self.own_change() {
+            return Some(own);
+        }
         let (all, is_any) = (&self.memory.changes, self.one_in(5));
         let suitable = Vec::from_iter(all.iter().filter(|it| is_any || suits(it)));
         let mut change = self.recent(&suitable)?.clone();
@@ -162,7 +171,8 @@ impl Draw<'_> {
         let digest = if self.one_in(4) { change.digests.first() } else { change.digests.last() };
         let body = match step {
             "publish"
-                if (self.has_option(Share::Rollout) && self.one_in(6))
+                if self.has_option(Share::NoRollout)
+                    || (self.has_option(Share::Rollout) && self.one_in(6))
                     || (self.has_option(Share::Required) && self.one_in(2)) =>
             {
                 Some(json!({ "digest": digest, "noRollout": true }))
@@ -179,13 +189,13 @@ impl Draw<'_> {
     }
 
     fn propose(&mut self) -> Plain {
-        let first = self.reviewed_name();
+        let first = if self.is_in_routine() { self.name.clone() } else { self.reviewed_name() };
         Plain::post("/api/v1/changes", Some(self.draft(first)))
     }
 
     fn draft(&mut self, first: Name) -> Value {
         let mut names = vec![first];
-        for _ in 0..self.pick(&[0, 0, 1, 2]) {
+        for _ in 0..self.pick(if self.is_in_routine() { &[0, 0, 0, 1] } else { &[0, 0, 1, 2] }) {
             let namespace = if self.one_in(2) { self.other_name().0 } else { names[0].0.clone() };
             let other = (namespace, self.reviewed_name().1);
             names.extend(Some(other).filter(|other| !names.contains(other)));
@@ -211,6 +221,10 @@ impl Draw<'_> {
         let mut draft = json!({
             "reason": self.id, "ops": ops, "compare": compare, "publishAt": publish_at, "confirmWithin": confirm_within,
         });
+        if self.is_in_routine() && self.one_in(2) {
+            // The next steps are to find it published.
+            draft["publishAt"] = Value::Null;
+        }
         if self.has_option(Share::Required) {
             draft["rolloutMinOutcomes"] = u8::from(self.one_in(8)).into();
         } else if self.has_option(Share::Rollout) {

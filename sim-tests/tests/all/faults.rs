@@ -125,6 +125,8 @@ fn calm(faults: Vec<Fault>) -> Schedule {
             keys: 20,
             first_entries: 0,
             first_parents: false,
+            topic: None,
+            routines: Vec::new(),
             value_bytes: 300,
             pause_ms: 40,
             calm_operations: 0,

@@ -1,0 +1,43 @@
+//! Leads a client through the routines of its workload.
+
+use std::collections::VecDeque;
+
+use rand::RngExt;
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+
+use crate::schedule::{NAMESPACES, Operation, RoutineStep, Share, Workload};
+use crate::workload::{AGAIN, key_name, parent_of};
+
+/// The routine that a client follows.
+#[derive(Default)]
+pub(super) struct Progress {
+    key: String,
+    remaining: VecDeque<RoutineStep>,
+    /// The IDs of its steps that had an idempotency key.
+    repeatable: Vec<String>,
+}
+
+impl Progress {
+    /// Makes the next step of a drawn operation. Between two routines, the operation often stays as it is.
+    pub fn advance(&mut self, drawn: Operation, workload: &Workload, rng: &mut StdRng) -> Operation {
+        if self.remaining.is_empty()
+            && let Some(routine) = workload.routines.choose(rng)
+            && rng.random_ratio(2, 3)
+        {
+            // Most routines have their entry to themselves.
+            let key = if rng.random_ratio(1, 4) { drawn.key.clone() } else { key_name(drawn.client % workload.keys) };
+            *self = Progress { key, remaining: routine.draw(rng).into(), repeatable: Vec::new() };
+        }
+        let Some(RoutineStep { kind, is_in_parent, options }) = self.remaining.pop_front() else { return drawn };
+        if options.contains(&Share::IdempotencyKey) {
+            self.repeatable.push(drawn.id.clone());
+        }
+        let namespace = if is_in_parent { parent_of(NAMESPACES[0]) } else { NAMESPACES[0] };
+        let key = match self.repeatable.choose(rng) {
+            Some(write) if kind == AGAIN => write,
+            _ => &self.key,
+        };
+        Operation { kind, namespace: namespace.to_owned(), key: key.clone(), options, ..drawn }
+    }
+}

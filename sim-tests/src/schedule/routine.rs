@@ -1,0 +1,101 @@
+//! A routine is a sequence of requests about one entry, which one client sends in order.
+//!
+//! Independent draws hardly ever take four certain steps on one entry. A routine only brings the situation about: the
+//! model and the laws judge its responses like all others.
+
+use rand::rngs::StdRng;
+use serde::{Deserialize, Serialize};
+
+use super::Share;
+use super::generate::pick;
+use crate::workload::kind_named;
+
+/// Its text has steps with spaces between them, like `^set delete|txn get+effective`.
+///
+/// `|` separates the choices of a step. `^` means the same key in the parent, and `+` adds an [option](Share).
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Routine {
+    text: String,
+    /// The choices of each step.
+    steps: Vec<Vec<RoutineStep>>,
+}
+
+/// One request of a routine.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RoutineStep {
+    pub kind: String,
+    pub is_in_parent: bool,
+    /// The options that it always has.
+    pub options: Vec<Share>,
+}
+
+impl Routine {
+    /// Takes one choice for each step.
+    pub fn draw(&self, rng: &mut StdRng) -> Vec<RoutineStep> {
+        self.steps.iter().map(|choices| pick(rng, choices).clone()).collect()
+    }
+}
+
+impl RoutineStep {
+    fn parse(text: &str) -> Result<RoutineStep, String> {
+        let mut words = text.strip_prefix('^').unwrap_or(text).split('+');
+        let kind = words.next().unwrap_or_default().to_owned();
+        if kind_named(&kind).is_none() {
+            return Err(format!("{kind:?} is not a kind of request"));
+        }
+        let mut options = vec![Share::Routine];
+        for name in words {
+            options.push(serde_json::from_value(name.into()).map_err(|_| format!("{name:?} is not an option"))?);
+        }
+        Ok(RoutineStep { kind, is_in_parent: text.starts_with('^'), options })
+    }
+}
+
+impl TryFrom<String> for Routine {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Routine, String> {
+        let mut steps = Vec::new();
+        for step in text.split_whitespace() {
+            let choices: Result<_, _> = step.split('|').map(RoutineStep::parse).collect();
+            steps.push(choices.map_err(|why| format!("routine {text:?}: {why}"))?);
+        }
+        Ok(Routine { text, steps })
+    }
+}
+
+impl From<Routine> for String {
+    fn from(routine: Routine) -> String {
+        routine.text
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::seed::stream;
+
+    #[test]
+    fn each_choice_is_drawn_at_its_place() {
+        let routine = Routine::try_from("^set+override  delete|txn".to_owned()).unwrap();
+        let rng = &mut stream(1, "routine");
+        let mut seconds = BTreeSet::new();
+        for _ in 0..20 {
+            let [first, second] = &routine.draw(rng)[..] else { panic!("it has two steps") };
+            assert_eq!((&*first.kind, first.is_in_parent, second.is_in_parent), ("set", true, false));
+            assert_eq!(first.options, [Share::Routine, Share::Override]);
+            seconds.insert(second.kind.clone());
+        }
+        assert_eq!(Vec::from_iter(seconds), ["delete", "txn"]);
+    }
+
+    #[test]
+    fn an_unknown_word_is_named() {
+        let error = |text: &str| Routine::try_from(text.to_owned()).unwrap_err();
+        assert_eq!(error("set gett"), r#"routine "set gett": "gett" is not a kind of request"#);
+        assert_eq!(error("set+fast"), r#"routine "set+fast": "fast" is not an option"#);
+    }
+}
