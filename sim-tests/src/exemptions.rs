@@ -78,8 +78,8 @@ table! {
     // Responses that the model accepts without computing them.
     Unavailable {
         gap: Responses,
-        reason: "Any request may fail with 307, 503 or 507 if it has no effect, and a write with 504. Only the laws \
-                 of availability say when it must not.",
+        reason: "A 307, 503, 504 or 507 without a certain cause: a healthy but slow cluster has missed a timeout, \
+                 other writes can have overtaken the request, or its last fault ended 4 to 12 s before.",
         file: "tests/black_box/no_quorum.rs",
         test: "without_a_quorum_nothing_is_acknowledged_and_it_heals_by_itself",
     }

@@ -80,6 +80,12 @@ impl ClockSkew {
         drift + Duration::from_millis(inner.steps_ms_max.abs_diff(inner.steps_ms_min))
     }
 
+    /// Whether the clocks have an offset or a drift now.
+    pub fn is_disturbed(&self) -> bool {
+        let inner = self.lock();
+        !inner.steps_ms.is_empty() || !inner.drifts_ppm.is_empty()
+    }
+
     /// Adds an offset to the wall clock, until [`mend`](Self::mend) is called with the same cause.
     pub fn step(&self, cause: u64, ms: i64) {
         self.lock().change_steps(|steps| _ = steps.insert(cause, ms));

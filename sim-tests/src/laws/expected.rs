@@ -2,7 +2,7 @@ use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
     handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress,
     prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts, rows,
-    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, undisturbed,
+    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable, undisturbed,
     upgrade, votes, waiting,
 };
 
@@ -11,6 +11,7 @@ pub fn expected(law: &'static str) -> &'static str {
     match law {
         applications::HOLDS => "An application holds the effective state of some revision, and never goes back.",
         applications::CURRENT => "An application becomes current once it can reach the cluster.",
+        unavailable::NAME => "A response 307, 503, 504 or 507 has its documented cause near the time of its request.",
         undisturbed::NAME => "Without faults, a step of an operator succeeds at once, and each group keeps a leader.",
         audit::NAME => "A valid audit log is reported as valid.",
         clients::LIBRARY => "The client library reports what the nodes have responded, within its timeout.",

@@ -9,11 +9,13 @@ use confman::model::Registry;
 
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};
+use super::unavailable::{self, Circumstances};
 use super::waiting::{self, Abilities};
 use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts, story, tickets, tokens};
 use crate::confidential::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
 use crate::host::issuer::Fetch;
+use crate::host::net::Disturbed;
 use crate::laws::History;
 use crate::model::{self, Answered, Audited, ErasedValue, Exchange, Logs, Model, Polls, Restored};
 use crate::plain::Plain;
@@ -41,6 +43,8 @@ pub struct Ending {
     /// All that the receivers of hooks have got.
     pub messages: Vec<Message>,
     pub fetches: Vec<Fetch>,
+    /// The faults of the network.
+    pub disturbed: Disturbed,
     pub timeline: Timeline,
     pub abilities: Abilities,
     pub restored: Option<Restored>,
@@ -58,6 +62,8 @@ impl Laws {
     /// Returns the erased values that no file may have.
     pub fn judge_history(&self, trace: &Trace, history: &History, ending: Ending) -> Vec<ErasedValue> {
         let (exchanges, not_executed) = history.end();
+        let recorded = std::mem::take(&mut self.lock().circumstances);
+        let mut circumstances = Circumstances { disturbed: ending.disturbed, ..recorded };
         let mut violations: Vec<(_, _, _)> = Vec::new();
         let mut note =
             |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
@@ -96,6 +102,7 @@ impl Laws {
                 let uses = tickets::check_use(exchange, told, &exchanges, model, &ending.abilities);
                 note(tickets::NAME, Some(exchange), uses);
                 coverage::of_credential(trace, exchange, told);
+                note(unavailable::NAME, Some(exchange), circumstances.check(trace, model, exchange, told, &exchanges));
                 let waits = ending.abilities.check(model, exchange, told);
                 note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
                 trace.count_response(model::kind_of(&exchange.request, told), &model.excuses().take());
@@ -104,6 +111,7 @@ impl Laws {
             coverage::of_exchange(trace, exchange, told.as_ref(), model.took_effect(exchange));
         }
         if let Some(model) = &mut model {
+            note(unavailable::NAME, None, circumstances.check_rest(trace));
             for operation in &not_executed {
                 let last = exchanges.iter().rfind(|exchange| exchange.operation == *operation);
                 note(clients::LIBRARY, last, model.judge_not_executed(operation));

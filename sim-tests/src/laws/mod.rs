@@ -61,6 +61,7 @@ pub mod tickets;
 pub mod timers;
 pub mod tokens;
 pub mod traces;
+pub mod unavailable;
 pub mod undisturbed;
 pub mod upgrade;
 pub mod votes;
@@ -122,6 +123,8 @@ struct Inner {
     group_votes: BTreeMap<GroupId, votes::OneVotePerTerm>,
     questions: waiting::Questions,
     acknowledgments: responses::age::Acknowledgments,
+    credentials: responses::times::Credentials,
+    circumstances: unavailable::Circumstances,
     refusals: metrics::Refusals,
     scrapes: metrics::Scrapes,
     /// The first violation of each law, in the order of detection.
@@ -147,6 +150,11 @@ impl Laws {
 
     pub fn take_questions(&self) -> waiting::Questions {
         std::mem::take(&mut self.lock().questions)
+    }
+
+    /// Records the state of all nodes.
+    pub fn sample(&self, at: Duration, sample: unavailable::Sample) {
+        self.lock().circumstances.samples.add(at, sample);
     }
 
     /// Checks the state that a node reports.

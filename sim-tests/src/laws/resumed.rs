@@ -1,4 +1,4 @@
-use confman::base::{GroupId, LogId};
+use confman::base::LogId;
 use serde_json::Value;
 
 use crate::model::Answered;
@@ -10,6 +10,7 @@ use crate::model::Answered;
 pub const NAME: &str = "lists and watches continue after a restore, or are refused";
 
 /// Compares the responses of the old and of the restored cluster to a request that continues at `position`.
+/// `backup` is the revision of the backup in the group of that position.
 pub fn check(backup: LogId, position: LogId, old: &Answered, restored: &Answered) -> Result<(), String> {
     let status = restored.status;
     if position.index > backup.index {
@@ -40,7 +41,7 @@ pub fn check(backup: LogId, position: LogId, old: &Answered, restored: &Answered
 /// The keys and revisions of a page, or of the events of a watch up to the backup.
 fn changes(told: &Answered, backup: LogId) -> Vec<String> {
     let revision = |row: &Value| row["revision"].as_str()?.parse::<LogId>().ok();
-    let is_kept = |event: &&Value| revision(event).is_some_and(|it| it.group() == GroupId::MAIN && it <= backup);
+    let is_kept = |event: &&Value| revision(event).is_some_and(|it| it.group() == backup.group() && it <= backup);
     let events = told.body["events"].as_array().into_iter().flatten().filter(is_kept);
     told.items().iter().chain(events).map(|row| format!("{} at {}", row["key"], row["revision"])).collect()
 }

@@ -320,9 +320,6 @@ impl Model {
 
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
-        if kinds::is_failure(request, told) {
-            self.excuses().grant(Exemption::Unavailable);
-        }
         match (&request.op, request.consul) {
             (_, Some(consul)) => return self.check_consul(exchange, consul, told),
             (Op::Read(Read::Tree(tree)), _) => {

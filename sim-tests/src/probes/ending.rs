@@ -14,7 +14,8 @@ pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
     let heads = registry.ids().map(|group| (group, head(cluster, group))).collect();
     events.iter().for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
     let messages = cluster.world().inbox.messages();
-    Ending { registry, heads, audited, messages, fetches: cluster.world().issuer.fetches(), ..Ending::default() }
+    let disturbed = cluster.world().net.disturbed();
+    Ending { registry, heads, audited, messages, disturbed, fetches: cluster.world().issuer.fetches(), ..Ending::default() }
 }
 
 /// The revision of an audit event.

@@ -1,22 +1,26 @@
-//! After the faults: each voter leads once.
+//! After the faults: each voter leads each of its groups once.
 
 use std::time::Duration;
 
+use confman::api::{LeaderRequest, OnFollower};
+use confman::base::{GroupId, NodeId, RequestId};
+use confman::raft::{ChangeRequest, MemberChange};
 use serde_json::json;
 
 use super::Course;
 use super::settle::as_the_leader_has_it;
 use crate::clients::Operator;
 use crate::cluster::Cluster;
-use crate::cluster::leaders::who_leads_main;
+use crate::cluster::leaders::{self, claims, group_now, newest_registry, who_leads_main};
 use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::members::Asked;
 use crate::laws::{recovered, served};
 use crate::plain::Plain;
 use crate::probes::Stopped;
-use crate::runtime::{elapsed, sleep};
-use crate::schedule::Feature;
+use crate::runtime::cause::Caused;
+use crate::runtime::{Guarded, elapsed, sleep, within};
+use crate::schedule::{Feature, NAMESPACES};
 
 const PLACE: Place = FIRST_CLIENT + 985;
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -30,17 +34,29 @@ impl Course {
         // The current leader needs no transfer if it comes first.
         nodes.sort_by_key(|node| Some(*node) != cluster.leader());
         for node in nodes {
-            let give_up_at = elapsed() + served::WITHIN;
-            while let Err(why) = self.leads(cluster, node).await {
-                if elapsed() > give_up_at {
-                    self.laws.judge(elapsed(), recovered::NAME, Err(format!("node {node}: {why}")));
-                    break;
-                }
-                self.stop_if_violated()?;
-                sleep(PAUSE).await;
+            self.insists(node, GroupId::MAIN, async || self.leads(cluster, node).await).await?;
+        }
+        for &group in newest_registry(cluster).groups.keys() {
+            let mut nodes = cluster.members();
+            nodes.sort_by_key(|node| Some(*node) != leader_of(cluster, group));
+            for node in nodes {
+                self.insists(node, group, async || leads_group(cluster, node, group).await).await?;
             }
         }
         self.stop_if_violated()
+    }
+
+    async fn insists(&self, node: u64, group: GroupId, leads: impl AsyncFn() -> Result<(), String>) -> Result<(), Stopped> {
+        let give_up_at = elapsed() + served::WITHIN;
+        while let Err(why) = leads().await {
+            if elapsed() > give_up_at {
+                self.laws.judge(elapsed(), recovered::NAME, Err(format!("node {node} in group {group}: {why}")));
+                break;
+            }
+            self.stop_if_violated()?;
+            sleep(PAUSE).await;
+        }
+        Ok(())
     }
 
     /// Makes a node the leader of group 0, and sends it what only a leader can do.
@@ -68,4 +84,50 @@ impl Course {
         }
         if is_leader() { Ok(()) } else { Err("it does not stay the leader".to_owned()) }
     }
+}
+
+fn leader_of(cluster: &Cluster, group: GroupId) -> Option<u64> {
+    claims(cluster, group).map(|(_, node)| node)
+}
+
+/// Makes a node the leader of another group, if it is a voter there, and sends it a write and a linearizable read.
+async fn leads_group(cluster: &Cluster, node: u64, group: GroupId) -> Result<(), String> {
+    if !leaders::voters(cluster, group).contains(&node) {
+        return Ok(());
+    }
+    let leader = leader_of(cluster, group).ok_or("the group has no leader")?;
+    if leader != node {
+        transfer(cluster, group, leader, node).await.map_err(|why| format!("it does not become the leader: {why}"))?;
+    }
+    if let Some(namespace) = NAMESPACES.iter().find(|it| group_now(cluster, it) == group) {
+        // The delete has a log entry, also if a policy of the workload refuses it.
+        let entry = format!("/api/v1/config/{namespace}/-/none");
+        for request in [Plain::delete(entry.clone()), Plain::get(entry.clone()).asking("consistency", ["linearizable"])] {
+            match request.send(cluster, PLACE, node, ADMIN_KEY).await {
+                Some(told) if !told.is_unavailable() && !told.is_in_doubt() => {}
+                told => return Err(format!("as the leader, it does not serve {} {entry}: {told:?}", request.method)),
+            }
+        }
+    }
+    if leader_of(cluster, group) != Some(node) {
+        return Err("it does not stay the leader".to_owned());
+    }
+    cluster.world().trace.count("voters that have led another group at the end");
+    Ok(())
+}
+
+/// The REST API transfers only group 0, so this calls the replica of the leader.
+async fn transfer(cluster: &Cluster, group: GroupId, from: u64, to: u64) -> Result<(), String> {
+    let (process, leader) = cluster.node(from).ok_or("the leader has stopped")?;
+    let replica = leader.groups().and_then(|it| it.local(group)).ok_or("the leader has no replica")?;
+    let request = LeaderRequest {
+        operation: ChangeRequest { change: MemberChange::Lead { node: NodeId(to) }, force: false },
+        actor: "simulator".to_owned(),
+        request_id: RequestId::from_random(to.into()),
+        on_follower: OnFollower::Refuse,
+        trace: None,
+    };
+    let task = process.tasks().spawn(Caused::new(Guarded::new(async move { replica.change_members(request).await })));
+    let ended = within(PATIENCE, task).await.ok_or("no response in time")?.map_err(|error| error.to_string())?;
+    ended.map_err(|panicked| panicked.0)?.map(drop).map_err(|error| error.to_string())
 }

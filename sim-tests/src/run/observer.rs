@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use confman::api::{Groups, RaftRole, Readiness};
+use confman::api::{GroupReport, Groups, RaftRole, Readiness};
 use confman::base::{GroupId, LogId, WallTime};
 
 use super::notice::Notices;
 use crate::cluster::Cluster;
 use crate::coverage;
 use crate::host::clock::true_wall;
+use crate::laws::unavailable::{Members, NodeState, ReplicaState, Sample};
 use crate::laws::waiting::{Abilities, Leadership, Progress};
 use crate::laws::{Laws, clocks, damage, deaths};
 use crate::observation::Observation;
@@ -34,13 +35,15 @@ pub(super) struct Observer {
     started: BTreeSet<(u64, u32)>,
     /// The points of splits that each node has reached.
     reached: BTreeSet<(u64, GroupId, Point)>,
+    /// What the current look has seen so far.
+    sample: Sample,
 }
 
 impl Observer {
     pub fn new(cluster: Cluster, laws: Laws, abilities: Arc<Mutex<Abilities>>, nodes: u64) -> Observer {
         let coverage = coverage::Watcher::new(cluster.world().trace.clone(), nodes);
         let (notices, clocks, started, reached) = Default::default();
-        Observer { cluster, laws, abilities, notices, clocks, coverage, started, reached }
+        Observer { cluster, laws, abilities, notices, clocks, coverage, started, reached, sample: Sample::default() }
     }
 
     pub async fn run(mut self) {
@@ -49,6 +52,7 @@ impl Observer {
             if self.laws.may_split() {
                 self.look_at_groups();
             }
+            self.laws.sample(elapsed(), std::mem::take(&mut self.sample));
             if self.laws.stop_the_run() {
                 return;
             }
@@ -64,6 +68,7 @@ impl Observer {
             self.laws.observe(elapsed(), process, seen);
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(&world, process, false));
             self.note_progress(process, seen);
+            self.sample_node(process, seen);
         }
         self.check_log_time(seen.iter().map(|(_, seen)| seen));
         let claims = seen.iter().filter(|(_, seen)| seen.leads).max_by_key(|(_, seen)| seen.term);
@@ -99,6 +104,40 @@ impl Observer {
         }
     }
 
+    fn sample_node(&mut self, process: &Incarnation, seen: &Observation) {
+        let world = self.cluster.world();
+        let node = process.node;
+        let has_fault = self.is_disturbed(process) || self.cluster.is_stopping(node) || world.clock(node).is_disturbed();
+        let lacks_space = has_fault && world.disk(node).lacks_space();
+        self.sample.nodes.push(NodeState { node, incarnation: process.number, has_fault, lacks_space });
+        let membership = &seen.membership;
+        let is_steady = seen.leads && membership.committed && !membership.joint;
+        self.sample.replicas.push(ReplicaState {
+            node,
+            group: GroupId::MAIN,
+            is_in_service: self.started.contains(&(node, process.number)) && !seen.outside,
+            term: seen.term,
+            leader: seen.leader,
+            applied: seen.applied.map_or(0, |it| it.index.0),
+            members: is_steady.then(|| Members { voters: membership.voters.clone(), all: membership.members() }),
+        });
+    }
+
+    fn sample_replica(&mut self, node: u64, groups: &Groups, report: &GroupReport) {
+        let registry = groups.registry();
+        let steady = registry.groups.get(&report.group).filter(|it| report.role == RaftRole::Leader && !it.is_moving());
+        let voters = steady.map(|it| BTreeSet::from_iter(it.members.voters.iter().map(|voter| voter.0)));
+        self.sample.replicas.push(ReplicaState {
+            node,
+            group: report.group,
+            is_in_service: report.caught_up && groups.local(report.group).is_some(),
+            term: report.term.0,
+            leader: report.leader.map(|it| it.0),
+            applied: report.applied.map_or(0, |it| it.index.0),
+            members: voters.map(|voters| Members { all: voters.clone(), voters }),
+        });
+    }
+
     fn note_applied(&self, process: &Incarnation, applied: LogId, leads: Option<Leadership>, is_cut_off: bool) {
         let world = self.cluster.world();
         let (read_for, busy_for) = (world.shelf(process.node).read_for(), world.disk(process.node).busy_for());
@@ -108,11 +147,13 @@ impl Observer {
 
     /// Whether a process has recovered, and no fault affects it or its disk.
     fn can_work(&self, process: &Incarnation) -> bool {
+        self.started.contains(&(process.node, process.number)) && !self.is_disturbed(process)
+    }
+
+    fn is_disturbed(&self, process: &Incarnation) -> bool {
         let (world, node) = (self.cluster.world(), process.node);
         let disk = world.disk(node);
-        let is_disturbed =
-            world.is_paused(node) || world.flights.stalls(node) || disk.is_disturbed() || disk.has_hurt(process.number);
-        self.started.contains(&(node, process.number)) && !is_disturbed
+            world.is_paused(node) || world.flights.stalls(node) || disk.is_disturbed() || disk.has_hurt(process.number)
     }
 
     /// Checks the replicas of the other groups, and reports the points of splits.
@@ -125,6 +166,7 @@ impl Observer {
             self.notices.observe_groups(process, &reports[1..]);
             for report in &reports[1..] {
                 self.laws.observe_replica(process.node, report, groups.registry().birth(report.group));
+                self.sample_replica(process.node, groups, report);
                 let is_local = || groups.local(report.group).is_some() && self.can_work(process);
                 if let Some(applied) = report.applied.filter(|applied| applied.group() == report.group && is_local()) {
                     let leads = (report.role == RaftRole::Leader).then(|| {
@@ -141,6 +183,7 @@ impl Observer {
         self.laws.forget_group_votes();
         for (process, groups) in &nodes {
             let registry = groups.registry();
+            self.sample.groups.extend(registry.groups.keys());
             self.laws.observe_births(&registry, &self.cluster.world().births.lock().expect("no panic under this lock"));
             let Some(newest) = registry.groups.keys().last() else { continue };
             let point = if registry.is_born(*newest) { Point::Born } else { Point::Switched };

@@ -58,7 +58,7 @@ impl Course {
         let events = self.scans_audit(scan).await?;
         let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
         let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
-        let judged = resumes(cluster, &onto, revision).await;
+        let judged = resumes(cluster, &onto, revision, &events).await;
         self.laws.judge(elapsed(), resumed::NAME, judged);
         let judged = self.has_new_tokens(&onto, revision).await;
         self.laws.judge(elapsed(), restored::NAME, judged);

@@ -1,20 +1,57 @@
 //! Lists and watches of the old cluster continue at the restored one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman::base::{GroupId, LogId};
+use serde_json::Value;
 
+use crate::clients::Scan;
 use crate::cluster::Cluster;
+use crate::cluster::leaders::{group_now, newest_registry};
 use crate::laws::resumed;
 use crate::model::{Answered, Credential, Op, Read};
 use crate::plain::Plain;
 use crate::probes::restored::insist;
+use crate::probes::revision;
 
-/// Of each kind, so many requests are sent again on each side of the backup.
+/// Of each kind, so many requests are sent again on each side of the backup, in each group.
 const EACH_MAX: usize = 3;
 
-/// Sends the later pages and the watches with a position again that were closest to the backup in group 0.
-pub(super) async fn resumes(old: &Cluster, onto: &Cluster, backup: LogId) -> Result<(), String> {
+/// Where a backup ends in each group. Its response names only the revision of group 0.
+struct Ends {
+    main: LogId,
+    /// The revisions of the audit events of the old cluster that the restored one has.
+    kept: BTreeSet<LogId>,
+    /// Those that it lacks.
+    lost: BTreeSet<LogId>,
+}
+
+impl Ends {
+    async fn find(old: &Cluster, main: LogId, restored: &[Value]) -> Result<Ends, String> {
+        let scan = Scan { cluster: old, node: old.members()[0] };
+        let all = if newest_registry(old).groups.is_empty() { Vec::new() } else { scan.audit().await? };
+        let restored = BTreeSet::from_iter(restored.iter().filter_map(revision));
+        let (kept, lost) = all.iter().filter_map(revision).partition(|it| restored.contains(it));
+        Ok(Ends { main, kept, lost })
+    }
+
+    /// The last revision that the backup definitely has in the group of a position. `None` if the position is between
+    /// that and the first lost event, so that the backup may or may not have it.
+    fn of(&self, position: LogId) -> Option<LogId> {
+        let group = position.group();
+        if group == GroupId::MAIN {
+            return Some(self.main);
+        }
+        let start = LogId::new(group.base_term().0, 0);
+        let end = self.kept.iter().copied().rfind(|it| it.group() == group).unwrap_or(start);
+        (position <= end || self.lost.range(end..=position).next().is_some()).then_some(end)
+    }
+}
+
+/// Sends the later pages and the watches with a position again that were closest to the backup. `main` is its
+/// revision in group 0, and `events` is the audit log of the restored cluster.
+pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: &[Value]) -> Result<(), String> {
+    let ends = Ends::find(old, main, events).await?;
     let uris = BTreeMap::from_iter(old.world().flights.all().into_iter().map(|it| (it.id.clone(), it.uri.clone())));
     let mut sides = BTreeMap::<_, Vec<_>>::new();
     for exchange in old.history().end().0 {
@@ -25,22 +62,28 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, backup: LogId) -> Res
             Op::Read(Read::List { filter, .. }) if request.cursor.is_some() && filter.at.is_none() => {
                 (told.body["revision"].as_str().and_then(|text| text.parse().ok()), again(uri, &[]))
             }
-            Op::Read(Read::Watch { namespace: Some(_), from, .. }) if from.len() == 1 => {
+            Op::Read(Read::Watch { namespace: Some(namespace), from, .. }) if from.len() == 1 => {
+                if ![GroupId::MAIN, group_now(old, namespace)].contains(&from[0].group()) {
+                    continue;
+                }
                 (Some(from[0]), again(uri, &["from", "wait"]).asking("from", from).asking("wait", ["0s"]))
             }
             _ => continue,
         };
         let is_usable = told.status == 200 && request.credential == Credential::Admin;
-        if let Some(position) = position.filter(|it: &LogId| is_usable && it.group() == GroupId::MAIN) {
-            let side = (request.cursor.is_some(), position.index > backup.index);
+        if is_usable && let Some(position) = position && let Some(backup) = ends.of(position) {
+            let side = (backup, request.cursor.is_some(), position.index > backup.index);
             sides.entry(side).or_default().push((position, plain, told));
         }
     }
-    for mut requests in sides.into_values() {
+    for ((backup, ..), mut requests) in sides {
         requests.sort_by_key(|(position, ..)| position.index.0.abs_diff(backup.index.0));
         for (position, plain, before) in requests.into_iter().take(EACH_MAX) {
             let now = insist(onto, &plain).await?;
             old.world().trace.count("pages and watches resumed after a restore");
+            if backup.group() != GroupId::MAIN {
+                old.world().trace.count("pages and watches of other groups resumed after a restore");
+            }
             resumed::check(backup, position, &before, &now).map_err(|what| format!("GET {}: {what}", plain.path))?;
         }
     }

@@ -219,6 +219,11 @@ impl Disk {
         inner.wrongs.is_any() || elapsed() < inner.slow_until
     }
 
+    /// Whether a fault limits the free space.
+    pub fn lacks_space(&self) -> bool {
+        self.has(|wrongs| wrongs.capacity().or(wrongs.left_by_others()).is_some())
+    }
+
     /// The time in which any call was in progress, including the rest of those that have begun.
     pub fn busy_for(&self) -> Duration {
         self.lock().busy_for

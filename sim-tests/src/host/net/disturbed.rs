@@ -22,6 +22,11 @@ impl Disturbed {
         }
     }
 
+    /// Removes a disturbance from the record.
+    pub fn forget(&mut self, number: u64) {
+        self.0.remove(&number);
+    }
+
     /// Whether a link was disturbed in either direction, at any of these times.
     pub fn between(&self, one: Place, other: Place, times: &Range<Duration>) -> bool {
         let mut then = self.0.values().filter(|(_, during)| during.start <= times.end && times.start <= during.end);

@@ -2,6 +2,7 @@
 
 pub mod age;
 pub mod causes;
+mod failures;
 pub mod form;
 pub mod privacy;
 #[cfg(test)]
@@ -55,6 +56,33 @@ impl Served<'_> {
         pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
     }
 
+    fn duration(&self, parameter: &str) -> Option<Duration> {
+        humantime::parse_duration(self.parameter(parameter)?).ok()
+    }
+
+    /// The API key or the token of the request. Empty without one.
+    fn credential(&self) -> &str {
+        let header = ["authorization", "x-api-key", "x-consul-token"].iter().find_map(|name| self.asks(name));
+        header.or(self.parameter("token")).and_then(|it| it.rsplit(' ').next()).unwrap_or_default()
+    }
+
+    /// Whether the credential has the form of an API key that the cluster has created.
+    fn has_cluster_key(&self) -> bool {
+        self.credential().starts_with("cfm_")
+    }
+
+    /// Whether the body of the response has these words.
+    fn says(&self, words: &str) -> bool {
+        memchr::memmem::find(self.response.body(), words.as_bytes()).is_some()
+    }
+
+    /// The request and the response, in two lines.
+    fn describe(&self) -> String {
+        let Served { request, response, process, .. } = self;
+        let body = crate::model::shorten(&String::from_utf8_lossy(response.body()));
+        format!("{} {}\n  node {} responds: {} {body}", request.method(), request.uri(), process.node, self.status())
+    }
+
     /// A header of the request.
     fn asks(&self, name: &str) -> Option<&str> {
         text(self.request.headers(), name)
@@ -89,21 +117,20 @@ impl Laws {
         let problem = served.problem();
         let mut inner = self.lock();
         inner.refusals.add(served.process, slug(&problem));
+        inner.credentials.add(served);
+        if let Some(failure) = failures::describe(served, slug(&problem)) {
+            inner.circumstances.add(served.asks("x-request-id").unwrap_or_default(), failure);
+        }
         let checked = [
             (form::NAME, form::check(served, &problem)),
             (privacy::NAME, privacy::check(served)),
             (causes::REFUSALS, causes::check_refusal(served, slug(&problem))),
             (causes::ALARMS, causes::check_response(served)),
-            (times::NAME, times::check(served, slug(&problem))),
+            (times::NAME, times::check(served, slug(&problem), &inner.credentials)),
             (age::NAME, inner.acknowledgments.check(served)),
         ];
         for (law, checked) in checked {
-            let explain = |what| {
-                let Served { request, response, process, .. } = served;
-                let body = crate::model::shorten(&String::from_utf8_lossy(response.body()));
-                let asked = format!("{} {}", request.method(), request.uri());
-                (law, format!("{what}\n  {asked}\n  node {} responds: {} {body}", process.node, served.status()))
-            };
+            let explain = |what| (law, format!("{what}\n  {}", served.describe()));
             inner.note(elapsed(), checked.map_err(explain), event.as_slice());
         }
     }

@@ -21,13 +21,16 @@ struct Case {
     body: String,
     took_ms: u64,
     has_full_disk: bool,
+    credential: &'static str,
+    /// Whether the node has accepted the credential before.
+    is_known: bool,
 }
 
 const ENTRY: &str = "/api/v1/config/a/k";
 
 fn success(uri: &'static str, body: impl ToString) -> Case {
     let headers = vec![("x-confman-version", "1:9"), ("cache-control", "private, no-cache")];
-    Case { uri, status: 200, headers, body: body.to_string(), took_ms: 0, has_full_disk: false }
+    Case { uri, status: 200, headers, body: body.to_string(), took_ms: 0, has_full_disk: false, credential: ADMIN_KEY, is_known: false }
 }
 
 fn problem(uri: &'static str, status: u16, slug: &str) -> Case {
@@ -54,10 +57,7 @@ impl Case {
             if self.has_full_disk {
                 world.disk(2).disturb(1, DiskFault::Scarce(0));
             }
-            sleep(Duration::from_secs(10)).await;
-            let began = elapsed();
-            sleep(Duration::from_millis(self.took_ms)).await;
-            let request = Request::get(self.uri).header("x-request-id", "id").header("x-api-key", ADMIN_KEY);
+            let request = Request::get(self.uri).header("x-request-id", "id").header("x-api-key", self.credential);
             let request = request.body(Bytes::new()).unwrap();
             let mut response = Response::builder().status(self.status).header("x-request-id", "id");
             for (name, value) in self.headers {
@@ -68,13 +68,19 @@ impl Case {
             let served = Served {
                 request: &request,
                 response: &response,
-                began,
+                began: elapsed(),
                 process: &process,
                 is_stopping: false,
                 world: &world,
                 schedule: &schedule,
             };
-            laws.response(&served, None);
+            if self.is_known {
+                laws.lock().credentials.add(&Served { response: &Response::default(), ..served });
+            }
+            sleep(Duration::from_secs(10)).await;
+            let began = elapsed();
+            sleep(Duration::from_millis(self.took_ms)).await;
+            laws.response(&Served { began, ..served }, None);
             laws.violations().iter().map(|violation| violation.law).collect()
         })
     }
@@ -127,6 +133,19 @@ fn a_wait_is_neither_too_short_nor_too_long() {
     only_the_second_violates(times::NAME, empty(1_000), empty(500));
     let refused = |took_ms| Case { took_ms, ..problem("/api/v1/config/a?timeout=300ms", 503, "no-leader") };
     only_the_second_violates(times::NAME, refused(300), refused(900));
+}
+
+#[test]
+fn only_a_credential_that_the_node_may_not_know_has_more_time() {
+    let late = |credential, is_known| Case {
+        took_ms: 800,
+        credential,
+        is_known,
+        ..problem("/api/v1/config/a?timeout=300ms", 503, "no-leader")
+    };
+    only_the_second_violates(times::NAME, late("cfm_1", false), late("cfm_1", true));
+    only_the_second_violates(times::NAME, late("a.b.c", false), late("a.b.c", true));
+    assert_eq!(late("other", false).violates(), [times::NAME]);
 }
 
 #[test]

@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use super::Served;
-use crate::confidential::ADMIN_KEY;
+use crate::lookup::Lookup;
+use crate::model::is_token;
 use crate::runtime::elapsed;
 
 pub const NAME: &str = "a request waits as long as it has asked for";
@@ -18,13 +19,61 @@ const PRECISION: Duration = Duration::from_millis(50);
 /// A gateway needs this long to notice that a replica is silent.
 const GATEWAY_NOTICES: Duration = Duration::from_secs(2);
 /// A node asks the leader about an API key that it does not know, before the timeout of the read begins.
-const KEY_CHECK: Duration = Duration::from_secs(1);
+pub(super) const KEY_CHECK: Duration = Duration::from_secs(1);
+/// A node waits this long for the node that has given a ticket.
+const TICKET_CHECK: Duration = Duration::from_secs(2);
+/// A node waits this long for an identity provider.
+const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// The time to fetch and save the keys of a provider without a fault.
+const FETCH: Duration = Duration::from_millis(500);
+/// A node waits this long for the disk that has those keys.
+const KEY_FILE_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
+/// When each process has first accepted each API key or token.
+#[derive(Default)]
+pub struct Credentials(Lookup<(u64, u32, String), Duration>);
+
+impl Credentials {
+    pub(super) fn add(&mut self, served: &Served<'_>) {
+        let is_accepted = served.response.status().is_success() && served.path().starts_with("/api/v1/config/");
+        if is_accepted && (served.has_cluster_key() || is_token(served.credential())) {
+            self.0.entry(Credentials::key(served)).or_insert_with(elapsed);
+        }
+    }
+
+    fn key(served: &Served<'_>) -> (u64, u32, String) {
+        (served.process.node, served.process.number, served.credential().to_owned())
+    }
+
+    /// How long the check of the credential may take.
+    fn allowance(&self, served: &Served<'_>) -> Duration {
+        let is_known = self.0.get(&Credentials::key(served)).is_some_and(|since| *since < served.began);
+        // A key is unknown again after its end. A wrong clock can end it for a while.
+        let may_have_ended = served.says("does not know the API key") || !served.world.clock_error().is_zero();
+        if served.parameter("ticket").is_some() {
+            TICKET_CHECK + KEY_CHECK
+        } else if served.has_cluster_key() && (!is_known || may_have_ended) {
+            KEY_CHECK
+        } else if is_token(served.credential()) && !is_known {
+            wait_for_issuer(served)
+        } else {
+            Duration::ZERO
+        }
+    }
+}
+
+/// How long a token can wait for the key of its signature.
+fn wait_for_issuer(served: &Served<'_>) -> Duration {
+    let node = served.process.node;
+    let fetch = if served.world.issuer.has_ever_failed(node) { FETCH_TIMEOUT } else { Duration::ZERO };
+    let disk = if served.world.disk(node).past_faults().is_empty() { Duration::ZERO } else { KEY_FILE_TIMEOUT };
+    FETCH + fetch + disk
+}
+
+pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) -> Result<(), String> {
     let took = elapsed() - served.began;
     let clock_error = served.world.clock(served.process.node).largest_drift();
-    let duration = |name| served.parameter(name).and_then(|text| humantime::parse_duration(text).ok());
-    let wait = duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
+    let wait = served.duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
     if has_nothing_new(served) && !served.is_stopping && took + clock_error + PRECISION < wait {
         return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
     }
@@ -32,11 +81,10 @@ pub(super) fn check(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let was_paused = served.world.paused_until(served.process.node).is_some_and(|until| until >= served.began);
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
-    let timeout = duration("timeout").unwrap_or(READ_TIMEOUT).min(READ_TIMEOUT);
+    let timeout = served.duration("timeout").unwrap_or(READ_TIMEOUT).min(READ_TIMEOUT);
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
-    let credentials = ["authorization", "x-api-key"].map(|name| served.asks(name).unwrap_or_default());
-    let key_check = if credentials.iter().any(|it| it.ends_with(ADMIN_KEY)) { Duration::ZERO } else { KEY_CHECK };
-    if has_given_up && !was_paused && took > key_check + timeout + wait + held + gateway + clock_error + PRECISION {
+    let limit = timeout + wait + held + gateway + clock_error + PRECISION;
+    if has_given_up && !was_paused && took > limit + credentials.allowance(served) {
         return Err(format!("it is refused after {took:?}, with a timeout of {timeout:?}"));
     }
     Ok(())

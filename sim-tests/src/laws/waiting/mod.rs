@@ -32,7 +32,7 @@ const WITHIN_STEPS: Duration = super::prompt::WITHIN;
 /// The frames that travel one after the other if a node asks a leader for a read index again.
 const FRAMES_PER_REPEAT: u32 = 4;
 /// The time after a fault in which nodes connect again: an attempt that hangs, the longest pause, and a handshake.
-const RECONNECT: Duration = Duration::from_secs(4);
+pub(super) const RECONNECT: Duration = Duration::from_secs(4);
 
 /// An extension of the response to a stream.
 #[derive(Clone)]

@@ -39,7 +39,7 @@ impl Course {
         self.trace.count("runs in liveness mode");
         let (net, nobody) = (&cluster.world().net, BTreeSet::new());
         let all = BTreeSet::from_iter(cluster.world().nodes());
-        net.disturb(Disturbance { from: all.clone(), to: all, effect: Effect::Latency(plan.round_trip_ms * 500) });
+        let latency = net.disturb(Disturbance { from: all.clone(), to: all, effect: Effect::Latency(plan.round_trip_ms * 500) });
         net.report_resets();
         cluster.start_all();
         let requests = self.forms_groups(cluster, plan).await?;
@@ -93,7 +93,10 @@ impl Course {
             self.converges(cluster, &nobody).await?;
         }
         let events = self.served(Scan { cluster, node: cluster.leader().unwrap_or(1) }.audit().await)?;
-        self.laws.judge_history(&self.trace, &self.history, ending_of(cluster, &events));
+        let mut ending = ending_of(cluster, &events);
+        // The steady round trip is no fault.
+        ending.disturbed.forget(latency);
+        self.laws.judge_history(&self.trace, &self.history, ending);
         self.stop_if_violated()
     }
 

@@ -183,6 +183,7 @@ impl Pipe {
         let (from, to) = (self.from(), self.to());
         let is_dead = self.state().unheard.as_mut().map(|unheard| unheard.push(elapsed())).is_some();
         if is_dead {
+            net.note_disturbed([[from].into(), [to].into()]);
             return self.note("lost", &item, Some("cut"));
         }
         let conditions = match &item {

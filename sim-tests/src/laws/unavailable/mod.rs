@@ -1,0 +1,210 @@
+//! Each response 307, 503, 504 and 507 has its documented cause near the time of its request.
+//!
+//! Source: "Consistency", "Writes on a follower" and "Errors" in the guide on the REST API, and the guides on failures
+//! and on groups. The law is checked at the end of a run, when the model can say what each request has needed. A node's
+//! own claim that it has no leader is no cause.
+
+mod demand;
+mod obstacles;
+mod samples;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use confman::base::GroupId;
+use demand::Demand;
+use obstacles::Obstacles;
+pub use samples::{Members, NodeState, ReplicaState, Sample, Samples};
+
+use super::waiting::RECONNECT;
+use crate::exemptions::{Excuses, Exemption};
+use crate::host::net::Disturbed;
+use crate::model::{Answered, Exchange, Model};
+use crate::trace::Trace;
+
+pub const NAME: &str = "a node that can serve a request does not refuse it";
+
+/// A sample shows each change within this time.
+const SAMPLED_WITHIN: Duration = Duration::from_millis(25);
+/// A node can need this long to replace a connection that a fault has silently broken.
+const AFTERMATH_MAX: Duration = Duration::from_secs(12);
+
+/// A response 307, 503, 504 or 507.
+#[derive(Default)]
+pub struct Failure {
+    pub node: u64,
+    pub began: Duration,
+    pub ended: Duration,
+    pub is_write: bool,
+    pub is_stopping: bool,
+    pub status: u16,
+    /// Empty for `HEAD`, Consul and Spring.
+    pub slug: String,
+    /// The node in its `Location`.
+    pub target: Option<u64>,
+    /// Whether it says that its token cannot be verified, or has no body that could say so.
+    pub may_blame_token: bool,
+    /// The shortest timeout that applies to the request.
+    pub timeout: Duration,
+    /// The number of waiting requests that can fill a node or a link.
+    pub room: usize,
+    /// The request and the response, for messages.
+    pub text: String,
+}
+
+/// What has happened during a run.
+#[derive(Default)]
+pub struct Circumstances {
+    pub samples: Samples,
+    pub disturbed: Disturbed,
+    /// The failures that are not checked yet, by the IDs of their requests.
+    pub failures: BTreeMap<String, Failure>,
+}
+
+/// What the law has found for a failure.
+#[derive(Debug, PartialEq, Eq)]
+enum Finding {
+    /// The cause, with the name under which it is counted.
+    Cause(&'static str),
+    /// It may have a cause that the samples do not show.
+    Undecided,
+    /// It has no cause, for this reason.
+    Groundless(&'static str),
+}
+
+impl Circumstances {
+    /// Checks a response that the model knows. `all` are the exchanges of the run.
+    pub fn check(
+        &mut self,
+        trace: &Trace,
+        model: &Model,
+        exchange: &Exchange,
+        told: &Answered,
+        all: &[Exchange],
+    ) -> Result<(), String> {
+        let Some(failure) = self.failures.remove(&exchange.id) else { return Ok(()) };
+        let demand = Demand::of(&failure, &self.samples, model, exchange, told, all);
+        self.conclude(&failure, &demand, trace, model.excuses())
+    }
+
+    /// Checks the remaining failures, such as those of operators and health checks.
+    pub fn check_rest(&self, trace: &Trace) -> Result<(), String> {
+        for failure in self.failures.values() {
+            let excuses = Excuses::default();
+            self.conclude(failure, &Demand::of_unknown(failure, &self.samples), trace, &excuses)?;
+            trace.count_response(format!("status {}", failure.status), &excuses.take());
+        }
+        Ok(())
+    }
+
+    /// Records a failure, unless nobody samples its cluster, as in a drill.
+    pub fn add(&mut self, id: &str, failure: Failure) {
+        if !self.samples.is_empty() {
+            self.failures.insert(id.to_owned(), failure);
+        }
+    }
+
+    fn conclude(&self, failure: &Failure, demand: &Demand, trace: &Trace, excuses: &Excuses) -> Result<(), String> {
+        if let Ok(path) = std::env::var("UNAV") { use std::io::Write; let line = format!("{:?}\t{} {}\t{:?} {:?} n{} r{} {:?} {:?} {}\t{:?}\n", self.judge(failure, demand), failure.status, failure.slug, failure.began, failure.ended - failure.began, failure.node, demand.rivals, demand.entries, demand.leaders, failure.text.replace('\n', " "), Vec::from_iter(std::env::args())); std::fs::OpenOptions::new().append(true).create(true).open(path).unwrap().write_all(line.as_bytes()).unwrap(); } // DEBUG
+        match self.judge(failure, demand) {
+            Finding::Cause(name) => trace.count(name),
+            Finding::Undecided => excuses.grant(Exemption::Unavailable),
+            Finding::Groundless(why) => {
+                let Failure { began, ended, text, .. } = failure;
+                return Err(format!("from {began:.3?} to {ended:.3?}, {why}\n  {text}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn judge(&self, failure: &Failure, demand: &Demand) -> Finding {
+        let within = |aftermath| self.find(&Obstacles { run: self, failure, aftermath }, demand);
+        match within(RECONNECT) {
+            Finding::Groundless(_) if !matches!(within(AFTERMATH_MAX), Finding::Groundless(_)) => Finding::Undecided,
+            finding => finding,
+        }
+    }
+
+    fn find(&self, obstacles: &Obstacles<'_>, demand: &Demand) -> Finding {
+        let failure = obstacles.failure;
+        let may_go_to = |target| demand.groups().iter().any(|group| obstacles.may_redirect(*group, target));
+        match failure.status {
+            307 if !failure.target.is_some_and(may_go_to) => {
+                Finding::Groundless("the node had no reason to take the one in its Location for the leader")
+            }
+            307 if failure.is_write => Finding::Cause("redirects of writes to a leader"),
+            507 if obstacles.lacks_space(&demand.groups()) => Finding::Cause("failures for lack of disk space"),
+            507 => Finding::Groundless("the disk of the leader had space"),
+            504 if !failure.is_write => Finding::Groundless("the request was a read, which has no outcome"),
+            _ => self.find_lack(obstacles, demand),
+        }
+    }
+
+    /// The cause of a 503, a 504, or the redirect of a read.
+    fn find_lack(&self, obstacles: &Obstacles<'_>, demand: &Demand) -> Finding {
+        let failure = obstacles.failure;
+        if failure.may_be("overloaded") && demand.has_token && failure.may_blame_token {
+            return Finding::Cause("failures for lack of the key of a token");
+        }
+        if let Some(cause) = obstacles.of_node() {
+            return Finding::Cause(cause);
+        }
+        let has_timed_out = failure.ended - failure.began >= failure.timeout;
+        let blames_version = failure.status == 307 || failure.may_be("version-not-reached");
+        if has_timed_out && blames_version && self.lacks_version(failure, demand) {
+            return Finding::Cause("failures for lack of a version");
+        }
+        let needs_others = self.needs_others(obstacles, demand);
+        if needs_others && let Some(cause) = obstacles.of_groups(&demand.groups(), demand.asks_all) {
+            return Finding::Cause(cause);
+        }
+        if needs_others && demand.rivals >= failure.room {
+            return Finding::Cause("failures for lack of room");
+        }
+        // The law of waiting limits the time that a healthy cluster may take.
+        if has_timed_out || (failure.may_be("overloaded") && self.may_be_overtaken(failure, demand)) {
+            return Finding::Undecided;
+        }
+        Finding::Groundless(if needs_others {
+            "the node had no fault, and could reach a steady leader with a majority in each group of the request"
+        } else {
+            "the node had no fault and needed no other node, and the timeout had not passed"
+        })
+    }
+
+    /// Whether the node still lacked an entry at the timeout. A read that asks a leader needs all that was committed.
+    fn lacks_version(&self, failure: &Failure, demand: &Demand) -> bool {
+        let first = self.samples.at(failure.began + SAMPLED_WITHIN);
+        let last = self.samples.at(failure.began + failure.timeout);
+        let committed = demand.leaders.iter().map(|group| (*group, first.head(*group)));
+        let mut needed = demand.entries.iter().map(|(group, index)| (*group, *index)).chain(committed);
+        needed.any(|(group, index)| match last.replica(failure.node, group) {
+            Some(own) => own.applied < index,
+            None => last.group(group).any(|it| it.applied < index),
+        })
+    }
+
+    fn needs_others(&self, obstacles: &Obstacles<'_>, demand: &Demand) -> bool {
+        let Failure { node, began, ended, .. } = *obstacles.failure;
+        let groups = demand.groups();
+        // A secret in another group can need a key that the node has not applied in group 0.
+        let lags = self.samples.at(began).applied(node, GroupId::MAIN) < self.samples.at(ended).head(GroupId::MAIN);
+        let is_local = groups.iter().all(|group| obstacles.has_replica(*group));
+        !demand.leaders.is_empty() || !is_local || (groups.len() > 1 && lags)
+    }
+
+    fn may_be_overtaken(&self, failure: &Failure, demand: &Demand) -> bool {
+        let before = self.samples.at(failure.began);
+        let after = self.samples.at(failure.ended + SAMPLED_WITHIN);
+        demand.can_be_overtaken && demand.groups().iter().any(|group| before.head(*group) < after.head(*group))
+    }
+}
+
+impl Failure {
+    /// Whether it is this kind of 503, or one that does not name its kind.
+    fn may_be(&self, slug: &str) -> bool {
+        self.status == 503 && (self.slug == slug || self.slug.is_empty())
+    }
+}
