@@ -122,18 +122,6 @@ table! {
         file: "tests/black_box/environments/secrets.rs",
         test: "keys_are_rotated_and_a_node_without_one_still_lists_and_deletes",
     }
-    TestsOfHooks {
-        gap: Responses,
-        reason: "A test is not in the log. The model knows neither what its receiver has responded, nor when.",
-        file: "tests/black_box/golden.rs",
-        test: "the_contract_is_what_the_stories_say",
-    }
-    InstanceLists {
-        gap: Responses,
-        reason: "Reports are not replicated. The model knows only which instances a list may have.",
-        file: "tests/black_box/rollouts.rs",
-        test: "reports_are_checked_and_cost_no_log_entry",
-    }
     OpaqueMembers {
         gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages"]),
         reason: "They are random, or the manual does not define their text. The model checks the other members of \

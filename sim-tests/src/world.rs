@@ -81,7 +81,8 @@ struct Machine {
     shelf: Shelf,
     clock: Arc<ClockSkew>,
     powered: bool,
-    incarnations: u32,
+    /// When each of its processes was started.
+    boots: Vec<Duration>,
     /// The faults that pause the process.
     paused_by: BTreeSet<u64>,
     /// When a process was last paused or resumed.
@@ -134,7 +135,7 @@ impl World {
                 disk: own,
                 clock: Arc::new(ClockSkew::default()),
                 powered: true,
-                incarnations: 0,
+                boots: Vec::new(),
                 paused_by: BTreeSet::new(),
                 paused_until: None,
                 current: None,
@@ -213,9 +214,9 @@ impl World {
     pub fn boot(self: &Arc<World>, node: u64) -> (Arc<Incarnation>, Host) {
         let (process, disk, shelf, clock) = self.machine(node, |machine| {
             assert!(machine.current.is_none(), "node {node} runs already");
-            machine.incarnations += 1;
+            machine.boots.push(elapsed());
             machine.powered = true;
-            let number = machine.incarnations;
+            let number = machine.boots.len() as u32;
             let mad = Handle::current().create_node().name(format!("node-{node}.{number}")).build();
             let process = Arc::new(Incarnation {
                 node,
@@ -338,7 +339,12 @@ impl World {
 
     /// The number of the newest process on a machine.
     pub fn incarnation(&self, node: u64) -> u32 {
-        self.machine(node, |machine| machine.incarnations)
+        self.machine(node, |machine| machine.boots.len() as u32)
+    }
+
+    /// When each process of a machine was started.
+    pub fn boots(&self, node: u64) -> Vec<Duration> {
+        self.machine(node, |machine| machine.boots.clone())
     }
 
     /// Whether the machine has power. Without power, it does not respond, and does not refuse connections.

@@ -17,7 +17,10 @@ use crate::coverage::{self, FaultSpan};
 use crate::host::issuer::Fetch;
 use crate::host::net::Disturbed;
 use crate::laws::History;
-use crate::model::{self, Answered, Audited, ErasedValue, Exchange, Logs, Model, Polls, Restored};
+use crate::model::{
+    self, Answered, Audited, ErasedValue, Exchange, HookTests, Logs, Machines, Model, PageEnds, Polls, Reports,
+    Restored,
+};
 use crate::plain::Plain;
 use crate::receiver::Message;
 use crate::runtime::elapsed;
@@ -45,6 +48,7 @@ pub struct Ending {
     pub fetches: Vec<Fetch>,
     /// The faults of the network.
     pub disturbed: Disturbed,
+    pub machines: Machines,
     pub timeline: Timeline,
     pub abilities: Abilities,
     pub restored: Option<Restored>,
@@ -82,6 +86,11 @@ impl Laws {
         let mut model = replayed.map_err(|(exchange, what)| note(model::NAME, exchange, Err(what))).ok();
         let (mut registers, mut in_order) = (Registers::default(), Vec::from_iter(&exchanges));
         in_order.sort_by_key(|exchange| exchange.ended());
+        let polls = Polls::new(&exchanges);
+        let machines = &ending.machines;
+        let could_ask = &|node, other, during| ending.abilities.could_ask(node, other, during);
+        let mut tests = HookTests::new(&ending.messages, machines, could_ask);
+        let mut page_ends = PageEnds::default();
         for exchange in in_order {
             let told =
                 exchange.response.as_ref().map(|(_, response)| Answered::of(exchange.node.unwrap_or(0), response));
@@ -103,7 +112,11 @@ impl Laws {
                 note(tickets::NAME, Some(exchange), uses);
                 coverage::of_credential(trace, exchange, told);
                 note(unavailable::NAME, Some(exchange), circumstances.check(trace, model, exchange, told, &exchanges));
-                let waits = ending.abilities.check(model, exchange, told);
+                let reports = Reports { model, polls: &polls, machines, could_ask };
+                note(model::NAME, Some(exchange), reports.judge(exchange, told, &mut page_ends));
+                let mut before_message = None;
+                note(model::NAME, Some(exchange), tests.judge(model, exchange, told).map(|it| before_message = it));
+                let waits = ending.abilities.check(model, before_message.as_ref().unwrap_or(exchange), told);
                 note(waiting::NAME, Some(exchange), waits.map(|all| all.into_iter().for_each(|it| trace.count(it))));
                 trace.count_response(model::kind_of(&exchange.request, told), &model.excuses().take());
             }
@@ -120,7 +133,9 @@ impl Laws {
             note(hooks::NAME, None, hooks::check_senders(&ending.messages));
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
-            let polls = Polls::new(&exchanges);
+            note(hooks::NAME, None, tests.judge_rest(&exchanges));
+            note(rollouts::CAUSES, None, Reports { model, polls: &polls, machines, could_ask }.judge_picks());
+            note(rollouts::CAUSES, None, model.judge_endings(&polls, machines));
             note(fleets::SHARE, None, model.judge_shares(&polls));
             note(rollouts::EVIDENCE, None, model.judge_evidence(&polls, || trace.count("stages passed on evidence")));
             coverage::of_reviews(trace, model.actions(), &ending.messages);

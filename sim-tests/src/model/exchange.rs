@@ -9,6 +9,7 @@ use flate2::bufread::GzDecoder;
 use serde_json::{Value, json};
 
 use super::Request;
+use super::pattern::brief;
 
 /// One request to one node.
 #[derive(Clone, Debug)]
@@ -34,6 +35,14 @@ impl Exchange {
     /// The time of its response, or else its beginning.
     pub fn ended(&self) -> Duration {
         self.response.as_ref().map_or(self.began, |(at, _)| *at)
+    }
+
+    /// Adds the request and its response to the text of a violation.
+    pub(super) fn describe(&self, told: &Answered, what: &str) -> String {
+        let version = told.version.map(|version| format!(" at {version}")).unwrap_or_default();
+        let by = self.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
+        let (status, body) = (told.status.as_u16(), brief(&told.body));
+        format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}", self.id, self.text)
     }
 }
 

@@ -101,7 +101,7 @@ use real_time::{Bound, Shown};
 pub use replay::Audited;
 use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
-pub use reviews::Polls;
+pub use reviews::{HookTests, Machines, PageEnds, Polls, Reports};
 pub use routes::Take;
 use serde_json::{Value, json};
 use state::{Cut, State};
@@ -222,12 +222,7 @@ impl Model {
     /// Checks a response. Responses must come in the order of their times.
     pub fn judge(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let judged = self.check(exchange, told);
-        let judged = judged.map_err(|what| {
-            let version = told.version.map(|version| format!(" at {version}")).unwrap_or_default();
-            let by = exchange.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
-            let (status, body) = (told.status.as_u16(), brief(&told.body));
-            format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}", exchange.id, exchange.text)
-        });
+        let judged = judged.map_err(|what| exchange.describe(told, &what));
         if let Some(cursor) = told.next_cursor() {
             self.learned.issued.entry(cursor.to_owned()).or_insert_with(|| needs::shown(told));
         }

@@ -12,7 +12,6 @@ use super::request::{Credential, Moment, Op, Read, Request, Step, Tree, Write};
 use super::reviews::may_have_stages;
 use super::state::{Change, Id, State};
 use super::tree::consul_name;
-use crate::exemptions::Exemption;
 use crate::model::{Answered, Exchange};
 
 /// All that a response can wait for.
@@ -95,10 +94,6 @@ impl Model {
     pub fn needs(&self, exchange: &Exchange, told: &Answered, known: u64) -> Option<Needs> {
         let request = &exchange.request;
         let last = self.last_entry_of(exchange);
-        if let Op::Write(Write::TestHook(_)) = request.op {
-            self.excuses().grant(Exemption::TestsOfHooks);
-            return None;
-        }
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
         if asks_all_members(&self.state, &request.op) {
@@ -202,7 +197,7 @@ impl Model {
     }
 
     /// The last log entry of a write.
-    fn last_entry_of(&self, exchange: &Exchange) -> Option<LogId> {
+    pub(super) fn last_entry_of(&self, exchange: &Exchange) -> Option<LogId> {
         let own = Does::Request(exchange.id.clone());
         let all = self.logs.entries.values().filter(|_| exchange.request.op.is_write()).flatten();
         all.rev().find(|(_, logged)| logged.does == own).map(|(at, _)| *at)

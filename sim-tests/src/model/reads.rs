@@ -14,7 +14,6 @@ use super::real_time::{Bound, Shown};
 use super::request::{Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::{Expected, Learned, parse};
-use crate::exemptions::Exemption;
 use crate::model::{Answered, Exchange, versions};
 
 /// A response, and all that is needed to check it.
@@ -63,16 +62,14 @@ impl Reading<'_> {
             Read::Resource(id) => self.check_resource(id, version),
             Read::Resources { .. } => self.check_resources(read, version),
             Read::Poll { .. } => self.check_poll(read, &self.logs.cut(group, self.fresh_index(group, version)?)),
-            Read::Instances(namespace) => self.fresh_index(group, version).and(self.check_instances(namespace)),
-            Read::Canaries(id) => self.check_canaries(&Id::Change(id.clone()), version),
+            // `reviews/reports/` checks the bodies of these two.
+            Read::Instances(_) => self.fresh_index(group, version).and(self.check_status(200)),
+            Read::Canaries(id) => {
+                self.check_found(&Id::Change(id.clone()), version)?.map_or(Ok(()), |_| self.check_status(200))
+            }
             Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }
-    }
-
-    /// Records that the response is accepted without being computed.
-    pub(super) fn excuse(&self, exemption: Exemption) {
-        self.learned.excuses.grant(exemption);
     }
 
     /// The index of a version in the lineage of a group. It must be new enough.

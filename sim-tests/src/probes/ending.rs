@@ -5,8 +5,9 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::cluster::leaders::{head, newest_registry};
+use crate::host::clock::true_wall_at;
 use crate::laws::Ending;
-use crate::model::Audited;
+use crate::model::{Audited, Machines};
 
 /// What the model needs of a cluster at rest with this audit log.
 pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
@@ -15,7 +16,13 @@ pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
     events.iter().for_each(|event| audited.entry(revision(event).unwrap_or_default()).or_default().push(event.clone()));
     let messages = cluster.world().inbox.messages();
     let disturbed = cluster.world().net.disturbed();
-    Ending { registry, heads, audited, messages, disturbed, fetches: cluster.world().issuer.fetches(), ..Ending::default() }
+    let world = cluster.world();
+    let machines = Machines {
+        boots: world.nodes().into_iter().map(|node| (node, world.boots(node))).collect(),
+        drift: world.nodes().into_iter().map(|node| world.clock(node).largest_drift()).max().unwrap_or_default(),
+        latest_start: true_wall_at(world.clock_error()),
+    };
+    Ending { registry, heads, audited, messages, disturbed, machines, fetches: world.issuer.fetches(), ..Ending::default() }
 }
 
 /// The revision of an audit event.

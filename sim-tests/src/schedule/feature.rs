@@ -205,7 +205,9 @@ impl Feature {
             ),
             Feature::References => (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80])]),
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
-            Feature::Rollouts => (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60])]),
+            Feature::Rollouts => {
+                (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60]), (Worker, &[0, 50, 80])])
+            }
             Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),

@@ -154,6 +154,8 @@ pub enum Share {
     Rollout,
     /// A policy requires its stages, and a step of a change request tries to skip them.
     Required,
+    /// A poll is of one of a few workers, with labels, outcomes, old values and any sequence number.
+    Worker,
     /// While a node checks a policy, parents or a draft, another client sets a value that most schemas refuse.
     Race,
     /// A string has references to other entries.

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::items;
 use super::rollouts::{Decision, bake, fate, stage};
+use crate::lookup::Lookup;
 use crate::model::request::{Op, Read};
 use crate::model::state::text;
 use crate::model::{Answered, Exchange, Model};
@@ -14,14 +16,28 @@ use crate::model::{Answered, Exchange, Model};
 /// An instance can count towards a share for this long after its last poll: 30 s, and the delays of a leader.
 const COUNTED_FOR: Duration = Duration::from_secs(60);
 
-/// The polls of a run by namespace and name, in the order of their arrival.
-pub struct Polls<'a>(BTreeMap<&'a str, BTreeMap<&'a str, Vec<Poll<'a>>>>);
+/// The polls of a run.
+#[derive(Default)]
+pub struct Polls<'a> {
+    /// By namespace and name, in the order of their arrival.
+    all: BTreeMap<&'a str, BTreeMap<&'a str, Vec<Poll<'a>>>>,
+    /// The version and the rollout of the first response with each tag.
+    tags: Lookup<String, (LogId, Value)>,
+}
 
-struct Poll<'a> {
-    exchange: &'a Exchange,
-    report: &'a Value,
+pub(super) struct Poll<'a> {
+    pub exchange: &'a Exchange,
+    pub report: &'a Value,
     /// The rollout of its response.
-    given: Value,
+    pub given: Value,
+    /// Whether its response shows that the node has taken the report.
+    pub is_served: bool,
+}
+
+impl Poll<'_> {
+    pub fn has_labels(&self, stage: &Value) -> bool {
+        stage["labels"].as_object().into_iter().flatten().all(|(name, value)| self.report["labels"][name] == *value)
+    }
 }
 
 /// What the polls of one process show about one rollout. No time is from a report.
@@ -37,23 +53,46 @@ struct Process {
 
 impl<'a> Polls<'a> {
     pub fn new(exchanges: &'a [Exchange]) -> Polls<'a> {
-        let mut polls = Polls(BTreeMap::new());
+        let mut polls = Polls::default();
         for exchange in exchanges {
             let Op::Read(Read::Poll { namespace, report, .. }) = &exchange.request.op else { continue };
-            let given = exchange.response.as_ref().map(|(_, it)| Answered::of(0, it).body["rollout"].clone());
-            let poll = Poll { exchange, report, given: given.unwrap_or_default() };
-            polls.0.entry(namespace).or_default().entry(text(&report["name"])).or_default().push(poll);
+            let mut poll = Poll { exchange, report, given: Value::Null, is_served: false };
+            if let Some((_, response)) = &exchange.response {
+                let Answered { status, version, body, .. } = Answered::of(0, response);
+                poll.given = body["rollout"].clone();
+                poll.is_served = status.is_success() || (body["tag"].is_string() && status != 413);
+                for (member, rollout) in [("tag", &poll.given), ("publishedTag", &Value::Null)] {
+                    if let Some((tag, version)) = body[member].as_str().zip(version) {
+                        polls.tags.entry(tag.to_owned()).or_insert_with(|| (version, rollout.clone()));
+                    }
+                }
+            }
+            polls.all.entry(namespace).or_default().entry(text(&report["name"])).or_default().push(poll);
         }
         polls
     }
 
+    /// The version and the rollout for which a tag stands.
+    pub(super) fn origin(&self, tag: &str) -> Option<&(LogId, Value)> {
+        self.tags.get(tag)
+    }
+
+    pub(super) fn namespaces(&self) -> impl Iterator<Item = &'a str> {
+        self.all.keys().copied()
+    }
+
     /// The name and the polls of each instance in the namespace of a canary, until a time.
     fn beside(&self, canary: &Value, at: Duration) -> impl Iterator<Item = (&str, &[Poll<'a>])> {
-        let all = self.0.get(text(&canary[0])).into_iter().flatten();
+        self.within(text(&canary[0]), at)
+    }
+
+    /// The same for any namespace.
+    pub(super) fn within(&self, namespace: &str, at: Duration) -> impl Iterator<Item = (&str, &[Poll<'a>])> {
+        let all = self.all.get(namespace).into_iter().flatten();
         all.map(move |(name, polls)| (*name, &polls[..polls.partition_point(|it| it.exchange.began <= at)]))
     }
 
-    fn of(&self, canary: &Value, at: Duration) -> &[Poll<'a>] {
+    pub(super) fn of(&self, canary: &Value, at: Duration) -> &[Poll<'a>] {
         self.beside(canary, at).find(|(name, _)| canary[1] == *name).map_or(&[], |(_, polls)| polls)
     }
 
@@ -95,13 +134,19 @@ impl<'a> Polls<'a> {
     }
 
     /// Most fates need a report with a certain member. The others can follow from silence.
-    fn check_fate(&self, canary: &Value, fate: Option<&str>, at: Duration) -> Result<(), String> {
+    fn check_fate(&self, canary: &Value, attempt: &Value, at: Duration) -> Result<(), String> {
+        let fate = fate(attempt, canary);
         let member = match fate {
             Some(fate @ ("rejected" | "crashed" | "unaffected")) => fate,
             Some("restarted") => "leaving",
             _ => return Ok(()),
         };
-        if self.of(canary, at).iter().all(|poll| poll.report[member].is_null()) {
+        let is_cause = |poll: &Poll<'_>| match member {
+            "rejected" => poll.report[member]["rollout"] == attempt["progress"]["rollout"],
+            "unaffected" if poll.report["applied"]["rollout"] != attempt["progress"]["rollout"] => false,
+            _ => poll.report[member] == true,
+        };
+        if !self.of(canary, at).iter().any(is_cause) {
             return Err(format!("{canary} has the fate {fate:?} at {at:.3?}, and has never reported {member}"));
         }
         Ok(())
@@ -115,7 +160,7 @@ impl<'a> Polls<'a> {
         at: Duration,
     ) -> Result<(), String> {
         let labels = Vec::from_iter(stage(after)["labels"].as_object().into_iter().flatten());
-        let matches = |poll: &Poll<'_>| labels.iter().all(|(name, value)| poll.report["labels"][name] == **value);
+        let matches = |poll: &Poll<'_>| poll.has_labels(stage(after));
         if !self.of(canary, at).iter().any(matches) {
             return Err(format!("{canary} becomes a canary at {at:.3?}, and has not polled with its labels: {after}"));
         }
@@ -145,13 +190,13 @@ impl<'a> Polls<'a> {
 }
 
 /// The canaries that count towards the share.
-fn placed(attempt: &Value) -> Vec<&Value> {
+pub(super) fn placed(attempt: &Value) -> Vec<&Value> {
     items(&attempt["canaries"]).iter().filter(|it| !matches!(fate(attempt, it), Some("left" | "unaffected"))).collect()
 }
 
 fn processes(polls: &[Poll<'_>], rollout: &Value) -> Vec<Process> {
     let mut all = BTreeMap::new();
-    for Poll { exchange, report, given } in polls {
+    for Poll { exchange, report, given, .. } in polls {
         let first = Process { first_poll: exchange.began, ..Process::default() };
         let process = all.entry(text(&report["process"])).or_insert(first);
         process.last_poll = exchange.began;
@@ -170,8 +215,8 @@ fn processes(polls: &[Poll<'_>], rollout: &Value) -> Vec<Process> {
 impl Model {
     /// Checks each stage that a leader has passed, and each fate that it has recorded.
     pub fn judge_evidence(&self, polls: &Polls<'_>, count_pass: impl Fn()) -> Result<(), String> {
-        for (at, Decision { before, after, has_passed }) in &self.executions.decisions {
-            items(&after["canaries"]).iter().try_for_each(|it| polls.check_fate(it, fate(after, it), *at))?;
+        for (at, Decision { before, after, has_passed, .. }) in &self.executions.decisions {
+            items(&after["canaries"]).iter().try_for_each(|it| polls.check_fate(it, after, *at))?;
             if *has_passed {
                 polls.check_pass(before, *at)?;
                 count_pass();

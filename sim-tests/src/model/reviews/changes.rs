@@ -12,6 +12,7 @@ use super::policies::Policies;
 use super::rollouts::{self, is_rolling};
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
+use crate::model::erasure::has_erased;
 use crate::model::logs::Logs;
 use crate::model::parse::content;
 use crate::model::pattern::any;
@@ -88,6 +89,11 @@ pub fn moved(change: &Value, state: &State, cut: &Cut) -> Vec<Name> {
     }
     expected.retain(|(name, at)| state.row(&Id::Entry(name.clone()), cut).and_then(revision) != *at);
     expected.into_iter().map(|(name, _)| name).collect()
+}
+
+/// Whether one of its entries has changed, or one of its values was erased.
+pub fn is_stale(change: &Value, state: &State, cut: &Cut) -> bool {
+    has_erased(ops(change).iter().flat_map(|(_, content)| content)) || !moved(change, state, cut).is_empty()
 }
 
 /// How many approvals each of its namespaces lacks.

@@ -10,17 +10,20 @@
 //! | `order.rs` | which events must arrive, and in which order |
 //! | `attempts.rs` | what follows a response: the next message, a pause, or parts |
 //! | `reports.rs` | `position`, `lag` and `responses`, and which message can be skipped |
+//! | `testing.rs` | the result of a test |
 
 mod attempts;
 mod bodies;
 mod order;
 mod reports;
 mod signatures;
+mod testing;
 
 use std::time::Duration;
 
 use confman::base::{GroupId, LogId};
 use serde_json::{Value, json};
+pub use testing::HookTests;
 
 use super::{items, matches};
 use crate::lookup::Lookup;

@@ -2,19 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::LogId;
 use serde_json::{Value, json};
 
 use super::reads::rows_of;
 use super::rollouts::{fate, is_rolling};
 use super::{changes, items};
-use crate::exemptions::Exemption;
 use crate::model::Expected;
-use crate::model::erasure::has_erased;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
 use crate::model::references::{self, Resolved, Resolver};
-use crate::model::request::Read;
+use crate::model::request::{Op, Read, Request};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::written;
 
@@ -26,6 +23,26 @@ type Entries = BTreeMap<String, Value>;
 struct Delivered {
     shown: Entries,
     withheld: Vec<String>,
+}
+
+/// The entries that a process follows.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Selection<'a> {
+    pub namespace: &'a str,
+    pub prefix: &'a str,
+    is_effective: bool,
+    resolves: bool,
+}
+
+impl<'a> Selection<'a> {
+    pub fn of(poll: &'a Request) -> Selection<'a> {
+        let Op::Read(Read::Poll { namespace, prefix, .. }) = &poll.op else { unreachable!("{poll:?}") };
+        Selection { namespace, prefix, is_effective: poll.is_effective, resolves: poll.resolves }
+    }
+
+    pub fn sources(&self, state: &State, cut: &Cut) -> Vec<String> {
+        if self.is_effective { state.sources(self.namespace, cut) } else { vec![self.namespace.to_owned()] }
+    }
 }
 
 fn borrowed(entries: &Entries) -> references::Entries<'_> {
@@ -49,10 +66,37 @@ impl State {
 
     /// The rollout of a canary, and its entries with all of that change. `None` if it gets the published ones.
     pub fn overlay(&self, canary: &Value, sources: &[String], prefix: &str, cut: &Cut) -> Option<(Value, Entries)> {
-        let first = Id::Change(String::new());
-        let (_, change) = rows_of(self, &first, cut)
-            .find(|(_, it)| is_rolling(it) && items(&it["attempt"]["canaries"]).contains(canary))
-            .filter(|(_, it)| fate(&it["attempt"], canary).is_none())?;
+        let change = self.rolling_to(canary, cut)?;
+        let entries = self.overlaid(change, sources, prefix, cut);
+        let differs = entries != self.selected(sources, prefix, cut);
+        differs.then(|| (change["attempt"]["progress"]["rollout"].clone(), entries))
+    }
+
+    /// The change request whose overlay a canary gets, if that affects it.
+    pub(super) fn rolling_to<'a>(&'a self, canary: &Value, cut: &'a Cut) -> Option<&'a Value> {
+        static FIRST: Id = Id::Change(String::new());
+        let (_, change) = rows_of(self, &FIRST, cut)
+            .find(|(_, it)| is_rolling(it) && items(&it["attempt"]["canaries"]).contains(canary))?;
+        (fate(&change["attempt"], canary).is_none() && !changes::is_stale(change, self, cut)).then_some(change)
+    }
+
+    /// Whether a change request writes to a namespace, or to one of its ancestors.
+    pub(super) fn reaches(&self, change: &Value, namespace: &str, cut: &Cut) -> bool {
+        self.sources(namespace, cut).iter().any(|source| changes::changed(change).contains(source.as_str()))
+    }
+
+    /// Whether a change request would give a process other entries.
+    pub(super) fn affects(&self, change: &Value, selection: Selection<'_>, cut: &Cut) -> bool {
+        let sources = selection.sources(self, cut);
+        let selected = self.selected(&sources, selection.prefix, cut);
+        let refers = || {
+            let all = self.sources(selection.namespace, cut);
+            refers_to_a_difference(&selected, &self.selected(&all, "", cut), &self.overlaid(change, &all, "", cut))
+        };
+        selected != self.overlaid(change, &sources, selection.prefix, cut) || (selection.resolves && refers())
+    }
+
+    fn overlaid(&self, change: &Value, sources: &[String], prefix: &str, cut: &Cut) -> Entries {
         let (rollout, time) = (&change["attempt"]["progress"]["rollout"], &change["attempt"]["startedAt"]);
         let mut entries = Entries::new();
         for source in sources.iter().rev() {
@@ -68,11 +112,7 @@ impl State {
             }
             entries.extend(own);
         }
-        let is_erased = has_erased(changes::ops(change).iter().flat_map(|(_, content)| content));
-        let applies = !is_erased
-            && changes::moved(change, self, cut).is_empty()
-            && entries != self.selected(sources, prefix, cut);
-        applies.then(|| (rollout.clone(), entries))
+        entries
     }
 }
 
@@ -161,34 +201,5 @@ impl Reading<'_> {
         }
         delivered.withheld.extend(unresolved);
         Ok(delivered)
-    }
-
-    /// Reports are not replicated, so the model knows only whose they can be.
-    pub(in crate::model) fn check_instances(&self, namespace: &str) -> Result<(), String> {
-        self.check_listed(|instance| instance["namespace"] == namespace)
-    }
-
-    pub(in crate::model) fn check_canaries(&mut self, id: &Id, version: LogId) -> Result<(), String> {
-        if self.check_found(id, version)?.is_none() {
-            return Ok(());
-        }
-        let ever = self.state.changes(id).flat_map(|it| &it.after).flat_map(|it| items(&it["attempt"]["canaries"]));
-        self.check_listed(|it| {
-            ever.clone().any(|canary| *canary == json!([it["namespace"], it["name"], it["principal"]]))
-        })
-    }
-
-    fn check_listed(&self, may_have: impl Fn(&Value) -> bool) -> Result<(), String> {
-        self.check_status(200)?;
-        self.excuse(Exemption::InstanceLists);
-        let is_wrong = |(n, it): &(usize, &Value)| {
-            *n >= self.request.limit || !may_have(it) || !self.caller.reads(text(&it["namespace"]))
-        };
-        self.told
-            .items()
-            .iter()
-            .enumerate()
-            .find(is_wrong)
-            .map_or(Ok(()), |(_, it)| Err(format!("it must not list {it}")))
     }
 }

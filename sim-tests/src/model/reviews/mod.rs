@@ -8,6 +8,9 @@
 //! | `steps.rs` | the steps of a change request, and its timers |
 //! | `rollouts.rs`, `instances.rs` | its stages, and what its canaries get |
 //! | `canaries.rs` | the shares of its stages, and what its canaries have proved |
+//! | `endings.rs` | when the leader may abort or pass a stage |
+//! | `reports/` | the lists of instances, and which instances can be canaries |
+//! | `machines.rs` | the restarts and the clocks of the nodes |
 //! | `required.rs` | the stages that policies require, their overrides, and repairs |
 //! | `violations.rs` | the checks of current values against schemas |
 //! | `hooks.rs`, `hooks/` | hooks as rows, and the messages that their receivers must get |
@@ -16,11 +19,14 @@
 mod canaries;
 pub(super) mod changes;
 mod edits;
+mod endings;
 mod heirs;
 mod hooks;
 mod instances;
+mod machines;
 mod policies;
 mod reads;
+mod reports;
 mod required;
 mod rollouts;
 mod steps;
@@ -29,6 +35,9 @@ mod violations;
 pub use canaries::Polls;
 pub(super) use changes::{obstacle_to_split, show_again};
 pub(super) use heirs::Heirs;
+pub use hooks::HookTests;
+pub use machines::{CouldAsk, Machines};
+pub use reports::{PageEnds, Reports};
 pub(super) use rollouts::{Decision, may_have_stages};
 
 /// Whether a text matches a pattern, in which `*` stands for any characters.

@@ -8,7 +8,6 @@ use confman::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{changes, hooks};
-use crate::exemptions::Exemption;
 use crate::model::access::Caller;
 use crate::model::pattern::some_text;
 use crate::model::reads::Reading;
@@ -51,7 +50,7 @@ impl Reading<'_> {
     }
 
     /// Checks the status of a read of one row. Returns the state that it shows, unless the row was not found.
-    pub(super) fn check_found(&mut self, id: &Id, version: LogId) -> Result<Option<Cut>, String> {
+    pub(in crate::model) fn check_found(&mut self, id: &Id, version: LogId) -> Result<Option<Cut>, String> {
         let (state, logs, group) = (self.state, self.logs, group_of(self.state, self.logs, id));
         let is_shown = |row: &&Value| is_visible(id, row, self.caller);
         if self.told.status != 404 {
@@ -149,16 +148,14 @@ impl Model {
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
                 self.may_violate(exchange, write, told)
             }
+            // `hooks/testing.rs` checks the result.
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
-                let shown = self.shown.before(exchange.node, exchange.began).find(|it| it.group() == GroupId::MAIN);
+                let shown = self.shown.before(None, exchange.began).find(|it| it.group() == GroupId::MAIN);
                 let known = shown.map_or(0, |version| version.index.0);
                 let states = self.state.states(&self.logs, GroupId::MAIN, known, exchange.ended());
                 let is_found = |cut: &Cut| {
                     self.state.row(&Id::Hook(name.clone()), cut).is_some_and(|hook| hooks::manages(caller, hook))
                 };
-                if status == 200 {
-                    self.excuses().grant(Exemption::TestsOfHooks);
-                }
                 states.iter().any(|cut| is_found(cut) == (status == 200))
             }
             (Write::Erase(_), 409) => told.slug() == "group-conflict" && self.may_meet_a_split(exchange),

@@ -22,9 +22,12 @@ use crate::model::writes::Writing;
 
 /// A step of the leader, with the attempt before and after it.
 pub struct Decision {
+    pub id: Id,
     pub before: Value,
     pub after: Value,
     pub has_passed: bool,
+    /// Whether the leader has decided to abort.
+    pub has_failed: bool,
 }
 
 pub fn is_rolling(change: &Value) -> bool {
@@ -50,15 +53,33 @@ pub fn bake(attempt: &Value) -> Option<Duration> {
     humantime::parse_duration(text(&stage(attempt)["bake"])).ok()
 }
 
+/// The innermost plan above a namespace that has stages, or principals.
+fn default_plan(namespace: &str, member: &str, state: &State, cut: &Cut) -> Option<Value> {
+    let policies = Policies::above(state, cut, [namespace]);
+    let mut plans = policies.0.values().copied().map(plan_of_policy).chain(policies.required_plan());
+    plans.rfind(|plan| !items(&plan[member]).is_empty())
+}
+
+/// Whether both a change request and the policies of a namespace allow canaries of a principal.
+pub fn admits(change: &Value, namespace: &str, principal: &str, state: &State, cut: &Cut) -> bool {
+    let plans = [current_plan(change, state, cut), default_plan(namespace, "principals", state, cut)];
+    let mut lists = plans.iter().flatten().map(|plan| items(&plan["principals"]));
+    lists.all(|allowed| allowed.is_empty() || allowed.contains(&json!(principal)))
+}
+
+/// The plan by which a change request rolls, has rolled, or would roll.
+fn current_plan(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
+    match text(&change["state"]) {
+        "draft" => plan_of(change, state, cut),
+        "scheduled" if !is_rolling(change) && change["skipped"] != true => plan_of(change, state, cut),
+        _ => change["attempt"].get("plan").cloned(),
+    }
+}
+
 /// The plan by which a change request would roll.
-fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
-    let defaults = |member: &'static str| {
-        changed(change).into_iter().map(move |namespace| {
-            let policies = Policies::above(state, cut, [namespace]);
-            let mut plans = policies.0.values().copied().map(plan_of_policy).chain(policies.required_plan());
-            plans.rfind(|plan| !items(&plan[member]).is_empty())
-        })
-    };
+pub fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
+    let defaults =
+        |member: &'static str| changed(change).into_iter().map(move |it| default_plan(it, member, state, cut));
     let required = Policies::above(state, cut, changed(change)).required_plan();
     let is_required = required.is_some();
     let own = Some(change["plan"].clone()).filter(Value::is_object);
@@ -87,11 +108,7 @@ pub fn may_have_stages(state: &State, id: &str) -> bool {
 
 /// Replaces these members of a row with those of the API.
 pub fn show(change: &mut Value, state: &State, cut: &Cut) {
-    let plan = match text(&change["state"]) {
-        "draft" => plan_of(change, state, cut),
-        "scheduled" if !is_rolling(change) && change["skipped"] != true => plan_of(change, state, cut),
-        _ => change["attempt"].get("plan").cloned(),
-    };
+    let plan = current_plan(change, state, cut);
     let member = if is_rolling(change) { "progress" } else { "lastProgress" };
     let [own, attempt, ..] =
         ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes"].map(|hidden| change[hidden].take());
@@ -146,7 +163,7 @@ impl Writing<'_> {
     }
 
     fn reaches(&self, change: &Value, namespace: &str) -> bool {
-        self.state.sources(namespace, &self.now()).iter().any(|source| changed(change).contains(source.as_str()))
+        self.state.reaches(change, namespace, &self.now())
     }
 
     fn must_roll_alone(&self, change: &Value) -> Result<(), Expected> {
@@ -219,7 +236,13 @@ impl Writing<'_> {
         }
         let after = change["attempt"].clone();
         self.store(change, action, None, &Value::Null);
-        Ok(Some(Decision { before: attempt, after, has_passed: matches!(step, Pass(..)) }))
+        Ok(Some(Decision {
+            id: Id::Change(id.to_owned()),
+            before: attempt,
+            after,
+            has_passed: matches!(step, Pass(..)),
+            has_failed: matches!(step, Fail(..) | FailWith(..)),
+        }))
     }
 
     /// Records fates. An instance without one becomes a canary.

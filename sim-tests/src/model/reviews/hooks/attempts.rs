@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::receiver::Message;
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(300);
 const PART_BYTES: usize = 64 << 10;

@@ -1,0 +1,142 @@
+//! Which instances can be canaries: they report, their principals are allowed, and their entries would change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use confman::base::LogId;
+use serde_json::{Value, json};
+
+use super::Reports;
+use super::collection::{Collection, Last, Processes};
+use crate::model::Exchange;
+use crate::model::reviews::changes::is_in;
+use crate::model::reviews::instances::Selection;
+use crate::model::reviews::items;
+use crate::model::reviews::rollouts::{Decision, admits, fate, plan_of};
+use crate::model::state::{Cut, Id, revision, text};
+
+/// An instance that a node can have found fit to be a canary.
+pub(super) struct Candidate<'a> {
+    pub namespace: &'a str,
+    name: &'a str,
+    pub principal: &'a str,
+    pub processes: Processes<'a>,
+    /// Whether the node must have found that.
+    pub is_certain: bool,
+}
+
+impl Candidate<'_> {
+    fn as_canary(&self) -> Value {
+        json!([self.namespace, self.name, self.principal])
+    }
+
+    /// For each of its reports and each plan, whether the report has the labels of the first stage.
+    fn label_matches(&self, plans: &[Value]) -> impl Iterator<Item = bool> {
+        let reports = self.processes.values().flat_map(|it| &it.last);
+        reports.flat_map(move |last| plans.iter().map(move |plan| last.poll.has_labels(&plan["stages"][0])))
+    }
+}
+
+impl<'a> Reports<'a> {
+    /// The candidates of a change request, for a node that has read any of these states.
+    pub(super) fn candidates(&self, id: &Id, states: &[Cut], collection: &Collection) -> Vec<Candidate<'a>> {
+        let state = &self.model.state;
+        let rows = Vec::from_iter(states.iter().filter_map(|cut| Some((state.row(id, cut)?, cut))));
+        let mut affected = BTreeMap::new();
+        let mut candidates = Vec::new();
+        let is_reached = |namespace: &&str| rows.iter().any(|(change, cut)| state.reaches(change, namespace, cut));
+        let instances = self.polls.namespaces().filter(is_reached).flat_map(|it| self.collect(it, collection));
+        for ([namespace, name, principal], processes) in instances {
+            let admitted = BTreeSet::from_iter(rows.iter().map(|(change, cut)| {
+                is_in(change, &["draft", "scheduled"]) && admits(change, namespace, principal, state, cut)
+            }));
+            // The number of states in which the change affects a report.
+            let mut affecting = |last: &Last<'a>| {
+                let selection = Selection::of(&last.poll.exchange.request);
+                let count = || rows.iter().filter(|(change, cut)| state.affects(change, selection, cut)).count();
+                *affected.entry(selection).or_insert_with(count)
+            };
+            let is_possible = admitted.contains(&true)
+                && processes.values().flat_map(|it| &it.last).any(|last| last.may_be_fresh() && affecting(last) > 0);
+            let is_certain = !admitted.contains(&false)
+                && processes.values().any(|it| it.is_alive() && it.last.iter().all(|it| affecting(it) == states.len()));
+            if is_possible {
+                candidates.push(Candidate { namespace, name, principal, processes, is_certain });
+            }
+        }
+        candidates
+    }
+
+    /// Checks what the node of a publishing has written into its log entry about the instances.
+    pub(super) fn check_publishing(&self, exchange: &Exchange, id: &Id) -> Result<(), String> {
+        let model = self.model;
+        let Some(at) = model.last_entry_of(exchange) else { return Ok(()) };
+        let Some((logged, latest)) = model.logs.entry(at).zip(model.state.latest(id)) else { return Ok(()) };
+        let mut written = model.state.changes(id).filter(|it| it.stamp.at == at).flat_map(|it| &it.after);
+        let has_started = written.any(|change| change["attempt"]["progress"]["rollout"] == at.to_string());
+        if !has_started && !logged.lacks_instances && !logged.lacks_evidence {
+            return Ok(());
+        }
+        let home = text(&latest["home"]);
+        let mut states = model.shown.during(&model.state, &model.logs, home, exchange);
+        states.retain(|cut| !cut.has(at));
+        let plan = |cut| plan_of(model.state.row(id, cut).filter(|it| it["skipped"] != true)?, &model.state, cut);
+        // A node that has seen no stages has not looked for instances.
+        let Some(plans) = states.iter().map(plan).collect::<Option<Vec<_>>>() else { return Ok(()) };
+        let mut reached = self.members(exchange);
+        reached.retain(|node| logged.lacks_evidence || self.must_reach(exchange, *node));
+        let collection = Collection { began: exchange.began, ended: logged.seen, reached, unreachable: Vec::new() };
+        let candidates = self.candidates(id, &states, &collection);
+        if has_started && !logged.lacks_evidence {
+            let has_one = candidates.iter().any(|it| it.label_matches(&plans).any(|matches| matches));
+            let has_looked = self.knows_the_level(exchange);
+            return if has_one || !has_looked { Ok(()) } else { Err("no instance could be a canary".to_owned()) };
+        }
+        let is_fit = |candidate: &&Candidate<'_>| {
+            let mut rows = states.iter().filter_map(|cut| model.state.row(id, cut));
+            if logged.lacks_evidence {
+                rows.all(|change| fate(&change["attempt"], &candidate.as_canary()) != Some("unaffected"))
+            } else {
+                rows.all(|change| is_in(change, &["draft"])) && candidate.label_matches(&plans).all(|matches| matches)
+            }
+        };
+        match candidates.iter().filter(|it| it.is_certain).find(is_fit) {
+            Some(fit) => Err(format!("{at} says that no instance can be a canary, but {} can", fit.as_canary())),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether the node of a request has shown the end of the upgrade. Before that, it takes no reports.
+    fn knows_the_level(&self, exchange: &Exchange) -> bool {
+        let shown = Cut::from_iter(self.model.shown.before(exchange.node, exchange.began));
+        self.model.executions.level_raised.is_some_and(|raised| shown.has(raised))
+    }
+
+    /// Checks that each new canary has been a candidate during its rollout.
+    pub fn judge_picks(&self) -> Result<(), String> {
+        self.model.executions.decisions.iter().try_for_each(|(at, decision)| self.check_pick(decision, *at))
+    }
+
+    fn check_pick(&self, decision: &Decision, at: Duration) -> Result<(), String> {
+        let Decision { id, before, after, .. } = decision;
+        let added = &items(&after["canaries"])[items(&before["canaries"]).len()..];
+        let Some(first) = added.first() else { return Ok(()) };
+        // The leader has read this stage, and has then collected the reports.
+        let is_of_stage = |change: &&Value| {
+            ["rollout", "stage"].iter().all(|it| change["attempt"]["progress"][it] == before["progress"][it])
+        };
+        let mut rows = self.model.state.changes(id).filter_map(|it| it.after.as_deref());
+        let since: LogId = rows.find(is_of_stage).and_then(revision).expect("a row had this attempt");
+        let began = self.model.logs.entry(since).map(|it| it.seen).unwrap_or_default();
+        let home = self.model.state.latest(id).map_or(text(&first[0]), |change| text(&change["home"]));
+        let states = self.model.states_since(home, since, at);
+        let collection = Collection { began, ended: at, reached: BTreeSet::new(), unreachable: Vec::new() };
+        let candidates = Vec::from_iter(self.candidates(id, &states, &collection).iter().map(Candidate::as_canary));
+        match added.iter().find(|canary| !candidates.contains(canary)) {
+            Some(canary) => {
+                Err(format!("{canary} becomes a canary of {id} at {at:.3?}, but only {} can", json!(candidates)))
+            }
+            None => Ok(()),
+        }
+    }
+}
