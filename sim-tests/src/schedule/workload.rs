@@ -176,6 +176,8 @@ pub enum Share {
     DraftDryRun,
     /// The entry has the label that keeps it out of promotions.
     NeverPromoted,
+    /// A plan has a file of JSON, YAML, TOML or variables.
+    Import,
     /// A hook has a receiver with a limit on sizes and with unusual responses, or the format of Slack.
     PickyReceiver,
     /// It has a token of the identity provider.

@@ -9,6 +9,7 @@ mod environments;
 mod erasure;
 mod files;
 mod hooks;
+mod imports;
 mod kinds;
 mod memory;
 mod plans;

@@ -18,6 +18,10 @@ pub const ASK_PLAN: &str = "askPlan";
 pub const PLAN_KINDS: &[Kind] = &[
     (PLAN, 2, |d| Plain::post("/api/v1/plans", Some(d.wish()))),
     (ASK_PLAN, 3, |d| {
+        if d.has_option(Share::Import) {
+            let file = d.imported_file();
+            return Plain::post("/api/v1/plans", Some(json!({ "namespace": d.name.0, "file": file })));
+        }
         let mut wish = if d.one_in(4) { d.wish_of_file() } else { d.wish() };
         let keys = d.one_in(4).then(|| d.some_keys());
         if wish["rollback"].is_object() {
@@ -33,7 +37,7 @@ pub const PLAN_KINDS: &[Kind] = &[
 ];
 
 impl Draw<'_> {
-    fn some_keys(&mut self) -> BTreeSet<String> {
+    pub(super) fn some_keys(&mut self) -> BTreeSet<String> {
         BTreeSet::from([self.name.1.clone(), self.other_name().1, self.other_name().1])
     }
 

@@ -5,10 +5,13 @@
 //! | file | purpose |
 //! |---|---|
 //! | `wishes.rs` | what a request asks for, and what that means for one key |
+//! | `items.rs`, `file.rs` | the items of a file, and the entries that they become |
 //! | `reads.rs` | the states that a plan can have read |
 //! | `steps.rs` | what a plan says about one key |
 //! | `warnings.rs` | the warnings that concern several keys |
 
+mod file;
+mod items;
 mod reads;
 mod steps;
 mod warnings;
@@ -20,8 +23,8 @@ use serde_json::Value;
 
 use self::reads::{Family, Snapshots};
 use self::steps::Outcome;
-use self::wishes::Decision;
 pub use self::wishes::Wish;
+use self::wishes::{Decision, Goal};
 use super::reads::Reading;
 use super::state::{Cut, Id, text};
 
@@ -59,7 +62,7 @@ impl Reading<'_> {
             return Err("it cannot lack a Raft group, because there is only one".to_owned());
         }
         let families = self.families(wish, has_list);
-        let checks = families.iter().map(|family| self.check_steps(wish, family, then.as_ref()));
+        let checks = families.iter().map(|family| self.check_readings(wish, family, then.as_ref()));
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
 
@@ -76,6 +79,17 @@ impl Reading<'_> {
             false if is_reported => Err(format!("{needed} exists")),
             false => Err(format!("it must be 404, because {needed} does not exist")),
         }
+    }
+
+    /// The plan of a file must fit one of the ways to divide it into entries.
+    fn check_readings(&self, wish: &Wish, family: &Family, then: Option<&Cut>) -> Result<(), String> {
+        let Goal::File(file) = &wish.goal else { return self.check_steps(wish, family, then) };
+        let readings = file.readings(&wish.namespace, &Snapshots::new(self, wish, family, then));
+        let checks = readings.into_iter().map(|file| {
+            file.check_warnings(&self.told.body)?;
+            self.check_steps(&Wish { namespace: wish.namespace.clone(), goal: Goal::File(file) }, family, then)
+        });
+        checks.reduce(Result::or).expect("a file has a reading in each state")
     }
 
     /// Checks a plan against one state of the parents. Each key must fit some state of its entries.

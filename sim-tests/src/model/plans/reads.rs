@@ -123,6 +123,16 @@ impl<'a> Snapshots<'a> {
         self.reading.state.winners(&namespaces, &NOTHING).into_keys().chain(self.wish.keys()).collect()
     }
 
+    /// For each state of the namespace to change, whether it stores no key with this prefix.
+    pub fn lacks_keys(&self, prefix: &str) -> Vec<bool> {
+        let namespace = &self.wish.namespace;
+        let lacks = |cut: &Cut| {
+            let stored = self.reading.state.winners(std::slice::from_ref(namespace), cut);
+            stored.into_iter().all(|(key, entry)| entry.is_none() || !key.starts_with(prefix))
+        };
+        self.cuts[namespace.as_str()].iter().map(lacks).collect()
+    }
+
     pub fn choices(&self, key: &str) -> KeyChoices<'_> {
         let state = self.reading.state;
         let id = |namespace: &str| Id::Entry((namespace.to_owned(), key.to_owned()));

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use confman::base::WallTime;
 use serde_json::Value;
 
+use super::file::File;
 use super::reads::KeyState;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
-use crate::model::layouts::JOINED;
 use crate::model::parse::content;
 use crate::model::request::{Content, Moment};
 use crate::model::state::text;
@@ -26,12 +26,7 @@ pub struct Wish {
 pub enum Goal {
     /// An edit without a content deletes its entry.
     Edits(BTreeMap<String, Option<Content>>),
-    /// Properties without escapes, each a key and its text. Clients name only whole keys as secrets.
-    File {
-        lines: Vec<(String, String)>,
-        prunes: bool,
-        secrets: Vec<String>,
-    },
+    File(File),
     /// Without `keys`, it is about all keys. So is a rollback.
     Promotion {
         from: String,
@@ -65,12 +60,7 @@ impl Wish {
         let goal = if let Some(edits) = body["edits"].as_array() {
             Goal::Edits(edits.iter().map(|it| (text(&it["key"]).to_owned(), it.get("set").map(content))).collect())
         } else if let Some(file) = body.get("file") {
-            let pairs = text(&file["text"]).lines().filter_map(|line| line.split_once('='));
-            Goal::File {
-                lines: pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
-                prunes: file["prune"] == true,
-                secrets: texts(&file["secretKeys"]),
-            }
+            Goal::File(File::parse(file)?)
         } else if let Some(promotion) = body.get("promote") {
             Goal::Promotion {
                 from: promotion["from"].as_str()?.to_owned(),
@@ -113,15 +103,14 @@ impl Wish {
     pub fn keys(&self) -> Vec<&str> {
         match &self.goal {
             Goal::Edits(edits) => edits.keys().map(String::as_str).collect(),
-            Goal::File { lines, .. } => lines.iter().map(|(key, _)| key.as_str()).collect(),
+            Goal::File(file) => file.keys(),
             Goal::Promotion { keys, .. } | Goal::Rollback { keys, .. } => keys.iter().map(String::as_str).collect(),
         }
     }
 
     /// The line of its file that has a key.
     pub fn line(&self, key: &str) -> Option<usize> {
-        let Goal::File { lines, .. } = &self.goal else { return None };
-        lines.iter().position(|(own, _)| own == key).map(|index| index + 1)
+        if let Goal::File(file) = &self.goal { file.line(key) } else { None }
     }
 
     /// What the plan does with a key in one state.
@@ -150,15 +139,7 @@ impl Wish {
                 Some(Some(new)) if !new.has_its_type() || new.has_duplicate_keys() => Decision::Problem("invalid"),
                 Some(Some(new)) => Decision::Set(new.clone()),
             },
-            Goal::File { lines, prunes, secrets } => match lines.iter().find(|(other, _)| other == key) {
-                Some((_, value)) => {
-                    let secret = names(secrets).then_some(true);
-                    Decision::Set(Content { secret, ..imported(value, own, effective) })
-                }
-                None if !prunes || own.is_none() => Decision::Nothing,
-                None if own.is_some_and(is_secret) => Decision::Skipped("secret"),
-                None => Decision::Delete,
-            },
+            Goal::File(file) => file.wanted(key, own, effective, caller),
             Goal::Promotion { from, keys, secrets, prunes } => {
                 let origin = state.own(from);
                 let has_subject = origin.is_some() || *prunes && own.is_some();
@@ -198,18 +179,6 @@ fn has_content(old: &Value, new: &Content) -> bool {
         && new.value_type == stored.value_type
         && (new.labels.is_none() || new.labels == stored.labels)
         && new.secret.is_none_or(|secret| secret == is_secret(old))
-}
-
-/// A line of a file. An entry keeps its type if the text parses as it, and an override takes the label of nested files.
-fn imported(value: &str, own: Option<&Value>, effective: Option<&Value>) -> Content {
-    let joined = effective.filter(|_| own.is_none()).and_then(|inherited| inherited["labels"][JOINED].as_str());
-    let new = Content {
-        value: value.to_owned(),
-        value_type: effective.map_or("string", |entry| text(&entry["type"])).to_owned(),
-        labels: joined.map(|joined| [(JOINED.to_owned(), joined.to_owned())].into()),
-        secret: None,
-    };
-    if new.has_its_type() { new } else { Content { value_type: "string".to_owned(), ..new } }
 }
 
 /// Makes an entry equal to another one. It is a secret if that is one, or if it takes the place of one.

@@ -1,0 +1,192 @@
+//! The entries that the file of a plan asks for.
+//!
+//! Source: the guide on imports, mainly "Back to the program" and "Round trips".
+
+use std::collections::BTreeMap;
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use serde_json::Value;
+
+use super::items::{Item, parse};
+use super::reads::Snapshots;
+use super::warnings_of;
+use super::wishes::Decision;
+use crate::model::access::Caller;
+use crate::model::environments::is_secret;
+use crate::model::layouts::{JOINED, has_duplicate_keys, unquoted};
+use crate::model::request::Content;
+use crate::model::state::text;
+use crate::model::writes::content_of;
+
+const LABELS_MAX: usize = 16;
+
+/// A file with its options.
+#[derive(Clone, Debug, PartialEq)]
+pub struct File {
+    format: String,
+    /// By their keys. A [reading](File::readings) has either a mapping or its members.
+    items: BTreeMap<String, Item>,
+    prefix: String,
+    separator: String,
+    prunes: bool,
+    /// Clients name only whole keys.
+    secrets: Vec<String>,
+}
+
+impl File {
+    pub fn parse(file: &Value) -> Option<File> {
+        let content = match file["base64"].as_str() {
+            Some(encoded) => String::from_utf8(BASE64_STANDARD.decode(encoded).ok()?).ok()?,
+            None => file["text"].as_str()?.to_owned(),
+        };
+        let format = file["format"].as_str().or(text(&file["name"]).rsplit('.').next())?;
+        let prefix = text(&file["prefix"]);
+        let separator = file["separator"].as_str().unwrap_or(".");
+        let with_key = |item: Item| (format!("{prefix}{}", item.names.join(separator)), item);
+        Some(File {
+            format: format.to_owned(),
+            items: parse(format, &content)?.into_iter().map(with_key).collect(),
+            prefix: prefix.to_owned(),
+            separator: separator.to_owned(),
+            prunes: file["prune"] == true,
+            secrets: serde_json::from_value(file["secretKeys"].clone()).unwrap_or_default(),
+        })
+    }
+
+    pub fn keys(&self) -> Vec<&str> {
+        self.items.keys().map(String::as_str).collect()
+    }
+
+    pub fn line(&self, key: &str) -> Option<usize> {
+        Some(self.items.get(key)?.line)
+    }
+
+    /// The ways in which a plan can have divided the file into entries. There are several only if entries have changed
+    /// during the request, or are hidden.
+    pub fn readings(&self, namespace: &str, snapshots: &Snapshots<'_>) -> Vec<File> {
+        let mut readings = vec![self.clone()];
+        for (key, mapping) in self.items.iter().filter(|(_, item)| has_members(&item.value)) {
+            let choices = self.is_one_entry(key, namespace, snapshots);
+            let mut next = Vec::new();
+            for reading in &readings {
+                for is_one_entry in &choices {
+                    let mut reading = reading.clone();
+                    if *is_one_entry {
+                        reading.items.retain(|own, item| own == key || !item.names.starts_with(&mapping.names));
+                    } else {
+                        reading.items.remove(key);
+                    }
+                    next.push(reading);
+                }
+            }
+            readings = next;
+        }
+        readings
+    }
+
+    /// Whether the mapping at a key is one entry: one answer, or both.
+    fn is_one_entry(&self, key: &str, namespace: &str, snapshots: &Snapshots<'_>) -> Vec<bool> {
+        let mut answers = Vec::new();
+        let choices = snapshots.choices(key);
+        for state in choices.states() {
+            let is_object = state.effective(namespace).is_some_and(counts_as_object);
+            if is_object && state.own(namespace).is_none() {
+                answers.extend(snapshots.lacks_keys(&format!("{key}{}", self.separator)));
+            } else {
+                answers.push(is_object);
+            }
+        }
+        answers.sort_unstable();
+        answers.dedup();
+        answers
+    }
+
+    /// What a reading asks for, before that is compared with the entry.
+    pub fn wanted(&self, key: &str, own: Option<&Value>, effective: Option<&Value>, caller: &Caller) -> Decision {
+        let item = match self.items.get(key) {
+            Some(item) => item,
+            None if !self.prunes || own.is_none() || !key.starts_with(&self.prefix) => return Decision::Nothing,
+            None if own.is_some_and(is_secret) => return Decision::Skipped("secret"),
+            None => return Decision::Delete,
+        };
+        // A plan does not decrypt an inherited secret.
+        let compared = effective.filter(|entry| !is_secret(entry) || own.is_some() && caller.may_see(entry));
+        let content = match compared {
+            Some(entry) if self.has_types() && document_of(entry).as_ref() == Some(&item.value) => content_of(entry),
+            _ => self.content(&item.value, effective),
+        };
+        let secret = self.secrets.iter().any(|it| it == key).then_some(true);
+        Decision::Set(Content { labels: self.labels(item, own, effective), secret, ..content })
+    }
+
+    /// Clients draw nothing that programs read differently. So only a secret key without an entry has such a warning.
+    pub fn check_warnings(&self, plan: &Value) -> Result<(), String> {
+        let unused = self.secrets.iter().filter(|key| !self.items.contains_key(*key)).count();
+        if warnings_of(plan, "file").count() != unused {
+            return Err(format!("it must have {unused} warnings about its file: {}", plan["warnings"]));
+        }
+        Ok(())
+    }
+
+    fn has_types(&self) -> bool {
+        ["json", "yaml", "toml"].contains(&self.format.as_str())
+    }
+
+    /// An entry keeps a type that the format lacks, if the value parses as it.
+    fn content(&self, value: &Value, replaced: Option<&Value>) -> Content {
+        let own_type = match value {
+            Value::String(_) => "string",
+            Value::Number(_) => "number",
+            Value::Bool(_) => "boolean",
+            _ => "json",
+        };
+        let with_type =
+            |name: &str| Content { value: unquoted(value), value_type: name.to_owned(), labels: None, secret: None };
+        let is_kept = |name: &&str| !self.has_types() || *name == "yaml" && (value.is_string() || value.is_object());
+        let kept = replaced.map(|entry| text(&entry["type"])).filter(is_kept).map(with_type);
+        kept.filter(Content::has_its_type).unwrap_or_else(|| with_type(own_type))
+    }
+
+    /// A nested file sets or removes the label of joined names. With a flat one, an override copies it.
+    fn labels(&self, item: &Item, own: Option<&Value>, effective: Option<&Value>) -> Option<BTreeMap<String, String>> {
+        let is_nested = self.format == "toml" || self.items.values().any(|item| item.names.len() > 1);
+        let joined =
+            if is_nested { self.joined(item) } else { Some(effective?["labels"][JOINED].as_str()?.to_owned()) };
+        let mut labels = own.and_then(|own| content_of(own).labels).unwrap_or_default();
+        labels.remove(JOINED);
+        labels.extend(joined.map(|joined| (JOINED.to_owned(), joined)));
+        (labels.len() <= LABELS_MAX).then_some(labels)
+    }
+
+    /// The numbers of the separators of a key that are within its names.
+    fn joined(&self, item: &Item) -> Option<String> {
+        let mut numbers = self.prefix.matches(&self.separator).count() + 1..;
+        let mut joined = Vec::new();
+        for name in &item.names {
+            let within = name.matches(&self.separator).count();
+            joined.extend(numbers.by_ref().take(within).map(|number| number.to_string()));
+            numbers.next();
+        }
+        (!joined.is_empty()).then(|| joined.join(","))
+    }
+}
+
+fn has_members(value: &Value) -> bool {
+    value.as_object().is_some_and(|members| !members.is_empty())
+}
+
+fn is_document(entry: &Value) -> bool {
+    entry["type"] == "json" || entry["type"] == "yaml"
+}
+
+/// A secret document always does, so that a plan tells nothing about its value.
+fn counts_as_object(entry: &Value) -> bool {
+    let parsed = serde_json::from_str::<Value>(text(&entry["value"]));
+    is_document(entry) && (is_secret(entry) || parsed.is_ok_and(|value| has_members(&value)))
+}
+
+/// The meaning of an entry that can have several notations.
+fn document_of(entry: &Value) -> Option<Value> {
+    let value = text(&entry["value"]);
+    if is_document(entry) && !has_duplicate_keys(value) { serde_json::from_str(value).ok() } else { None }
+}
