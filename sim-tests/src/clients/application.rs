@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use confman::client::{Client, ClientConfig, Feed, LiveError, Selection, Source, Start, Update};
 use confman::host::{BoxFuture, CacheFile, InstanceName};
+use confman::wire::Slug;
 use futures_util::future::{Either, join, select};
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -26,7 +27,7 @@ use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model::{Followed, Life, fits};
 use crate::plain::Plain;
 use crate::runtime::{elapsed, sleep, within};
-use crate::schedule::{Application, NAMESPACES};
+use crate::schedule::{Application, NAMESPACES, Share};
 
 const FIRST_PLACE: Place = FIRST_CLIENT + 600;
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -63,6 +64,8 @@ struct State {
     value: Option<Value>,
     /// The last error or restart.
     trouble: Option<(Duration, String)>,
+    /// Whether a read was refused since the last value, because a reference is broken.
+    is_unresolved: bool,
     cache: Option<Vec<u8>>,
 }
 
@@ -98,6 +101,8 @@ impl Program {
         let namespace = NAMESPACES[rng.random_range(0..team.workload.namespaces.min(2))];
         let (prefix, is_effective) = (if rng.random_bool(0.2) { "k" } else { "" }, rng.random_bool(0.85));
         let end = ["?recurse", "?recurse", "/?recurse", "/k?recurse", "/k0"].choose(rng).expect("there are choices");
+        let caches_secrets = rng.random_bool(0.7);
+        let resolves = team.workload.has_option(Share::ResolvingApplication, rng);
         Program {
             instance: team.workload.has_rollouts().then(|| format!("app{}", number % 5)),
             is_steady: false,
@@ -105,9 +110,9 @@ impl Program {
             kind,
             team: team.clone(),
             place: FIRST_PLACE + number,
-            follows: Followed { namespace, prefix, is_effective, is_typed: kind == Application::Live },
+            follows: Followed { namespace, prefix, is_effective, is_typed: kind == Application::Live, resolves },
             tree: format!("/v1/kv/{namespace}{end}"),
-            caches_secrets: rng.random_bool(0.7),
+            caches_secrets,
             state: Mutex::default(),
             dismissed: Notify::new(),
         }
@@ -115,7 +120,7 @@ impl Program {
 
     /// A feed of a whole namespace that only values kill.
     pub fn steady(number: u64, namespace: &'static str, team: &Arc<Team>) -> Program {
-        let follows = Followed { namespace, prefix: "", is_effective: true, is_typed: false };
+        let follows = Followed { namespace, prefix: "", is_effective: true, is_typed: false, resolves: false };
         Program { follows, is_steady: true, ..Program::new(number, Application::Feed, team) }
     }
 
@@ -137,6 +142,11 @@ impl Program {
         self.state().trouble.clone()
     }
 
+    /// Whether it reads only every few seconds. A feed without polls does that while a reference is broken.
+    pub fn pauses(&self) -> bool {
+        self.instance.is_none() && self.state().is_unresolved
+    }
+
     pub fn lives(&self) -> Vec<Life> {
         self.state().lives.concat()
     }
@@ -155,7 +165,7 @@ impl Program {
         let path =
             format!("/api/v1/namespaces/{}?consistency=linearizable", self.follows.namespace.replace('/', "%2F"));
         get(Plain::get(path)).await.filter(|told| told.status == 200)?;
-        Some(self.follows.value(&scan.items(&self.follows.path()).await.ok()?)).filter(fits)
+        self.follows.value_of_list(&scan.items(&self.follows.path()).await.ok()?).filter(fits)
     }
 
     /// Runs one process after the other, until it is aborted.
@@ -230,6 +240,7 @@ impl Program {
         let mut state = self.state();
         state.lives.last_mut().into_iter().for_each(|[life, _]| life.values.push((elapsed(), value.clone())));
         state.value = Some(value);
+        state.is_unresolved = false;
     }
 
     fn suffers(&self, error: impl ToString) {
@@ -237,6 +248,7 @@ impl Program {
     }
 
     async fn views(self: &Arc<Self>, client: Client) -> Result<(), LiveError> {
+        let client = if self.follows.resolves { client.resolved() } else { client };
         let builder = client.live(self.follows.namespace).with_prefix(self.follows.prefix).with_cache(self.clone());
         let builder = if self.follows.is_effective { builder } else { builder.own() };
         let builder = builder.with_instance(self.instance.as_ref().unwrap_or(&self.name)).with_label("zone", "a");
@@ -254,12 +266,12 @@ impl Program {
     }
 
     async fn feeds(self: &Arc<Self>, client: Client) -> Result<(), LiveError> {
-        let Followed { namespace, prefix, is_effective, .. } = self.follows;
+        let Followed { namespace, prefix, is_effective, resolves, .. } = self.follows;
         let selection = Selection {
             namespace: namespace.to_owned(),
             prefix: prefix.to_owned(),
             own: !is_effective,
-            resolve: false,
+            resolve: resolves,
         };
         let mut feed = Feed::new(&client, selection, Some(self.clone()), self.caches_secrets);
         if self.instance.is_some() {
@@ -302,7 +314,12 @@ impl Program {
             update = loop {
                 match feed.next(PAUSE / 10).await {
                     Ok(next) => break next,
-                    Err(error) => self.suffers(error),
+                    Err(error) => {
+                        let is_broken =
+                            matches!(&error, LiveError::Client(it) if it.slug() == Some(Slug::InvalidValue));
+                        self.state().is_unresolved |= is_broken;
+                        self.suffers(error);
+                    }
                 }
             };
         }

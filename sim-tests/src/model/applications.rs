@@ -1,12 +1,16 @@
 //! What an application may hold: the effective state of some revision, and never an older one than before. A canary may
-//! hold its overlay in between.
+//! hold its overlay in between. With references, that state must be one in which all of its entries resolve.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::access::Caller;
+use super::environments::is_secret;
 use super::pattern::brief;
-use super::state::{Cut, text};
+use super::references::{Entries, Resolver};
+use super::state::{Cut, Id, text};
 use super::{ADMIN, Model, layouts};
 
 /// The live view refuses a state with a number from this one on.
@@ -30,6 +34,8 @@ pub struct Followed {
     pub is_effective: bool,
     /// Whether it has only typed values, like a live view. A feed has whole entries.
     pub is_typed: bool,
+    /// Whether references are replaced.
+    pub resolves: bool,
 }
 
 impl Followed {
@@ -40,9 +46,32 @@ impl Followed {
         all.filter(|(key, _)| key.starts_with(self.prefix)).map(|(key, entry)| (key, value(entry))).collect()
     }
 
-    /// The request for them.
+    /// The request for all entries that it depends on, as they are stored.
     pub fn path(self) -> String {
-        format!("/api/v1/config/{}/-?effective={}", self.namespace, self.is_effective)
+        format!("/api/v1/config/{}/-?effective={}", self.namespace, self.is_effective || self.resolves)
+    }
+
+    /// What it makes of the response to [`Followed::path`]. `None` if a reference is broken.
+    pub fn value_of_list(self, items: &[Value]) -> Option<Value> {
+        self.resolved(items.iter().map(|entry| (text(&entry["key"]), entry)).collect(), BTreeSet::new())
+    }
+
+    /// What it makes of the entries that it depends on. Those of `maybe_secret` are plain, and may read as secrets.
+    fn resolved<'a>(self, entries: Entries<'a>, maybe_secret: BTreeSet<&'a str>) -> Option<Value> {
+        if !self.resolves {
+            return Some(self.value(entries.into_values()));
+        }
+        let admin = Caller::leader();
+        let mut resolver = Resolver::new(entries.clone(), Some(&admin));
+        resolver.maybe_secret = maybe_secret;
+        let mut selected = Vec::new();
+        for (key, entry) in entries {
+            let is_own = entry["namespace"] == self.namespace && entry["from"].is_null();
+            if key.starts_with(self.prefix) && (self.is_effective || is_own) {
+                selected.push(resolver.resolved(entry));
+            }
+        }
+        selected.iter().all(|it| it.may_succeed).then(|| self.value(selected.iter().map(|it| &*it.entry)))
     }
 }
 
@@ -56,21 +85,16 @@ impl Model {
     pub fn judge_life(&self, Life { name, instance, follows, values }: &Life) -> Result<(), (Duration, String)> {
         let (Model { state, logs, .. }, namespace) = (self, follows.namespace);
         let (group, mut least) = (logs.owner(namespace), 0);
-        let sources =
-            |cut: &Cut| if follows.is_effective { state.sources(namespace, cut) } else { vec![namespace.to_owned()] };
         let canary = json!([namespace, instance, ADMIN]);
         for (at, value) in values {
             let states = |from| state.states(logs, group, from, *at).into_iter();
-            let mut overlays =
-                states(least).filter_map(|cut| state.overlay(&canary, &sources(&cut), follows.prefix, &cut));
-            let is_overlay =
-                instance.is_some() && fits(value) && overlays.any(|it| follows.value(it.1.values()) == *value);
+            let mut overlays = states(least).filter_map(|cut| self.overlaid_value(*follows, &canary, &cut));
+            let is_overlay = instance.is_some() && fits(value) && overlays.any(|it| it == *value);
             if is_overlay {
                 continue;
             }
             let first_from = |index| {
-                let found = states(index)
-                    .find(|cut| follows.value(state.winners(&sources(cut), cut).into_values().flatten()) == *value);
+                let found = states(index).find(|cut| self.published_value(*follows, cut, *at).as_ref() == Some(value));
                 found.map(|cut| cut.index(group))
             };
             least = first_from(least).filter(|_| fits(value)).ok_or_else(|| {
@@ -83,5 +107,36 @@ impl Model {
             })?;
         }
         Ok(())
+    }
+
+    /// A reference can lead to any effective entry.
+    fn followed_sources(&self, follows: Followed, cut: &Cut) -> Vec<String> {
+        match follows.is_effective || follows.resolves {
+            true => self.state.sources(follows.namespace, cut),
+            false => vec![follows.namespace.to_owned()],
+        }
+    }
+
+    /// The value of a state that was read before `until`.
+    fn published_value(&self, follows: Followed, cut: &Cut, until: Duration) -> Option<Value> {
+        let sources = self.followed_sources(follows, cut);
+        let winners = self.state.winners(&sources, cut);
+        let entries = Entries::from_iter(winners.into_iter().filter_map(|(key, entry)| Some((key, entry?))));
+        // Later pages are read at the revision of the first one. By then an entry can have become a secret.
+        let mut maybe_secret = BTreeSet::new();
+        for (key, entry) in entries.iter().filter(|(_, entry)| follows.resolves && !is_secret(entry)) {
+            let id = Id::Entry((text(&entry["namespace"]).to_owned(), (*key).to_owned()));
+            let mut later = self.state.changes(&id).filter(|it| !cut.has(it.stamp.at) && it.stamp.asked <= until);
+            if later.any(|change| change.after.as_deref().is_some_and(is_secret)) {
+                maybe_secret.insert(*key);
+            }
+        }
+        follows.resolved(entries, maybe_secret)
+    }
+
+    fn overlaid_value(&self, follows: Followed, canary: &Value, cut: &Cut) -> Option<Value> {
+        let prefix = if follows.resolves { "" } else { follows.prefix };
+        let (_, entries) = self.state.overlay(canary, &self.followed_sources(follows, cut), prefix, cut)?;
+        follows.resolved(entries.iter().map(|(key, entry)| (key.as_str(), entry)).collect(), BTreeSet::new())
     }
 }

@@ -45,7 +45,7 @@ pub struct Resolver<'a> {
     /// `None` reads no secret.
     reader: Option<&'a Caller>,
     /// The plain entries that may read as secrets, and the entries that must.
-    maybe_secret: BTreeSet<&'a str>,
+    pub maybe_secret: BTreeSet<&'a str>,
     secret: BTreeSet<&'a str>,
     /// By the key, and by whether its entry reads as a secret.
     known: BTreeMap<(String, bool), Outcome>,

@@ -70,6 +70,7 @@ impl Course {
     async fn becomes_current(&self, program: &Program, scan: Scan<'_>, change: Option<&Plain>) -> Result<(), String> {
         let (leads, mut wanted) = (who_leads(scan.cluster), program.wanted(scan).await);
         let (began, name) = (elapsed(), &program.name);
+        let pauses = program.pauses();
         let after = change.map_or("the faults".to_owned(), |it| format!("{} {}", it.method, it.path));
         while wanted.is_some() && program.value() != wanted {
             if elapsed() > began + served::WITHIN {
@@ -92,6 +93,7 @@ impl Course {
         let is_calm = reports_all && !schedule.changes_members() && leads.is_some() && who_leads(scan.cluster) == leads;
         if change.is_some()
             && is_calm
+            && !pauses
             && program.trouble().is_none_or(|(at, _)| at + WITHIN < began)
             && elapsed() > began + WITHIN
         {

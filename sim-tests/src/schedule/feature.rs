@@ -203,7 +203,9 @@ impl Feature {
                     (MustExist, &[0, 30]),
                 ],
             ),
-            Feature::References => (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80])]),
+            Feature::References => {
+                (&[], &[(Reference, &[20, 50, 80]), (Resolve, &[50, 80]), (ResolvingApplication, &[60])])
+            }
             Feature::Applications => (&[], &[(Type, &[20, 70])]),
             Feature::Rollouts => {
                 (ROLLOUT_KINDS, &[(Rollout, &[50, 90]), (Required, &[10, 60]), (Worker, &[0, 50, 80])])

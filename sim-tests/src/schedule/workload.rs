@@ -162,6 +162,8 @@ pub enum Share {
     Reference,
     /// A read replaces references.
     Resolve,
+    /// A live view or a feed replaces references.
+    ResolvingApplication,
     /// It is about a key that nests, and may collide with others in a file.
     NestedKey,
     /// The value is a document with lists, nulls or duplicate keys.

@@ -2,8 +2,8 @@ use super::*;
 
 #[test]
 fn an_application_holds_states_in_their_order() {
-    let (model, follows) =
-        (Run::new().judged().unwrap(), Followed { namespace: "n", prefix: "", is_effective: true, is_typed: true });
+    let model = Run::new().judged().unwrap();
+    let follows = Followed { namespace: "n", prefix: "", is_effective: true, is_typed: true, resolves: false };
     let judge = |held: &[(u64, &str)]| {
         let values = held.iter().map(|(at, value)| (Duration::from_secs(*at), json!({ "k": value }))).collect();
         model.judge_life(&Life { name: "it".to_owned(), instance: None, follows, values }).map_err(|(_, what)| what)
