@@ -8,7 +8,7 @@ use axum::Router;
 use bytes::Bytes;
 use confman::api::{Freshness, Groups};
 use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
-use confman::config::{ApiKey, Interfaces, NodeConfig};
+use confman::config::{ApiKey, NodeConfig};
 use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
 use confman::http::Entrance;
 use confman::keys::{Space, StateView, changes, namespace_changes, resources};
@@ -28,6 +28,7 @@ use tokio::sync::oneshot;
 
 use crate::cluster::{NodeFactory, Outside, ReadIndex, SimNode};
 use crate::confidential;
+use crate::host::issuer;
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
@@ -60,7 +61,7 @@ impl NodeFactory for RealNodes {
         schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
-        let mut interfaces = Interfaces::default();
+        let mut interfaces = issuer::interfaces(&schedule.workload);
         if !schedule.disturbs_fleets() {
             (interfaces.rollouts.leader, interfaces.rollouts.node) = (rollouts::WAIT, rollouts::WAIT);
         }

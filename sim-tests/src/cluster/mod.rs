@@ -525,7 +525,7 @@ impl Cluster {
                 per_second_max: 0,
             },
             monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..Default::default() },
-            oidc: self.0.schedule.workload.shares.contains_key(&schedule::Share::Token).then(issuer::config),
+            oidc: issuer::config(&schedule.workload),
             api_keys: vec![admin_key("simulated", ADMIN_KEY)],
         }
     }

@@ -1,31 +1,48 @@
-//! An identity provider. It signs tokens with Ed25519, changes its key every few seconds, and withdraws the older ones.
-//! During the faults, it is unreachable for each node for some seconds at a time.
+//! The identity providers. Each signs tokens with Ed25519, changes its key every few seconds, and withdraws the older
+//! ones. During the faults, it is unreachable for each node for some seconds at a time.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::config::{ClaimGrant, OidcConfig};
+use confman::config::{ClaimGrant, Interfaces, OidcConfig, Sources, load};
 use confman::host::{BoxFuture, Connection, SendError, Transport};
 use confman::model::{Grant, Namespace, Role};
 use rand::RngExt;
 use serde_json::{Value, json};
 
 use crate::runtime::{elapsed, sleep};
+use crate::schedule::{Share, Workload};
 use crate::seed::stream;
-use crate::tokens::{self, AUDIENCE, GROUPS, URL, published_keys};
+use crate::tokens::{self, LOGIN, PODS, PROVIDERS, Provider, published_keys};
 use crate::world::Incarnation;
 
 /// A node can or cannot reach the provider for whole periods of this length.
 const OUTAGE_PERIOD: Duration = Duration::from_secs(3);
+/// The settings that a file needs besides its issuers. No node uses them.
+const REQUIRED_SETTINGS: &str = r#"
+cluster = "unused"
+node = 1
+dataDir = "data"
+[[members]]
+id = 1
+peer = "127.0.0.1:7500"
+url = "http://127.0.0.1:7400"
+[[auth.apiKeys]]
+name = "unused"
+role = "admin"
+key = "0123456789abcdef"
+"#;
 
 /// Something that changes which keys a node has.
 #[derive(Clone, Debug)]
 pub struct Fetch {
     pub node: u64,
+    pub provider: &'static Provider,
     pub at: Duration,
     /// `None` for the start of a process, which has at most the keys that it has saved.
     pub keys: Option<RangeInclusive<u64>>,
@@ -38,8 +55,8 @@ pub struct Issuer(Arc<Mutex<Inner>>);
 #[derive(Default)]
 struct Inner {
     fetches: Vec<Fetch>,
-    /// The nodes whose last attempt has not got the keys.
-    failed: BTreeSet<u64>,
+    /// The nodes whose last attempt has not got the keys of a provider.
+    failed: BTreeSet<(u64, &'static Provider)>,
     /// The nodes with an earlier attempt that has not got them.
     unlucky: BTreeSet<u64>,
 }
@@ -53,26 +70,60 @@ struct Line {
     disturbed_until: Duration,
 }
 
-/// The section `[auth.oidc]` of the nodes.
-pub fn config() -> OidcConfig {
-    let grant = |(value, role, namespace): (&str, &str, &str)| {
-        let roles = [Role::Reader, Role::Writer, Role::Publisher, Role::Admin, Role::Secrets];
-        let role = roles.into_iter().find(|it| it.as_str() == role).expect("it is the name of a role");
-        let grant = Grant { prefix: Namespace::parse(namespace).ok(), role };
-        ClaimGrant { claim: "groups".to_owned(), value: value.to_owned(), grant }
-    };
-    OidcConfig {
-        issuer: URL.to_owned(),
-        audience: AUDIENCE.to_owned(),
-        authority: None,
-        principal_claim: "sub".to_owned(),
-        grants: GROUPS.map(grant).into(),
+/// A connection to one provider.
+struct Link {
+    line: Line,
+    provider: &'static Provider,
+}
+
+/// The section `[auth.oidc]` of the nodes, with the grants that a workload uses.
+pub fn config(workload: &Workload) -> Option<OidcConfig> {
+    let mut grants = Vec::new();
+    for rule in LOGIN.rules {
+        let (claim, value) = rule.condition.expect("a grant for a fixed namespace has a condition");
+        if claim != "groups" && !workload.shares.contains_key(&Share::Claims) {
+            continue;
+        }
+        for (role, namespace) in rule.grants() {
+            let roles = [Role::Reader, Role::Writer, Role::Publisher, Role::Admin, Role::Secrets];
+            let role = roles.into_iter().find(|it| it.as_str() == role).expect("it is the name of a role");
+            let grant = Grant { prefix: Namespace::parse(namespace).ok(), role };
+            grants.push(ClaimGrant { claim: claim.to_owned(), value: value.to_owned(), grant });
+        }
     }
+    workload.shares.contains_key(&Share::Token).then(|| OidcConfig {
+        issuer: LOGIN.url.to_owned(),
+        audience: LOGIN.audience.to_owned(),
+        authority: None,
+        principal_claim: LOGIN.principal_claim.to_owned(),
+        grants,
+    })
+}
+
+/// The default settings, with `[[auth.issuers]]` if a workload uses it. Only a file can have that section.
+pub fn interfaces(workload: &Workload) -> Interfaces {
+    if !workload.shares.contains_key(&Share::OtherIssuer) {
+        return Interfaces::default();
+    }
+    let Provider { name, url, audience, principal_claim, rules, .. } = PODS;
+    let mut text = format!(
+        "{REQUIRED_SETTINGS}[[auth.issuers]]\nname = {name:?}\nissuer = {url:?}\naudience = {audience:?}\n\
+         principalClaim = {principal_claim:?}\nkeysUrl = \"{url}/keys\"\n"
+    );
+    for rule in rules {
+        text += &format!("[[auth.issuers.grants]]\nrole = {:?}\n", rule.role);
+        text.extend(rule.condition.map(|(claim, value)| format!("claim = {claim:?}\nvalue = {value:?}\n")));
+        text.extend((!rule.namespace.is_empty()).then(|| format!("namespace = {:?}\n", rule.namespace)));
+        text.extend(rule.secrets.map(|namespace| format!("secrets = [{namespace:?}]\n")));
+    }
+    let read = &|_: &Path| Ok(String::new());
+    let sources = Sources { file: Path::new("node.toml"), text: &text, environment: &[], flags: &[], read };
+    load(&sources).expect("these settings are valid").interfaces
 }
 
 impl Inner {
-    fn begin_attempt(&mut self, node: u64) {
-        if !self.failed.insert(node) {
+    fn begin_attempt(&mut self, node: u64, provider: &'static Provider) {
+        if !self.failed.insert((node, provider)) {
             self.unlucky.insert(node);
         }
     }
@@ -85,7 +136,8 @@ impl Issuer {
 
     /// For a process that starts.
     pub fn line(&self, process: &Arc<Incarnation>, seed: u64, disturbed_until: Duration) -> Arc<dyn Transport> {
-        self.lock().fetches.push(Fetch { node: process.node, at: elapsed(), keys: None });
+        let starts = PROVIDERS.map(|provider| Fetch { node: process.node, provider, at: elapsed(), keys: None });
+        self.lock().fetches.extend(starts);
         Arc::new(Line { issuer: self.clone(), process: process.clone(), seed, disturbed_until })
     }
 
@@ -95,20 +147,23 @@ impl Issuer {
     }
 
     pub fn has_ever_failed(&self, node: u64) -> bool {
-        self.has_failed(node) || self.lock().unlucky.contains(&node)
+        !self.failed_providers(node).is_empty() || self.lock().unlucky.contains(&node)
     }
 
-    /// Whether the last attempt of a node has not got the keys.
-    pub fn has_failed(&self, node: u64) -> bool {
-        self.lock().failed.contains(&node)
+    /// The providers whose keys a node has not got with its last attempt.
+    pub fn failed_providers(&self, node: u64) -> Vec<&'static Provider> {
+        self.lock().failed.iter().filter(|(own, _)| *own == node).map(|(_, provider)| *provider).collect()
     }
 }
 
 impl Transport for Line {
-    fn connect(&self, _base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
+    fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
+        let provider = PROVIDERS.into_iter().find(|provider| base.starts_with(provider.url));
         Box::pin(async move {
-            self.issuer.lock().begin_attempt(self.process.node);
-            let period = elapsed().as_secs() / OUTAGE_PERIOD.as_secs();
+            let provider = provider.ok_or("the host is unknown")?;
+            self.issuer.lock().begin_attempt(self.process.node, provider);
+            // The providers fail at different times.
+            let period = elapsed().as_secs() / OUTAGE_PERIOD.as_secs() + provider.key_offset;
             let fate = stream(self.seed, &format!("issuer/{}/{period}", self.process.node)).random_range(0..12);
             sleep(Duration::from_millis(2)).await;
             match fate {
@@ -117,29 +172,31 @@ impl Transport for Line {
                 2 => std::future::pending().await,
                 _ => {}
             }
-            Ok(Box::new(self.clone()) as Box<dyn Connection>)
+            Ok(Box::new(Link { line: self.clone(), provider }) as Box<dyn Connection>)
         })
     }
 }
 
-impl Connection for Line {
+impl Connection for Link {
     fn is_open(&self) -> bool {
         true
     }
 
     fn send(&mut self, request: Request<Bytes>) -> BoxFuture<'_, Result<Response<Bytes>, SendError>> {
+        let Line { issuer, process, .. } = &self.line;
+        let provider = self.provider;
         let body = match request.uri().path() {
-            "/.well-known/openid-configuration" => json!({ "issuer": URL, "jwks_uri": format!("{URL}/keys") }),
+            // The other provider has no discovery.
+            "/.well-known/openid-configuration" => {
+                json!({ "issuer": LOGIN.url, "jwks_uri": format!("{}/keys", LOGIN.url) })
+            }
             _ => {
                 let keys = published_keys(elapsed());
-                self.process.event("issuer", format_args!("keys {keys:?}"));
-                self.issuer.lock().failed.remove(&self.process.node);
-                self.issuer.lock().fetches.push(Fetch {
-                    node: self.process.node,
-                    at: elapsed(),
-                    keys: Some(keys.clone()),
-                });
-                json!({ "keys": Value::from_iter(keys.map(public_key)) })
+                process.event("issuer", format_args!("keys {keys:?} of {}", provider.name));
+                let mut inner = issuer.lock();
+                inner.failed.remove(&(process.node, provider));
+                inner.fetches.push(Fetch { node: process.node, provider, at: elapsed(), keys: Some(keys.clone()) });
+                json!({ "keys": Value::from_iter(keys.map(|number| public_key(provider, number))) })
             }
         };
         Box::pin(std::future::ready(Ok(Response::new(body.to_string().into()))))
@@ -147,7 +204,7 @@ impl Connection for Line {
 }
 
 /// As a JSON Web Key (RFC 8037).
-fn public_key(number: u64) -> Value {
-    let point = tokens::public_key(number);
+fn public_key(provider: &Provider, number: u64) -> Value {
+    let point = tokens::public_key(number + provider.key_offset);
     json!({ "kty": "OKP", "crv": "Ed25519", "use": "sig", "kid": number.to_string(), "x": point })
 }

@@ -17,6 +17,7 @@ pub fn check(
     fetches: &[Fetch],
     all: &[Exchange],
 ) -> Result<(), String> {
+    let fetches = &Vec::from_iter(fetches.iter().filter(|fetch| fetch.provider == token.provider).cloned());
     let keys = Keys::of(told.node, token.key, fetches, exchange.began, exchange.ended());
     let is_same =
         |other: &&Exchange| other.node == exchange.node && other.request.credential == exchange.request.credential;
@@ -67,10 +68,11 @@ impl Keys {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tokens::LOGIN;
 
     #[test]
     fn a_node_has_the_keys_of_its_last_fetch_or_after_a_start_of_any() {
-        let fetch = |second, keys| Fetch { node: 1, at: Duration::from_secs(second), keys };
+        let fetch = |second, keys| Fetch { node: 1, provider: &LOGIN, at: Duration::from_secs(second), keys };
         let fetches = [fetch(0, None), fetch(1, Some(0..=1)), fetch(11, Some(1..=3)), fetch(13, None)];
         let of_first_key = |second| {
             let keys = Keys::of(1, 0, &fetches, Duration::from_secs(second), Duration::from_secs(second));

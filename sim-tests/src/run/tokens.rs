@@ -1,4 +1,4 @@
-//! The end of the outages of the identity provider.
+//! The end of the outages of the identity providers.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::laws::{served, tokens};
 use crate::plain::Plain;
 use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
-use crate::tokens::{signing_key, token};
+use crate::tokens::{header, signing_key, token};
 
 const PLACE: Place = FIRST_CLIENT + 957;
 const PAUSE: Duration = Duration::from_secs(1);
@@ -20,7 +20,8 @@ impl Course {
     /// A node that has failed to fetch the keys hands over its leadership. A token with a new key makes it fetch again.
     pub(super) async fn fetches_keys_again(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let give_up_at = elapsed() + served::WITHIN;
-        let lacking = || cluster.members().into_iter().filter(|node| cluster.world().issuer.has_failed(*node));
+        let issuer = &cluster.world().issuer;
+        let lacking = || cluster.members().into_iter().filter(|node| !issuer.failed_providers(*node).is_empty());
         while let Some(first) = lacking().next() {
             if elapsed() > give_up_at {
                 self.laws.judge(elapsed(), tokens::NAME, Err(format!("node {first} does not fetch the keys again")));
@@ -28,7 +29,10 @@ impl Course {
             }
             let key = signing_key(elapsed()) + 2;
             for node in lacking() {
-                Plain::get("/api/v1/me").send(cluster, PLACE, node, &token(key, key, &json!({}))).await;
+                for provider in issuer.failed_providers(node) {
+                    let token = token(&header(key), key, &json!({ "iss": provider.url }));
+                    Plain::get("/api/v1/me").send(cluster, PLACE, node, &token).await;
+                }
             }
             sleep(PAUSE).await;
         }

@@ -213,7 +213,7 @@ impl Feature {
             Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10]), (Import, &[20, 50])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
-            Feature::Tokens => (&[], &[(Token, &[15, 40])]),
+            Feature::Tokens => (&[], &[(Token, &[15, 40]), (Claims, &[0, 25, 50])]),
             Feature::Tickets => (TICKET_KINDS, &[(Ticket, &[50, 90])]),
             _ => (&[], &[]),
         }

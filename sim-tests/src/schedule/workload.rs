@@ -184,6 +184,10 @@ pub enum Share {
     PickyReceiver,
     /// It has a token of the identity provider.
     Token,
+    /// A token has other claims than `groups`, or an unusual header.
+    Claims,
+    /// A token is of the provider of `[[auth.issuers]]`, whose grants take namespaces from claims.
+    OtherIssuer,
     /// A watch has a ticket.
     Ticket,
     /// It is a step of a routine, and stays with its entry.

@@ -1,26 +1,18 @@
-//! The tokens and keys of the identity provider. `host/issuer.rs` simulates it.
+//! The tokens and keys of the identity providers. `host/issuer.rs` simulates them.
 
 mod ed25519;
+mod providers;
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 pub use ed25519::{public_key, sign};
+pub use providers::{LOGIN, PODS, PROVIDERS, Provider, Rule};
 use serde_json::{Value, json};
 
-pub const URL: &str = "https://login.test";
-pub const AUDIENCE: &str = "confman";
-/// The values of the claim `groups`, each with a role and its namespace. The empty name is everything.
-pub const GROUPS: [(&str, &str, &str); 7] = [
-    ("readers", "reader", ""),
-    ("a-writers", "writer", "a"),
-    ("x-admins", "admin", "a/x"),
-    ("publishers", "publisher", ""),
-    ("a-secrets", "reader", "a"),
-    ("a-secrets", "secrets", "a"),
-    ("operators", "admin", ""),
-];
+/// The expiry of most tokens, in seconds since 1970. No fault puts a clock that far ahead.
+pub const FAR_AHEAD: u64 = 4_000_000_000;
 /// How long a key signs. It is also published for the same time before and after that.
 const KEY_PERIOD: Duration = Duration::from_secs(5);
 
@@ -34,9 +26,13 @@ pub fn published_keys(at: Duration) -> RangeInclusive<u64> {
     signing_key(at).saturating_sub(1)..=signing_key(at) + 1
 }
 
-/// A token whose header names the first key, and that the second one has signed.
-pub fn token(named: u64, signing: u64, claims: &Value) -> String {
-    let header = json!({ "alg": "EdDSA", "kid": named.to_string() });
-    let signed = [&header, claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
+/// The usual header of a token that names this key.
+pub fn header(key: u64) -> Value {
+    json!({ "alg": "EdDSA", "kid": key.to_string() })
+}
+
+/// A token that this key has signed.
+pub fn token(header: &Value, signing: u64, claims: &Value) -> String {
+    let signed = [header, claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
     format!("{signed}.{}", sign(signing, &signed))
 }
