@@ -13,7 +13,7 @@ use super::request::{Grant, Request, Role};
 use super::state::text;
 use crate::tokens::{self, FAR_AHEAD, PROVIDERS, Provider, Rule};
 
-/// A node may accept a token for this long after its expiry, because the clock of the provider may differ.
+/// A node accepts a token for this long after its expiry, because the clock of the provider may differ.
 const LEEWAY: Duration = Duration::from_secs(30);
 const PRINCIPAL_CHARS_MAX: usize = 255;
 
@@ -112,6 +112,6 @@ impl Token {
     }
 
     pub fn may_have_expired(&self, request: &Request) -> bool {
-        request.clocks.iter().any(|time| *time >= self.expires_at)
+        request.clocks.iter().any(|time| *time >= self.expires_at.after(LEEWAY))
     }
 }
