@@ -42,12 +42,29 @@ impl Baseline {
             Milestone::Snapshot => false,
         }
     }
+}
 
-    /// Whether the leader of a group has purged the entry after the last one of `node`.
-    pub fn is_purged(&self, cluster: &Cluster, group: GroupId, node: u64) -> bool {
-        let Some((_, leader)) = claims(cluster, group).filter(|(_, leader)| *leader != node) else { return false };
-        let purged = replicas(cluster, group).get(&leader).and_then(|report| report.purged);
-        purged.is_some_and(|purged| self.heads.get(&group).is_some_and(|head| purged.index > head.index.next()))
+/// What the leader of a group has for a node that lags.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Supply {
+    /// No snapshot that is newer than the log of the node, or no other node leads.
+    Entries,
+    /// Such a snapshot, and still the entries that the node lacks.
+    Both,
+    Snapshot,
+}
+
+impl Supply {
+    pub fn of(cluster: &Cluster, group: GroupId, node: u64) -> Supply {
+        let reports = replicas(cluster, group);
+        let leader = claims(cluster, group).and_then(|(_, leader)| reports.get(&leader));
+        let Some((leader, own)) = leader.zip(reports.get(&node)) else { return Supply::Entries };
+        let is_newer = |id: Option<LogId>| id.is_some_and(|id| id.term > own.term || Some(id.index) > own.last_log);
+        match (is_newer(leader.snapshot), is_newer(leader.purged)) {
+            (_, true) => Supply::Snapshot,
+            (true, false) => Supply::Both,
+            (false, false) => Supply::Entries,
+        }
     }
 }
 

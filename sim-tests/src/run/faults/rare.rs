@@ -11,13 +11,13 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 
 use super::Faults;
-use super::milestones::Baseline;
+use super::milestones::{Baseline, Supply};
 use crate::cluster::leaders::{claims, group_now, head, voters};
 use crate::confidential::ADMIN_KEY;
 use crate::host::flights::Flight;
 use crate::host::net::{Disturbance, Effect, FIRST_CLIENT, Frames, Place};
 use crate::plain::Plain;
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::{elapsed, sleep, within};
 use crate::schedule::{At, Class, Fault, Milestone, Point, Rare, Where};
 use crate::seed::stream;
 use crate::world::Stop;
@@ -31,6 +31,8 @@ const SENT_WITHIN: Duration = Duration::from_millis(20);
 const LATE_MS_MAX: u64 = 100;
 /// The time in which followers have synced an entry and have responded.
 const ACKNOWLEDGED_WITHIN: Duration = Duration::from_millis(100);
+/// The time in which a leader notices that its connections were reset, and purges its log.
+const PURGED_WITHIN: Duration = Duration::from_millis(200);
 /// The client that fills the log and the history. A snapshot is due only when the log is as large as the state.
 const FILLER: Place = FIRST_CLIENT + 950;
 const FILLER_BYTES: usize = 10_000;
@@ -249,9 +251,16 @@ impl Script {
         let installs = || cluster.world().points.installs().iter().filter(|(own, _)| *own == node).count();
         let before = installs();
         self.partition(&[node], &self.others(&[node]));
-        let baseline = Baseline::of(cluster);
-        self.fills_until(group, || baseline.is_purged(cluster, group, node)).await;
+        let supply = || Supply::of(cluster, group, node);
+        while supply() != Supply::Snapshot && elapsed() < self.deadline {
+            self.fills_until(group, || supply() != Supply::Entries).await;
+            // A leader purges no entry that is in flight. Without a reset, a lost append takes 2 s to fail.
+            cluster.world().net.reset(&[node]);
+            within(PURGED_WITHIN, self.until(|| supply() == Supply::Snapshot)).await;
+        }
         self.faults.calm(self.id);
+        // A lost chunk of the snapshot would take 5 s.
+        cluster.world().net.reset(&[node]);
         self.until(|| installs() > before).await;
     }
 
