@@ -2,8 +2,8 @@ use super::{
     applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
     handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress,
     prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts, rows,
-    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable, undisturbed,
-    upgrade, votes, waiting,
+    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable,
+    undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.

@@ -22,7 +22,16 @@ pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
         drift: world.nodes().into_iter().map(|node| world.clock(node).largest_drift()).max().unwrap_or_default(),
         latest_start: true_wall_at(world.clock_error()),
     };
-    Ending { registry, heads, audited, messages, disturbed, machines, fetches: world.issuer.fetches(), ..Ending::default() }
+    Ending {
+        registry,
+        heads,
+        audited,
+        messages,
+        disturbed,
+        machines,
+        fetches: world.issuer.fetches(),
+        ..Ending::default()
+    }
 }
 
 /// The revision of an audit event.

@@ -46,7 +46,12 @@ impl Course {
         self.stop_if_violated()
     }
 
-    async fn insists(&self, node: u64, group: GroupId, leads: impl AsyncFn() -> Result<(), String>) -> Result<(), Stopped> {
+    async fn insists(
+        &self,
+        node: u64,
+        group: GroupId,
+        leads: impl AsyncFn() -> Result<(), String>,
+    ) -> Result<(), Stopped> {
         let give_up_at = elapsed() + served::WITHIN;
         while let Err(why) = leads().await {
             if elapsed() > give_up_at {
@@ -102,7 +107,8 @@ async fn leads_group(cluster: &Cluster, node: u64, group: GroupId) -> Result<(),
     if let Some(namespace) = NAMESPACES.iter().find(|it| group_now(cluster, it) == group) {
         // The delete has a log entry, also if a policy of the workload refuses it.
         let entry = format!("/api/v1/config/{namespace}/-/none");
-        for request in [Plain::delete(entry.clone()), Plain::get(entry.clone()).asking("consistency", ["linearizable"])] {
+        for request in [Plain::delete(entry.clone()), Plain::get(entry.clone()).asking("consistency", ["linearizable"])]
+        {
             match request.send(cluster, PLACE, node, ADMIN_KEY).await {
                 Some(told) if !told.is_unavailable() && !told.is_in_doubt() => {}
                 told => return Err(format!("as the leader, it does not serve {} {entry}: {told:?}", request.method)),

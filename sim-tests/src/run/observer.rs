@@ -107,7 +107,8 @@ impl Observer {
     fn sample_node(&mut self, process: &Incarnation, seen: &Observation) {
         let world = self.cluster.world();
         let node = process.node;
-        let has_fault = self.is_disturbed(process) || self.cluster.is_stopping(node) || world.clock(node).is_disturbed();
+        let has_fault =
+            self.is_disturbed(process) || self.cluster.is_stopping(node) || world.clock(node).is_disturbed();
         let lacks_space = has_fault && world.disk(node).lacks_space();
         self.sample.nodes.push(NodeState { node, incarnation: process.number, has_fault, lacks_space });
         let membership = &seen.membership;
@@ -153,7 +154,7 @@ impl Observer {
     fn is_disturbed(&self, process: &Incarnation) -> bool {
         let (world, node) = (self.cluster.world(), process.node);
         let disk = world.disk(node);
-            world.is_paused(node) || world.flights.stalls(node) || disk.is_disturbed() || disk.has_hurt(process.number)
+        world.is_paused(node) || world.flights.stalls(node) || disk.is_disturbed() || disk.has_hurt(process.number)
     }
 
     /// Checks the replicas of the other groups, and reports the points of splits.

@@ -71,7 +71,10 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: 
             _ => continue,
         };
         let is_usable = told.status == 200 && request.credential == Credential::Admin;
-        if is_usable && let Some(position) = position && let Some(backup) = ends.of(position) {
+        if is_usable
+            && let Some(position) = position
+            && let Some(backup) = ends.of(position)
+        {
             let side = (backup, request.cursor.is_some(), position.index > backup.index);
             sides.entry(side).or_default().push((position, plain, told));
         }

@@ -28,6 +28,9 @@ pub(super) const FLEET_SEEDS: Range<u64> = 6 * LEADING_DIGIT..7 * LEADING_DIGIT;
 const BASIC: [&str; 10] =
     ["erase", "skipMessage", "ticket", "propose", "approve", "publish", "setParents", "tree", "spring", "plan"];
 
+/// A run with a topic keeps only one in so many of its other features, and spends its time on the routines.
+const BESIDE_A_TOPIC_ONE_IN: u32 = 3;
+
 /// What a run can have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub enum Feature {
@@ -138,7 +141,12 @@ impl Feature {
             _ => stream(seed, &format!("schedule/feature/{feature:?}")).random_ratio(feature.percent(), 100),
         };
         let mut all = BTreeSet::new();
+        let rng = &mut stream(seed, "schedule/feature/beside a topic");
         for feature in forced.iter().chain(of_digit).chain(Feature::value_variants().iter().rev().filter(is_drawn)) {
+            let is_optional = !forced.contains(feature) && !of_digit.contains(feature);
+            if is_optional && all.contains(&Topic) && !rng.random_ratio(1, BESIDE_A_TOPIC_ONE_IN) {
+                continue;
+            }
             if !all.iter().any(|other| feature.excludes(*other)) {
                 all.insert(*feature);
             }

@@ -40,8 +40,14 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
     let has = |feature| features.contains(&feature);
     let (has_groups, is_long) = (has(Feature::Groups), has(Feature::Long));
     let mut rng = stream(seed, "schedule/cluster");
-    let nodes =
-        *pick(&mut rng, if is_long || has(Feature::Members) { &[3, 3, 3, 4, 5] } else { &[3, 3, 3, 3, 3, 3, 4, 5] });
+    let sizes: &[u64] = if is_long || has(Feature::Members) {
+        &[3, 3, 3, 4, 5]
+    } else if topic.is_some() {
+        &[3]
+    } else {
+        &[3, 3, 3, 3, 3, 3, 4, 5]
+    };
+    let nodes = *pick(&mut rng, sizes);
     // Each group costs as much real time as a whole cluster without them.
     let disturbed_ms = rng.random_range(if has_groups { 7_000..14_000 } else { 15_000..40_000 });
     let expect =

@@ -30,7 +30,16 @@ const ENTRY: &str = "/api/v1/config/a/k";
 
 fn success(uri: &'static str, body: impl ToString) -> Case {
     let headers = vec![("x-confman-version", "1:9"), ("cache-control", "private, no-cache")];
-    Case { uri, status: 200, headers, body: body.to_string(), took_ms: 0, has_full_disk: false, credential: ADMIN_KEY, is_known: false }
+    Case {
+        uri,
+        status: 200,
+        headers,
+        body: body.to_string(),
+        took_ms: 0,
+        has_full_disk: false,
+        credential: ADMIN_KEY,
+        is_known: false,
+    }
 }
 
 fn problem(uri: &'static str, status: u16, slug: &str) -> Case {

@@ -39,7 +39,8 @@ impl Course {
         self.trace.count("runs in liveness mode");
         let (net, nobody) = (&cluster.world().net, BTreeSet::new());
         let all = BTreeSet::from_iter(cluster.world().nodes());
-        let latency = net.disturb(Disturbance { from: all.clone(), to: all, effect: Effect::Latency(plan.round_trip_ms * 500) });
+        let latency =
+            net.disturb(Disturbance { from: all.clone(), to: all, effect: Effect::Latency(plan.round_trip_ms * 500) });
         net.report_resets();
         cluster.start_all();
         let requests = self.forms_groups(cluster, plan).await?;

@@ -15,12 +15,18 @@ const SLOW_TOPIC_MS: u64 = 4_000;
 pub(super) fn suit_routines(schedule: &mut Schedule, rng: &mut StdRng) {
     schedule.scenes.retain(|scene| matches!(scene, Scene::Blackout | Scene::Restore));
     if rng.random_ratio(2, 3) {
+        // Most steps are to succeed, and to be cheap.
+        remove_random_faults(schedule);
         schedule.knobs.history = History::default();
+        schedule.knobs.snapshot_log_bytes = 32 << 10;
+        schedule.knobs.limits.clear();
+        schedule.network.delay_us = (100, 1_500);
     }
     let workload = &mut schedule.workload;
     workload.clients = *pick(rng, &[2, 3, 4]);
     workload.with_library = workload.with_library.min(1);
-    workload.calm_operations = 60 / workload.clients;
+    workload.watchers = workload.watchers.min(1);
+    workload.calm_operations = 40 / workload.clients;
     workload.keys = *pick(rng, &[3, 5]);
     workload.namespaces = workload.namespaces.max(2);
     workload.value_bytes = workload.value_bytes.min(300);
@@ -44,8 +50,8 @@ pub(super) fn long_logs(schedule: &mut Schedule, rng: &mut StdRng) {
 }
 
 pub(super) fn more_instances(schedule: &mut Schedule, _: &mut StdRng) {
-    schedule.disturbed_ms = schedule.disturbed_ms.max(SLOW_TOPIC_MS);
-    schedule.workload.applications.extend([Application::Feed; 4]);
+    schedule.disturbed_ms = SLOW_TOPIC_MS;
+    schedule.workload.applications.extend([Application::Feed; 2]);
 }
 
 /// Another node has to continue what the leader has begun.
@@ -84,7 +90,9 @@ pub(super) fn full_pipelines(schedule: &mut Schedule, rng: &mut StdRng) {
     schedule.network.delay_us = *pick(rng, &[(500, 8_000), (5_000, 20_000)]);
     schedule.disk.sync_us = *pick(rng, &[(200, 3_000), (2_000, 15_000)]);
     schedule.knobs.append_entries_max = *pick(rng, &[1, 2, 64]);
-    schedule.workload.clients = 6;
+    // Each write comes with a crowd.
+    schedule.workload.pause_ms = 150;
+    schedule.workload.calm_operations = 0;
     lower_limit(schedule, "logBatchBytes", *pick(rng, &[1, 500]));
     lower_limit(schedule, "log::flusher::COMMITTED_DELAY", 1);
     let length_ms = schedule.disturbed_ms;
