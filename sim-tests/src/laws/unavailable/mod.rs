@@ -107,30 +107,6 @@ impl Circumstances {
     }
 
     fn conclude(&self, failure: &Failure, demand: &Demand, trace: &Trace, excuses: &Excuses) -> Result<(), String> {
-        if let Ok(path) = std::env::var("UNAV") {
-            use std::io::Write;
-            let line = format!(
-                "{:?}\t{} {}\t{:?} {:?} n{} r{} {:?} {:?} {}\t{:?}\n",
-                self.judge(failure, demand),
-                failure.status,
-                failure.slug,
-                failure.began,
-                failure.ended - failure.began,
-                failure.node,
-                demand.rivals,
-                demand.entries,
-                demand.leaders,
-                failure.text.replace('\n', " "),
-                Vec::from_iter(std::env::args())
-            );
-            std::fs::OpenOptions::new()
-                .append(true)
-                .create(true)
-                .open(path)
-                .unwrap()
-                .write_all(line.as_bytes())
-                .unwrap();
-        } // DEBUG
         match self.judge(failure, demand) {
             Finding::Cause(name) => trace.count(name),
             Finding::Undecided => excuses.grant(Exemption::Unavailable),

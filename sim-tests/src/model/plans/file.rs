@@ -63,7 +63,7 @@ impl File {
 
     /// The ways in which a plan can have divided the file into entries. There are several only if entries have changed
     /// during the request, or are hidden.
-    pub fn readings(&self, namespace: &str, snapshots: &Snapshots<'_>) -> Vec<File> {
+    pub(super) fn readings(&self, namespace: &str, snapshots: &Snapshots<'_>) -> Vec<File> {
         let mut readings = vec![self.clone()];
         for (key, mapping) in self.items.iter().filter(|(_, item)| has_members(&item.value)) {
             let choices = self.is_one_entry(key, namespace, snapshots);
