@@ -289,9 +289,9 @@ impl Node {
         let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
         http.set_journal(journal.clone());
         http.set_interfaces(startup.interfaces.clone());
-        if !startup.issuers.is_empty() {
-            let issuers = startup.issuers.iter().cloned();
-            let providers = issuers.map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer));
+        let issuers = startup.issuers();
+        if !issuers.is_empty() {
+            let providers = issuers.into_iter().map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer));
             http.set_issuers(providers.map(|provider| provider.reporting_to(metrics)).collect());
         }
         let router = http::router(http.clone());

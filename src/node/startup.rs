@@ -24,7 +24,7 @@ pub struct Startup {
     is_done: Arc<AtomicBool>,
     traces: Option<Arc<dyn Traces>>,
     to_identity_provider: Option<Arc<dyn Transport>>,
-    pub(super) issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
+    issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
     pub(super) receivers: Option<Arc<dyn Receivers>>,
     pub(super) master_keys: MasterKeys,
     pub(super) interfaces: Interfaces,
@@ -105,7 +105,7 @@ impl Startup {
         self.traces.clone()
     }
 
-    /// The node connects to its identity provider with this, if its configuration names one.
+    /// The node connects to the identity providers of its configuration and of its interfaces with this.
     pub fn with_identity_provider(self, transport: Arc<dyn Transport>) -> Startup {
         Startup { to_identity_provider: Some(transport), ..self }
     }
@@ -122,6 +122,13 @@ impl Startup {
 
     pub(super) fn to_identity_provider(&self) -> Option<Arc<dyn Transport>> {
         self.to_identity_provider.clone()
+    }
+
+    /// The identity providers with their connections, except one that the node takes from its configuration.
+    pub(super) fn issuers(&self) -> Vec<(IssuerConfig, Arc<dyn Transport>)> {
+        let Some(transport) = &self.to_identity_provider else { return self.issuers.clone() };
+        let others = self.interfaces.issuers.iter().filter(|issuer| !issuer.is_main());
+        others.map(|issuer| (issuer.clone(), transport.clone())).collect()
     }
 
     /// The node calls the receivers of hooks with this. Without it, hooks are off.
