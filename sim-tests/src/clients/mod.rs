@@ -23,7 +23,7 @@ pub use application::{FATAL, Program, REFUSED};
 pub use auditor::verify_audits;
 pub use client::{Client, Team};
 pub use library_host::{admin_client, instance_feed, status_client};
-pub use operator::{Backup, Operator};
+pub use operator::{Backup, Operator, RestorePlan};
 pub use reader::IndexReader;
 pub use regular::{Regular, outlives};
 pub use reports::{check_reports, scrape};

@@ -40,6 +40,13 @@ pub struct Backup {
     pub is_one_moment: bool,
 }
 
+/// How a backup is taken and restored. See [`What::Restore`](crate::schedule::What::Restore).
+#[derive(Clone, Copy)]
+pub struct RestorePlan {
+    pub power_losses: u64,
+    pub across_switch: bool,
+}
+
 /// Changes the members of a cluster, and takes and restores its backups.
 #[derive(Clone)]
 pub struct Operator {
@@ -198,19 +205,27 @@ impl Operator {
         }
     }
 
-    /// Takes a backup from a node, retrying until `until`, and restores it as another cluster. The new machine loses
-    /// power `power_losses` times at its start. Returns `None` if there was no backup in time.
+    /// Whether a node knows of a split whose group it does not have yet.
+    fn awaits_switch(&self, node: u64) -> bool {
+        let Some(groups) = self.cluster.node(node).and_then(|(_, node)| node.groups()) else { return false };
+        let registry = groups.registry();
+        registry.split.as_ref().is_some_and(|split| !registry.groups.contains_key(&split.group))
+    }
+
+    /// Takes a backup from a node, retrying until `until`, and restores it as another cluster. Returns `None` if
+    /// there was no backup in time.
     pub async fn restore(
         &self,
         onto: &Cluster,
         from: u64,
         until: Duration,
-        power_losses: u64,
+        plan: RestorePlan,
         rng: &mut StdRng,
     ) -> Option<Backup> {
         let (taken @ Backup { revision, .. }, backup) = loop {
             self.cluster.world().points.begin_operation(STEP);
             match self.take_backup(from).await {
+                Ok(_) if plan.across_switch && self.awaits_switch(from) && elapsed() < until => {}
                 Ok(taken) => break taken,
                 Err(why) if self.cluster.schedule().is_undisturbed() => {
                     self.laws.judge(elapsed(), undisturbed::NAME, Err(format!("a backup of node {from}: {why}")));
@@ -231,7 +246,7 @@ impl Operator {
         }
         self.laws.judge(elapsed(), renames::NAME, renames::check(RESTORED, &world.disk(RESTORED)));
         onto.stop(RESTORED, Stop::PowerLoss);
-        for _ in 0..power_losses {
+        for _ in 0..plan.power_losses {
             onto.start(RESTORED);
             sleep(Duration::from_micros(rng.random_range(0..200_000))).await;
             onto.stop(RESTORED, Stop::PowerLoss);

@@ -54,6 +54,7 @@ impl<'a> Inheritance<'a> {
     fn shows(&self, change: &Change, index: u64) -> Option<bool> {
         let key = match &change.id {
             Id::Entry((_, key)) => key,
+            Id::Event(Some(key)) if change.action == "config.erase" => key,
             Id::Namespace(_) if change.notes.iter().any(|(member, _)| *member == "detail") => "",
             _ => return Some(false),
         };

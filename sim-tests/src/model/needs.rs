@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use confman::base::{GroupId, LogId};
+use serde_json::Value;
 
 use super::Model;
 use super::logs::Does;
@@ -108,10 +109,10 @@ impl Model {
             needs.repeats = scope.born.len() as u32;
         }
         let Op::Read(read) = &request.op else {
-            // After its entry, a policy with approvals or required stages looks for the sources of Spring in all groups.
-            let protects = told.body["rolloutRequired"] == true;
+            // After its entry, a policy with approvals or required stages looks for Spring's sources in all groups.
+            let protects = |policy: &Value| policy["approvals"] != 0 || told.body["rolloutRequired"] == true;
             let reads_others = scope.born.len() > 1
-                && matches!(&request.op, Op::Write(Write::SetPolicy { policy, .. }) if protects || policy["approvals"] != 0);
+                && matches!(&request.op, Op::Write(Write::SetPolicy { policy, .. }) if protects(policy));
             let is_done =
                 !told.status.is_server_error() && request.consul.is_none() && !reads_others && !is_in_all_groups;
             let proposed = last.filter(|last| is_done && told.version.is_some_and(|it| it.group() == last.group()));

@@ -199,6 +199,7 @@ impl Course {
         self.silences_a_new_member(&cluster).await?;
         let nobody = BTreeSet::new();
         self.serves(&cluster, &nobody).await?;
+        self.becomes_ready(&cluster).await?;
 
         if let Some(plan) = &schedule.groups {
             self.prepares_splits(&cluster, plan).await?;

@@ -30,4 +30,18 @@ impl Course {
         cuts.into_iter().for_each(|cut| net.calm(cut));
         Ok(())
     }
+
+    /// A new cluster takes plain writes a moment before it is ready. Only a ready node has all features.
+    pub(super) async fn becomes_ready(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        let give_up_at = elapsed() + served::WITHIN;
+        while let Some((process, _)) =
+            cluster.observe().iter().find(|(it, seen)| it.node <= self.schedule.nodes && !seen.has_secrets)
+        {
+            if elapsed() > give_up_at {
+                return self.served(Err(format!("node {} of the new cluster is not initialized", process.node)));
+            }
+            sleep(LOOK_EVERY).await;
+        }
+        Ok(())
+    }
 }

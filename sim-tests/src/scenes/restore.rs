@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::checked::{Checked, needs};
 use super::stage::Stage;
+use crate::clients::RestorePlan;
 use crate::laws::{expiry, served};
 use crate::model::Answered;
 use crate::plain::Plain;
@@ -27,7 +28,8 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     let members = stage.cluster.members();
     let from = members[stage.rng.random_range(0..members.len())];
     let operator = stage.operator(served::WITHIN);
-    let backup = operator.restore(&onto, from, elapsed() + served::WITHIN, POWER_LOSSES, &mut stage.rng).await;
+    let plan = RestorePlan { power_losses: POWER_LOSSES, across_switch: false };
+    let backup = operator.restore(&onto, from, elapsed() + served::WITHIN, plan, &mut stage.rng).await;
     stage.restored = Some((onto, backup.ok_or(format!("node {from} gives no backup"))?));
     Ok(())
 }

@@ -346,7 +346,7 @@ mod tests {
         refused(&with(vec![add(1, 4), for_good(2, Who::Leader, What::Crash)]), "for good or damaged");
         refused(&Schedule { spares: 100, ..with(vec![]) }, "100 spares");
         refused(&with(vec![fault(1, Who::All, What::TransferLeader)]), "one node");
-        let restore = |id| fault(id, nodes(&[1]), What::Restore { power_losses: 1 });
+        let restore = |id| fault(id, nodes(&[1]), What::Restore { power_losses: 1, across_switch: false });
         check(&with(vec![restore(1)])).unwrap();
         refused(&with(vec![restore(1), restore(2)]), "one machine");
     }

@@ -208,8 +208,13 @@ pub enum What {
     /// An operator transfers the leadership to the affected node.
     TransferLeader,
     /// An operator takes a backup from the affected node, and restores it as a separate cluster. The machine of that
-    /// cluster loses power this many times at its start.
-    Restore { power_losses: u64 },
+    /// cluster loses power this many times at its start. With `across_switch`, the operator repeats the backup while
+    /// a split is being prepared, so that the last one is in flight when the routes switch.
+    Restore {
+        power_losses: u64,
+        #[serde(default, skip_serializing_if = "is_false")]
+        across_switch: bool,
+    },
 }
 
 /// The state of a store after a power loss.

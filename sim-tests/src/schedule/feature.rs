@@ -221,7 +221,7 @@ impl Feature {
             Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10]), (Import, &[20, 50])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
-            Feature::Tokens => (&[], &[(Token, &[15, 40]), (Claims, &[0, 25, 50])]),
+            Feature::Tokens => (&[], &[(Token, &[15, 40]), (Claims, &[0, 25, 50]), (OtherIssuer, &[0, 30, 60])]),
             Feature::Tickets => (TICKET_KINDS, &[(Ticket, &[50, 90])]),
             _ => (&[], &[]),
         }
@@ -288,7 +288,10 @@ fn disturb_timers(schedule: &mut Schedule, rng: &mut StdRng) {
         faults.push((Who::Leader, What::ClockStep { ms: *pick(rng, &[-5_000, 5_000, 30_000, 3_600_000]) }));
     }
     if rng.random_ratio(1, 6) && !schedule.faults.iter().any(|fault| matches!(fault.what, What::Restore { .. })) {
-        faults.push((Who::Nodes(vec![rng.random_range(1..=schedule.nodes)]), What::Restore { power_losses: 0 }));
+        faults.push((
+            Who::Nodes(vec![rng.random_range(1..=schedule.nodes)]),
+            What::Restore { power_losses: 0, across_switch: false },
+        ));
     }
     for (who, what) in faults {
         let when = When::AtMs(rng.random_range(schedule.disturbed_ms / 4..schedule.disturbed_ms * 3 / 4));

@@ -54,7 +54,7 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
     if rng.random_ratio(1, 8) {
         let who = Who::Nodes(vec![rng.random_range(1..=nodes)]);
         let power_losses = *pick(&mut rng, &[0, 1, 3]);
-        faults.push(fault(&mut rng, disturbed_ms, who, What::Restore { power_losses }));
+        faults.push(fault(&mut rng, disturbed_ms, who, What::Restore { power_losses, across_switch: false }));
     }
     let mut rng = stream(seed, "schedule/moves");
     if rng.random_ratio(1, 12) {

@@ -43,9 +43,12 @@ pub fn report(from: &Schedule, to: &Schedule) -> Vec<String> {
     match &to.workload.operations {
         Some(operations) => {
             for operation in operations {
-                let Operation { id, client, at_ms, node, kind, namespace, key, .. } = operation;
+                let Operation { id, client, at_ms, node, kind, namespace, key, options, .. } = operation;
+                let options = if options.is_empty() { String::new() } else { format!(" with {options:?}") };
                 let when = at_ms.map_or("after the faults".to_owned(), |at_ms| format!("at {at_ms} ms"));
-                lines.push(format!("left   {id}: client {client} {when} asks node {node}: {kind} {namespace}/-/{key}"));
+                lines.push(format!(
+                    "left   {id}: client {client} {when} asks node {node}: {kind} {namespace}/-/{key}{options}"
+                ));
             }
         }
         None => lines.push(format!("left   {} clients that draw their operations", to.workload.clients)),

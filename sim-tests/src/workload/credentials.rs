@@ -28,7 +28,9 @@ impl Draw<'_> {
         };
         let subject = self.pick(&["ada", "bob"]);
         let provider = if self.has_option(Share::OtherIssuer) { &PODS } else { &LOGIN };
-        let mut claims = json!({ "iss": provider.url, "aud": provider.audience, "sub": subject, "groups": groups, "exp": FAR_AHEAD });
+        let mut claims = json!({
+            "iss": provider.url, "aud": provider.audience, "sub": subject, "groups": groups, "exp": FAR_AHEAD,
+        });
         let mut key = tokens::signing_key(self.memory.now);
         let mut is_forged = false;
         match self.pick(&Vec::from_iter(0..30)) {

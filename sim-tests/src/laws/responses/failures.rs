@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Served;
 use super::times::KEY_CHECK;
 use crate::laws::unavailable::Failure;
+use crate::model::is_token;
 use crate::runtime::elapsed;
 
 /// How long a request waits for a leader, or looks for a replica.
@@ -38,7 +39,7 @@ pub(super) fn describe(served: &Served<'_>, slug: &str) -> Option<Failure> {
         status,
         slug: slug.to_owned(),
         target: served.header("location").and_then(node_in),
-        may_blame_token: body.is_empty() || served.says("the token"),
+        may_blame_token: is_token(served.credential()) && (body.is_empty() || served.says("the token")),
         timeout,
         room: if knobs.limits.keys().any(|name| name.starts_with("link")) { ROOM_OF_LINK } else { ROOM },
         text: served.describe(),

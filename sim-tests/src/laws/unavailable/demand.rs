@@ -6,7 +6,7 @@ use std::time::Duration;
 use confman::base::GroupId;
 
 use super::{Failure, SAMPLED_WITHIN, Samples};
-use crate::model::{Answered, Credential, Exchange, Model, Op, Read, Write, is_token};
+use crate::model::{Answered, Exchange, Model, Op, Read, Write};
 
 /// A request without a response can occupy its node for this long.
 const ABANDONED_FOR: Duration = Duration::from_secs(5);
@@ -20,8 +20,6 @@ pub(super) struct Demand {
     pub leaders: BTreeSet<GroupId>,
     /// Whether it needs all members of these groups.
     pub asks_all: bool,
-    /// Whether it has a token. The law of tokens checks that a node which cannot verify it lacks the key.
-    pub has_token: bool,
     /// Whether its node gives up if other requests overtake it.
     pub can_be_overtaken: bool,
     /// The number of requests that can have waited for leaders at its arrival or at its end.
@@ -46,7 +44,6 @@ impl Demand {
     ) -> Demand {
         let request = &exchange.request;
         let mut demand = Demand {
-            has_token: matches!(&request.credential, Credential::Secret(text) if is_token(text)),
             can_be_overtaken: request.consul.is_some() || can_be_overtaken(&request.op),
             rivals: if failure.status == 503 { rivals(all, failure.began).max(rivals(all, failure.ended)) } else { 0 },
             ..Demand::default()
@@ -60,6 +57,7 @@ impl Demand {
             };
             let Some(needs) = needs else {
                 demand.leaders.extend(all_groups(failure, samples));
+                demand.entries.extend(request.versions.iter().map(|it| (it.group(), it.index.0)));
                 continue;
             };
             demand.entries.extend(needs.entries);

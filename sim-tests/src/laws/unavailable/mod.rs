@@ -44,7 +44,8 @@ pub struct Failure {
     pub slug: String,
     /// The node in its `Location`.
     pub target: Option<u64>,
-    /// Whether it says that its token cannot be verified, or has no body that could say so.
+    /// Whether it has a token, and says that this cannot be verified, or has no body that could say so. The law of
+    /// tokens checks that the node lacks the key.
     pub may_blame_token: bool,
     /// The shortest timeout that applies to the request.
     pub timeout: Duration,
@@ -144,7 +145,7 @@ impl Circumstances {
     /// The cause of a 503, a 504, or the redirect of a read.
     fn find_lack(&self, obstacles: &Obstacles<'_>, demand: &Demand) -> Finding {
         let failure = obstacles.failure;
-        if failure.may_be("overloaded") && demand.has_token && failure.may_blame_token {
+        if failure.may_be("overloaded") && failure.may_blame_token {
             return Finding::Cause("failures for lack of the key of a token");
         }
         if let Some(cause) = obstacles.of_node() {

@@ -5,6 +5,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 
 use super::Faults;
+use crate::clients::RestorePlan;
 use crate::laws::members::Asked;
 use crate::runtime::{elapsed, sleep, within};
 use crate::schedule::{Fault, Point, What};
@@ -64,8 +65,9 @@ impl Faults {
                 let asked = struck.into_iter().map(|node| Asked::Lead { node }).collect();
                 self.run(id, async move { faults.change(id, asked, lasts, rng).await });
             }
-            What::Restore { power_losses } => {
-                self.run(id, async move { faults.restore(id, &struck, lasts, power_losses, rng).await });
+            What::Restore { power_losses, across_switch } => {
+                let plan = RestorePlan { power_losses, across_switch };
+                self.run(id, async move { faults.restore(id, &struck, lasts, plan, rng).await });
             }
             What::VoterPowerLoss => {
                 // Subscribe before the crash causes the election.
@@ -96,11 +98,11 @@ impl Faults {
         self.end(id);
     }
 
-    async fn restore(&self, id: u64, struck: &[u64], lasts: Duration, power_losses: u64, mut rng: StdRng) {
+    async fn restore(&self, id: u64, struck: &[u64], lasts: Duration, plan: RestorePlan, mut rng: StdRng) {
         for from in struck {
             let until = elapsed() + lasts;
             let onto = &self.0.restored_onto;
-            let backup = self.0.operator.restore(onto, *from, until, power_losses, &mut rng).await;
+            let backup = self.0.operator.restore(onto, *from, until, plan, &mut rng).await;
             self.state().restored = backup;
         }
         self.end(id);

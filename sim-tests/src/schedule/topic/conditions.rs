@@ -8,6 +8,8 @@ use crate::schedule::{
     Application, At, FollowerWrites, GroupChange, GroupStep, History, Point, Scene, Schedule, Share, What, When, Who,
 };
 
+/// Enough for all operations of a run without faults.
+const FAST_TOPIC_MS: u64 = 1_500;
 /// Enough for timers, stages, the retries of hooks, and a wait for a leader.
 const SLOW_TOPIC_MS: u64 = 4_000;
 
@@ -20,6 +22,8 @@ pub(super) fn suit_routines(schedule: &mut Schedule, rng: &mut StdRng) {
         schedule.knobs.history = History::default();
         schedule.knobs.snapshot_log_bytes = 32 << 10;
         schedule.knobs.limits.clear();
+        let length_ms = schedule.disturbed_ms;
+        schedule.move_times(|at_ms| at_ms * FAST_TOPIC_MS / length_ms);
         schedule.network.delay_us = (100, 1_500);
     }
     let workload = &mut schedule.workload;
@@ -44,9 +48,15 @@ pub(super) fn slow_commits(schedule: &mut Schedule, _: &mut StdRng) {
 pub(super) fn long_logs(schedule: &mut Schedule, rng: &mut StdRng) {
     schedule.knobs.snapshot_log_bytes = 4 << 20;
     schedule.knobs.segment_bytes = 64 << 10;
+    schedule.knobs.log_entries_kept = 500;
     if rng.random_bool(0.5) {
         lower_limit(schedule, "node::shredder::LOOK_INTERVAL", 700);
     }
+}
+
+/// Stages need an instance, and each write wakes all of them.
+pub(super) fn one_instance(schedule: &mut Schedule, _: &mut StdRng) {
+    schedule.workload.applications = vec![Application::Feed];
 }
 
 pub(super) fn more_instances(schedule: &mut Schedule, _: &mut StdRng) {
@@ -78,9 +88,11 @@ pub(super) fn lost_majority(schedule: &mut Schedule, rng: &mut StdRng) {
     workload.clients = 8;
     workload.with_library = 3;
     workload.patience_ms = 2_500;
+    workload.shares.insert(Share::IdempotencyKey, 90);
     let point = *pick(rng, &[Point::ForwardReceived, Point::BeforeForwardAnswer, Point::BeforeForwardAnswer]);
     let when = When::At(At::first(point, rng.random_range(300..1_000)));
-    schedule.add_fault(when.clone(), SLOW_TOPIC_MS, Who::There, any_outage(rng));
+    let outage = if rng.random_bool(0.5) { What::Crash } else { any_outage(rng) };
+    schedule.add_fault(when.clone(), SLOW_TOPIC_MS, Who::There, outage);
     schedule.add_fault(when, SLOW_TOPIC_MS, Who::There, What::Bridge { holds: false });
 }
 
@@ -105,7 +117,7 @@ pub(super) fn full_pipelines(schedule: &mut Schedule, rng: &mut StdRng) {
     }
 }
 
-/// A backup begins while the first or the second split copies its rows.
+/// A backup is in flight at the switch of the first or the second split.
 pub(super) fn backups_during_splits(schedule: &mut Schedule, rng: &mut StdRng) {
     remove_random_faults(schedule);
     schedule.faults.retain(|fault| !matches!(fault.what, What::Restore { .. }));
@@ -113,9 +125,15 @@ pub(super) fn backups_during_splits(schedule: &mut Schedule, rng: &mut StdRng) {
     let split = |at_ms, prefix: &str| GroupStep { at_ms, change: GroupChange::Split(prefix.to_owned()) };
     schedule.groups.get_or_insert_default().steps = vec![split(100, "b"), split(second_ms, "a")];
     schedule.workload.namespaces = 5;
+    // A backup then spends most of its time on the wait for its moment.
+    schedule.network.delay_us = (50, 200);
+    schedule.disk.sync_us = (2_000, 15_000);
+    schedule.workload.pause_ms = 200;
+    schedule.workload.calm_operations = 0;
+    schedule.scenes.clear();
     let at = At::first(Point::CopyBegan, *pick(rng, &[0, second_ms, second_ms, second_ms]));
     let from = Who::Nodes(vec![rng.random_range(1..=schedule.nodes)]);
-    schedule.add_fault(When::At(at), 5_000, from, What::Restore { power_losses: 0 });
+    schedule.add_fault(When::At(at), 5_000, from, What::Restore { power_losses: 0, across_switch: true });
 }
 
 fn any_outage(rng: &mut StdRng) -> What {
@@ -124,6 +142,8 @@ fn any_outage(rng: &mut StdRng) -> What {
 
 fn remove_random_faults(schedule: &mut Schedule) {
     schedule.faults.retain(|fault| fault.what.is_of_operator() || fault.what.damages().is_some());
+    // Only a rare outcome needs a shorter one.
+    schedule.knobs.write_timeout_ms = None;
 }
 
 fn lower_limit(schedule: &mut Schedule, name: &str, limit: usize) {

@@ -66,14 +66,15 @@ pub(super) const TOPICS: &[Topic] = &[
         name: "repairs",
         features: &[Rollouts, Parents, Consul],
         routines: &[
-            "^requireStages set+override delete+override|set+override set+override|repair repair repair|rollBack",
+            "set+override delete+override|set+override ^requireStages repair repair|rollBack",
+            "set+override delete+override set+override ^requireStages repair repair",
             "set+override|delete+override propose publish+noRollout+override revert|repair \
              revert|repair|publish+noRollout",
             "set+small+override set+small+override|delete+override propose+small publish+noRollout revert|repair",
             "propose ^requireStages|requireStages|^deletePolicy publish|edit advance|advance+override change",
             "^requireStages set|txn|consulSet|consulDelete|disinherit|inherit|^set+override",
         ],
-        prepare: nothing_more,
+        prepare: one_instance,
     },
     Topic {
         name: "stages",
