@@ -260,7 +260,11 @@ impl Client {
     fn in_context(&mut self, drawn: Operation) -> Operation {
         let rng = &mut self.team.rng(&format!("{}/routine", drawn.id));
         let operation = self.routine.advance(drawn, &self.team.workload, rng);
-        if operation.options.is_empty() { self.or_look(operation) } else { operation }
+        if operation.options.is_empty() {
+            return self.or_look(operation);
+        }
+        self.team.cluster.world().trace.count("steps of routines");
+        operation
     }
 
     /// Sometimes replaces an operation with a look at the last rare event.

@@ -20,6 +20,8 @@ use crate::model::Exchange;
 
 /// The story has at most this many writes, and two of one row unless the request has only that one.
 const TOLD_MAX: usize = 8;
+/// A line shows only so much of a value.
+const VALUE_CHARS_MAX: usize = 30;
 
 /// See the module.
 pub struct Cause<'a> {
@@ -174,7 +176,10 @@ fn describe(Change { stamp, action, id, before, after, .. }: &Change) -> String 
     let detail = match (id, after.as_deref()) {
         _ if was != is => format!(", parents [{was}] -> [{is}]"),
         (Id::Entry(_), Some(row)) => {
-            format!(" = {:.30}{}", brief(&row["value"]), if row["secret"] == true { " (secret)" } else { "" })
+            let value = brief(&row["value"]);
+            let is_cut = value.chars().count() > VALUE_CHARS_MAX;
+            let rest = if is_cut { format!("... ({} bytes)", text(&row["value"]).len()) } else { String::new() };
+            format!(" = {value:.VALUE_CHARS_MAX$}{rest}{}", if row["secret"] == true { " (secret)" } else { "" })
         }
         (Id::Quota(_), Some(row)) => members(row, &["maxEntries", "maxBytes"]),
         (Id::Policy(_), Some(row)) => {

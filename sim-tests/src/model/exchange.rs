@@ -41,7 +41,8 @@ impl Exchange {
     pub(super) fn describe(&self, told: &Answered, what: &str) -> String {
         let version = told.version.map(|version| format!(" at {version}")).unwrap_or_default();
         let by = self.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
-        let (status, body) = (told.status.as_u16(), brief(&told.body));
+        let status = told.status.as_u16();
+        let body = if told.body.is_null() { "without a body".to_owned() } else { brief(&told.body) };
         format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}", self.id, self.text)
     }
 }

@@ -58,6 +58,9 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: 
         let (Some(uri), Some((_, response))) = (uris.get(&exchange.id), &exchange.response) else { continue };
         let told = Answered::of(exchange.node.unwrap_or(0), response);
         let request = &exchange.request;
+        if told.status != 200 || request.credential != Credential::Admin {
+            continue;
+        }
         let (position, plain) = match &request.op {
             Op::Read(Read::List { filter, .. }) if request.cursor.is_some() && filter.at.is_none() => {
                 (told.body["revision"].as_str().and_then(|text| text.parse().ok()), again(uri, &[]))
@@ -70,9 +73,7 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: 
             }
             _ => continue,
         };
-        let is_usable = told.status == 200 && request.credential == Credential::Admin;
-        if is_usable
-            && let Some(position) = position
+        if let Some(position) = position
             && let Some(backup) = ends.of(position)
         {
             let side = (backup, request.cursor.is_some(), position.index > backup.index);

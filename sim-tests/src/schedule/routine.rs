@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Share;
 use super::generate::pick;
-use crate::workload::kind_named;
+use crate::workload::{all_kinds, kind_named};
 
 /// Its text has steps with spaces between them, like `^set delete|txn get+effective`.
 ///
@@ -31,6 +31,10 @@ pub struct RoutineStep {
 }
 
 impl Routine {
+    pub(super) fn has_kind(&self, kind: &str) -> bool {
+        self.steps.iter().flatten().any(|step| step.kind == kind)
+    }
+
     /// Takes one choice for each step.
     pub fn draw(&self, rng: &mut StdRng) -> Vec<RoutineStep> {
         self.steps.iter().map(|choices| pick(rng, choices).clone()).collect()
@@ -42,11 +46,12 @@ impl RoutineStep {
         let mut words = text.strip_prefix('^').unwrap_or(text).split('+');
         let kind = words.next().unwrap_or_default().to_owned();
         if kind_named(&kind).is_none() {
-            return Err(format!("{kind:?} is not a kind of request"));
+            let known = Vec::from_iter(all_kinds().map(|(name, ..)| *name)).join(", ");
+            return Err(format!("{kind:?} is not a kind of request. These are: {known}"));
         }
         let mut options = vec![Share::Routine];
         for name in words {
-            options.push(serde_json::from_value(name.into()).map_err(|_| format!("{name:?} is not an option"))?);
+            options.push(serde_json::from_value(name.into()).map_err(|why| format!("invalid option: {why}"))?);
         }
         Ok(RoutineStep { kind, is_in_parent: text.starts_with('^'), options })
     }
@@ -60,6 +65,9 @@ impl TryFrom<String> for Routine {
         for step in text.split_whitespace() {
             let choices: Result<_, _> = step.split('|').map(RoutineStep::parse).collect();
             steps.push(choices.map_err(|why| format!("routine {text:?}: {why}"))?);
+        }
+        if steps.is_empty() {
+            return Err("a routine needs a step".to_owned());
         }
         Ok(Routine { text, steps })
     }
@@ -76,6 +84,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::schedule::Workload;
     use crate::seed::stream;
 
     #[test]
@@ -95,7 +104,16 @@ mod tests {
     #[test]
     fn an_unknown_word_is_named() {
         let error = |text: &str| Routine::try_from(text.to_owned()).unwrap_err();
-        assert_eq!(error("set gett"), r#"routine "set gett": "gett" is not a kind of request"#);
-        assert_eq!(error("set+fast"), r#"routine "set+fast": "fast" is not an option"#);
+        assert!(error("set gett").contains(r#""gett" is not a kind of request. These are: set, delete, "#));
+        assert!(error("set+fast").contains("`fast`, expected one of `session`"));
+        assert_eq!(error(" "), "a routine needs a step");
+    }
+
+    #[test]
+    fn a_hook_in_a_routine_brings_the_checks_of_reviews() {
+        let mut workload = Workload::draw(1);
+        assert!(!workload.has_reviews());
+        workload.routines.push(Routine::try_from("set|setHook".to_owned()).unwrap());
+        assert!(workload.has_reviews());
     }
 }

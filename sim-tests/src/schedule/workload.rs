@@ -306,7 +306,8 @@ impl Workload {
 
     /// Whether it has change requests, policies or hooks.
     pub fn has_reviews(&self) -> bool {
-        REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind))
+        let is_in_routine = |kind| self.routines.iter().any(|routine| routine.has_kind(kind));
+        REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind) || is_in_routine(kind))
     }
 
     pub fn has_rollouts(&self) -> bool {

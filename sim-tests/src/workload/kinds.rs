@@ -130,10 +130,14 @@ pub const KINDS: &[Kind] = &[
     ("keys", 1, |_| Plain::get("/api/v1/keys")),
 ];
 
-pub fn kind_named(name: &str) -> Option<&'static Kind> {
+pub fn all_kinds() -> impl Iterator<Item = &'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
     let more = [super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS, ROUTINE_KINDS];
-    all.into_iter().chain(more).flatten().chain(LOOK_KINDS).find(|kind| kind.0 == name)
+    all.into_iter().chain(more).flatten().chain(LOOK_KINDS)
+}
+
+pub fn kind_named(name: &str) -> Option<&'static Kind> {
+    all_kinds().find(|kind| kind.0 == name)
 }
 
 impl Draw<'_> {

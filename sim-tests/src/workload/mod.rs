@@ -25,7 +25,7 @@ pub use draw::{Draw, Drawn, key_name};
 pub use environments::{PARENT_KINDS, SECRET_KINDS};
 pub use erasure::ERASURE_KINDS;
 pub use hooks::HOOK_KINDS;
-pub use kinds::{AGAIN, KINDS, Kind, WATCH, kind_named};
+pub use kinds::{AGAIN, KINDS, Kind, WATCH, all_kinds, kind_named};
 pub use memory::{Memory, Session};
 pub use plans::{ASK_PLAN, PLAN, PLAN_KINDS};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};

@@ -5,7 +5,8 @@ use rand::rngs::StdRng;
 
 use crate::schedule::generate::pick;
 use crate::schedule::{
-    Application, At, FollowerWrites, GroupChange, GroupStep, History, Point, Scene, Schedule, Share, What, When, Who,
+    Application, At, FollowerWrites, GroupChange, GroupStep, History, Point, Rare, Scene, Schedule, Share, What, When,
+    Who,
 };
 
 /// Enough for all operations of a run without faults.
@@ -79,7 +80,7 @@ pub(super) fn failing_receivers(schedule: &mut Schedule, rng: &mut StdRng) {
     new_leaders(schedule, rng);
 }
 
-/// The leader fails during a forwarded write, and the others cannot elect another one for seconds.
+/// The leader fails during a forwarded write, and the others elect none, or one that fails too.
 pub(super) fn lost_majority(schedule: &mut Schedule, rng: &mut StdRng) {
     remove_random_faults(schedule);
     schedule.disturbed_ms = SLOW_TOPIC_MS + 1_500;
@@ -90,7 +91,12 @@ pub(super) fn lost_majority(schedule: &mut Schedule, rng: &mut StdRng) {
     workload.patience_ms = 2_500;
     workload.shares.insert(Share::IdempotencyKey, 90);
     let point = *pick(rng, &[Point::ForwardReceived, Point::BeforeForwardAnswer, Point::BeforeForwardAnswer]);
-    let when = When::At(At::first(point, rng.random_range(300..1_000)));
+    let from_ms = rng.random_range(300..1_000);
+    if rng.random_bool(0.5) {
+        let when = When::At(At::first(Point::EntrySent, from_ms));
+        return schedule.add_fault(when, SLOW_TOPIC_MS, Who::There, What::Rare(Rare::LostLeaders));
+    }
+    let when = When::At(At::first(point, from_ms));
     let outage = if rng.random_bool(0.5) { What::Crash } else { any_outage(rng) };
     schedule.add_fault(when.clone(), SLOW_TOPIC_MS, Who::There, outage);
     schedule.add_fault(when, SLOW_TOPIC_MS, Who::There, What::Bridge { holds: false });
