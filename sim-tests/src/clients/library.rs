@@ -218,7 +218,7 @@ impl Library {
         {
             self.team.cluster.history().not_executed(id);
         }
-        let is_shown = |shown: &Value, body: &Value| shown == body.get("items").unwrap_or(body);
+        let is_shown = |shown: &Value, body: &Value| *shown == as_released(body);
         match (&result, &told) {
             (Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Invalid(_)), _) => return None,
             (Err(Error::Refused(_)), Some(told)) if told.status.is_client_error() => {}
@@ -275,4 +275,13 @@ impl Library {
         }
         !is_gone
     }
+}
+
+/// A body, or its items, as the released types have it. An erased revision looks like a secret to them.
+fn as_released(body: &Value) -> Value {
+    let mut shown = body.get("items").unwrap_or(body).clone();
+    for item in shown.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+        item.remove("erased");
+    }
+    shown
 }

@@ -9,9 +9,14 @@ use rand::seq::IndexedRandom;
 use crate::schedule::{NAMESPACES, Operation, RoutineStep, Share, Workload};
 use crate::workload::{AGAIN, key_name, parent_of};
 
+/// The clients of a topic use this many keys at a time.
+const KEYS_PER_ROUND: u64 = 5;
+
 /// The routine that a client follows.
 #[derive(Default)]
 pub(super) struct Progress {
+    /// The number of routines that it has begun.
+    rounds: u64,
     key: String,
     remaining: VecDeque<RoutineStep>,
     /// The IDs of its steps that had an idempotency key.
@@ -25,9 +30,12 @@ impl Progress {
             && let Some(routine) = workload.routines.choose(rng)
             && rng.random_ratio(2, 3)
         {
-            // Most routines have their entry to themselves.
-            let key = if rng.random_ratio(1, 4) { drawn.key.clone() } else { key_name(drawn.client % workload.keys) };
-            *self = Progress { key, remaining: routine.draw(rng).into(), repeatable: Vec::new() };
+            // Most routines have their entry to themselves. With many keys, the next ones leave it to its timers.
+            let block = self.rounds % (workload.keys / KEYS_PER_ROUND).max(1);
+            let own = key_name((block * KEYS_PER_ROUND + drawn.client) % workload.keys);
+            let key = if rng.random_ratio(1, 4) { drawn.key.clone() } else { own };
+            *self =
+                Progress { rounds: self.rounds + 1, key, remaining: routine.draw(rng).into(), repeatable: Vec::new() };
         }
         let Some(RoutineStep { kind, is_in_parent, options }) = self.remaining.pop_front() else { return drawn };
         if options.contains(&Share::IdempotencyKey) {

@@ -240,6 +240,10 @@ fn add_effect(fleet: &mut Fleet, rng: &mut StdRng) {
     match harm {
         Rejects | Crashes => {
             effect.victims = *pick(rng, &[Victims::All, Victims::Some, Victims::One, Victims::AllButFirst]);
+            if harm == Crashes && effect.victims == Victims::One {
+                // The rollout often goes on without that canary.
+                fleet.tolerate_percent = 25;
+            }
         }
         Fails(_) => {
             (fleet.requests, effect.after) = (fleet.requests.max(10), if fleet.workers > 0 { 0 } else { after })

@@ -202,6 +202,10 @@ pub enum Share {
     NoRollout,
     /// Other clients write its entry, or that of the parent, at the same time.
     Crowd,
+    /// A draft is to be published in a moment.
+    Scheduled,
+    /// A draft also writes to the parent. A new API key has a lower role on the parent than on its own namespace.
+    Spanning,
 }
 
 impl Share {

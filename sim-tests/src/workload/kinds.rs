@@ -200,6 +200,9 @@ impl Draw<'_> {
     }
 
     fn grants(&mut self) -> Value {
+        if self.has_option(Share::Spanning) {
+            return self.spanning_grants();
+        }
         let mut prefixes = vec![self.a_parent(), self.other_name().0];
         prefixes.truncate(self.pick(&[1, 1, 2]));
         prefixes.dedup();

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::draw::{Draw, Drawn, escaped};
 use super::kinds::Kind;
 use super::memory::KnownChange;
+use super::routines::parent_of;
 use crate::confidential::ADMIN_KEY;
 use crate::model::Name;
 use crate::plain::Plain;
@@ -194,7 +195,11 @@ impl Draw<'_> {
     }
 
     fn draft(&mut self, first: Name) -> Value {
-        let mut names = vec![first];
+        let mut names = vec![first.clone()];
+        if self.has_option(Share::Spanning) {
+            let (namespace, key) = first;
+            names.push((parent_of(&namespace).to_owned(), key));
+        }
         for _ in 0..self.pick(if self.is_in_routine() { &[0, 0, 0, 1] } else { &[0, 0, 1, 2] }) {
             let namespace = if self.one_in(2) { self.other_name().0 } else { names[0].0.clone() };
             let other = (namespace, self.reviewed_name().1);
@@ -221,7 +226,9 @@ impl Draw<'_> {
         let mut draft = json!({
             "reason": self.id, "ops": ops, "compare": compare, "publishAt": publish_at, "confirmWithin": confirm_within,
         });
-        if self.is_in_routine() && self.one_in(2) {
+        if self.has_option(Share::Scheduled) {
+            draft["publishAt"] = self.in_ms(&[500, 1_000]).into();
+        } else if self.is_in_routine() && self.one_in(2) {
             // The next steps are to find it published.
             draft["publishAt"] = Value::Null;
         }

@@ -49,6 +49,12 @@ impl Draw<'_> {
         format!("key{}", self.name.1.replace(|letter: char| !letter.is_ascii_digit(), ""))
     }
 
+    /// A role on the namespace, and a lower one on its parent.
+    pub(super) fn spanning_grants(&mut self) -> Value {
+        let lower = json!({ "role": self.pick(&["reader", "writer", "writer"]), "prefix": parent_of(&self.name.0) });
+        json!([lower, { "role": self.pick(&["publisher", "admin"]), "prefix": self.name.0 }])
+    }
+
     /// A string of that key, if the step asks for one.
     pub(super) fn own_secret(&mut self) -> Option<String> {
         let rotations = if self.has_option(Share::OldKey) {

@@ -13,6 +13,8 @@ use crate::schedule::{
 const FAST_TOPIC_MS: u64 = 1_500;
 /// Enough for timers, stages, the retries of hooks, and a wait for a leader.
 const SLOW_TOPIC_MS: u64 = 4_000;
+/// With so many keys, the entry of a timer stays as it is until that fires.
+const KEYS_WITH_TIMERS: u64 = 50;
 
 /// Gives each client room for an entry of its own, and spends the time of the scenes on more steps.
 pub(super) fn suit_routines(schedule: &mut Schedule, rng: &mut StdRng) {
@@ -66,13 +68,50 @@ pub(super) fn more_instances(schedule: &mut Schedule, _: &mut StdRng) {
 }
 
 /// Another node has to continue what the leader has begun.
-pub(super) fn new_leaders(schedule: &mut Schedule, rng: &mut StdRng) {
+fn new_leaders(schedule: &mut Schedule, rng: &mut StdRng) {
     remove_random_faults(schedule);
     schedule.disturbed_ms = SLOW_TOPIC_MS;
     for period_ms in [1_000..2_000, 2_500..3_500] {
         let what = any_outage(rng);
         schedule.add_fault(When::AtMs(rng.random_range(period_ms)), 700, Who::Leader, what);
     }
+}
+
+pub(super) fn timers_under_new_leaders(schedule: &mut Schedule, rng: &mut StdRng) {
+    schedule.workload.keys = KEYS_WITH_TIMERS;
+    new_leaders(schedule, rng);
+}
+
+pub(super) fn timers_with_instance(schedule: &mut Schedule, rng: &mut StdRng) {
+    schedule.workload.keys = KEYS_WITH_TIMERS;
+    schedule.disturbed_ms = schedule.disturbed_ms.max(SLOW_TOPIC_MS / 2);
+    one_instance(schedule, rng);
+}
+
+/// One node hears its leader, and applies each entry seconds later.
+pub(super) fn lagging_node(schedule: &mut Schedule, rng: &mut StdRng) {
+    remove_random_faults(schedule);
+    schedule.disturbed_ms = 3 * SLOW_TOPIC_MS;
+    schedule.disk.sync_us = (8_000, 12_000);
+    schedule.workload.patience_ms = 300;
+    let slow = Who::Nodes(vec![rng.random_range(1..=schedule.nodes)]);
+    let what = What::SlowSyncs { factor: *pick(rng, &[150, 250, 400]) };
+    schedule.add_fault(When::AtMs(200), schedule.disturbed_ms, slow, what);
+}
+
+/// As many clocks are wrong as can be without a majority, mostly half of them. Then the leader fails.
+pub(super) fn wrong_clocks(schedule: &mut Schedule, rng: &mut StdRng) {
+    remove_random_faults(schedule);
+    schedule.disturbed_ms = SLOW_TOPIC_MS;
+    let has_plans_for_nodes = schedule.spares > 0 || schedule.knobs.upgrade_after_ms.is_some();
+    if !has_plans_for_nodes && rng.random_ratio(3, 4) {
+        schedule.nodes = schedule.nodes.max(4);
+    }
+    let first = rng.random_range(1..=2);
+    let wrong = Who::Nodes((first..first + schedule.nodes / 2).collect());
+    let step = What::ClockStep { ms: *pick(rng, &[-45_000, 45_000, 45_000, 3_600_000]) };
+    schedule.add_fault(When::AtMs(200), SLOW_TOPIC_MS, wrong, step);
+    schedule.add_fault(When::AtMs(rng.random_range(1_500..3_000)), 700, Who::Leader, any_outage(rng));
 }
 
 pub(super) fn failing_receivers(schedule: &mut Schedule, rng: &mut StdRng) {

@@ -33,6 +33,7 @@ pub(super) const TOPICS: &[Topic] = &[
         features: &[Parents, Reviews, Secrets, Consul],
         routines: &[
             "deletePolicy set+small|delete ^set+small setSchema+crowd policy",
+            "deletePolicy inherit delete ^delete setSchema+crowd",
             "disinherit ^set+small delete setSchema inherit+crowd policy",
             "deletePolicy ^delete set|set+sealed set+small setSchema repair|txn|consulSet|^set|^set+sealed|^repair",
             "deletePolicy delete ^delete propose|^propose|propose+timer setSchema publish|edit+crowd revert|change",
@@ -48,6 +49,7 @@ pub(super) const TOPICS: &[Topic] = &[
             "revokeKey createKey propose approve+ownKey revokeKey|rotateKey|edit+ownKey change publish",
             "createKey propose+ownKey comment|approve edit|edit+ownKey approve+ownKey change reject+ownKey|publish",
             "propose+timer|^propose approve requireApprovals|^requireApprovals|deletePolicy publish change|changes",
+            "revokeKey createKey+spanning ^requireApprovals propose+spanning approve+ownKey publish+ownKey|change",
             "requireApprovals ^set+override|set+override+ownKey|setParents|inherit|repair|^deletePolicy audit",
         ],
         prepare: nothing_more,
@@ -60,7 +62,43 @@ pub(super) const TOPICS: &[Topic] = &[
             "set|delete propose+timer publish setQuota|setSchema|requireKey|propose+timer watch publish|change",
             "deletePolicy deleteQuota propose+timer publish watch change changes",
         ],
-        prepare: new_leaders,
+        prepare: timers_under_new_leaders,
+    },
+    Topic {
+        name: "waiting changes",
+        features: &[Rollouts, Parents],
+        routines: &[
+            "^deletePolicy propose+scheduled publish|publish+noRollout ^requireStages|^requireApprovals|^setSchema",
+            "propose+scheduled publish+noRollout+override|publish+noRollout requireStages|deletePolicy|^requireStages",
+            "createKey+spanning propose+scheduled approve+ownKey publish+noRollout+override|publish \
+             revokeKey|revokeKey|rotateKey|edit change",
+            "propose+scheduled+spanning publish+noRollout+override ^set+override|comment|reject|abort|revert changes",
+        ],
+        prepare: timers_with_instance,
+    },
+    Topic {
+        name: "roles",
+        features: &[Reviews, Parents, Secrets, Erasure],
+        routines: &[
+            "revokeKey createKey+spanning propose+spanning|propose+spanning+ownKey approve+ownKey|reject+ownKey \
+             publish+ownKey revert+ownKey+teams|confirm+ownKey change+ownKey",
+            "createKey+spanning ^requireApprovals|requireApprovals+ownKey|^deletePolicy|deletePolicy+ownKey \
+             set+override+ownKey|^set+override+ownKey|inherit+ownKey|txn+ownKey",
+            "createKey+spanning ^set+sealed+override erase+ownKey|^erase+ownKey|setQuota+ownKey|setHook+ownKey \
+             list+effective+ownKey|hook+ownKey|changes+ownKey|search+ownKey|audit+teams+ownKey",
+        ],
+        prepare: nothing_more,
+    },
+    Topic {
+        name: "the past",
+        features: &[Parents, References, Secrets, Files, Spring, Plans],
+        routines: &[
+            "inherit ^set+reference set+reference|delete disinherit|^set|^delete \
+             get+past+effective+resolve list+past+effective+resolve|file+past+effective+resolve|spring+past",
+            "set+label|^set set+sealed|delete|^delete|setParents diff+past+effective|compare+past+effective|askPlan",
+            "set delete set history get+past|list+past+label rollBack",
+        ],
+        prepare: nothing_more,
     },
     Topic {
         name: "repairs",
@@ -154,6 +192,18 @@ pub(super) const TOPICS: &[Topic] = &[
         features: &[Applications],
         routines: &["set+idempotencyKey|txn+idempotencyKey get again get+linearizable", "get list get watch"],
         prepare: lost_majority,
+    },
+    Topic {
+        name: "lag",
+        features: &[],
+        routines: &["set get get list|watch|get+session|get+linearizable get"],
+        prepare: lagging_node,
+    },
+    Topic {
+        name: "clocks",
+        features: &[Reviews],
+        routines: &["propose+timer publish set get+past", "createKey rotateKey get+oldKey set+idempotencyKey again"],
+        prepare: wrong_clocks,
     },
     Topic {
         name: "replication",
