@@ -93,7 +93,8 @@ impl Disclosures {
     pub async fn disclosure_of(&self, audience: &Audience, secret: &Entry) -> Result<Disclosure, ReadError> {
         let disclosure = self.disclosure(audience.clone()).await?;
         let is_wanted = audience.reveal && audience.rights.allow(Role::Secrets, &secret.namespace);
-        if is_wanted && !disclosure.keys.know(&secret.content) {
+        // An erased value looks like a secret, and has no key.
+        if is_wanted && !secret.content.is_erased() && !disclosure.keys.know(&secret.content) {
             self.groups.main().catch_up().await.map_err(|_| ReadError::NoLeader)?;
             return self.disclosure(audience.clone()).await;
         }

@@ -126,7 +126,12 @@ pub(crate) async fn on_replica(
     redirect: bool,
 ) -> Result<Response, Problem> {
     let freshness = freshness(endpoint, &call.headers, &call.query, &call.wanted, state.api().identity().group)?;
+    let deadline = call.wanted.timeout.map(|timeout| state.host().clock.now().after(timeout));
     consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
+    if !is_routed(endpoint) {
+        // Its handler may ask the leader again, within the same timeout.
+        call.wanted.timeout = deadline.map(|deadline| deadline.since(state.host().clock.now()));
+    }
     let age = if freshness.linearizable { Age::default() } else { state.api().age() };
     call.is_routed = is_routed(endpoint);
     stale::mark((endpoint.handler)(state, call).await, age)
