@@ -358,8 +358,10 @@ impl<'a> Replay<'a> {
             Op::Write(Write::CreateKey { .. } | Write::SetHook(..)) => namespaces.clear(),
             // A change request that the model does not have yet is from a later group.
             Op::Write(Write::Step(id, step)) => {
-                // An edit with stages goes to the group of its change request, which checks the state first.
-                namespaces.retain(|_| !matches!(step, Step::Edit(draft) if draft.rollout.is_some()));
+                // An edit of the rollout goes to the group of its change request, which checks the state first.
+                if matches!(step, Step::Edit(draft) if draft.rollout.is_some() || draft.min_outcomes.is_some()) {
+                    namespaces.clear();
+                }
                 namespaces.push(self.home(id).ok_or_else(|| different().filter(|_| matches!(step, Step::Edit(_))))?)
             }
             _ => {}
