@@ -136,7 +136,7 @@ impl Circumstances {
             }
             307 if failure.is_write => Finding::Cause("redirects of writes to a leader"),
             507 if obstacles.lacks_space(&demand.groups()) => Finding::Cause("failures for lack of disk space"),
-            507 => Finding::Groundless("the disk of the leader had space"),
+            507 => Finding::Groundless("the leader and a majority had disk space"),
             504 if !failure.is_write => Finding::Groundless("the request was a read, which has no outcome"),
             _ => self.find_lack(obstacles, demand),
         }

@@ -91,12 +91,21 @@ impl Obstacles<'_> {
         None
     }
 
-    /// Whether a fault has limited the space of the node, or of a leader of these groups.
+    /// Whether a fault has limited the space of the node, of a leader of these groups, or of a voter that one needs.
     pub fn lacks_space(&self, groups: &BTreeSet<GroupId>) -> bool {
         let leads = |node| self.current().iter().any(|it| groups.iter().any(|group| it.is_followed(node, *group)));
         let states = self.recent().iter().flat_map(|it| &it.nodes);
         let full = BTreeSet::from_iter(states.filter(|it| it.lacks_space).map(|it| it.node));
-        full.into_iter().any(|node| leads(node) || (node == self.failure.node && !self.failure.is_write))
+        full.iter().any(|&node| leads(node) || (node == self.failure.node && !self.failure.is_write))
+            || groups.iter().any(|group| self.needs_one_of(&full, *group))
+    }
+
+    /// Whether a group may lack a majority without these nodes.
+    fn needs_one_of(&self, nodes: &BTreeSet<u64>, group: GroupId) -> bool {
+        let Some((leader, members)) = self.steady_leader(group) else { return !nodes.is_empty() };
+        let others = members.voters.difference(nodes);
+        let healthy = others.filter(|node| self.works(**node, group) && self.is_linked(**node, leader));
+        !members.voters.is_disjoint(nodes) && healthy.count() * 2 <= members.voters.len()
     }
 
     /// Whether the node did not lead a group, and could take `target` for its leader.

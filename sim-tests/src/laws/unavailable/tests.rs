@@ -121,4 +121,6 @@ fn a_lack_of_room_or_space_must_be_real() {
         has_cause(&run, &write(507, "storage-full"), &leader())
     };
     assert_eq!([full(0, 30), full(0, 5), full(1, 30)], [Some(true), Some(false), Some(false)]);
+    let full_followers = cluster(|_, it| it.nodes[1..].iter_mut().for_each(|node| node.lacks_space = true));
+    assert_eq!(has_cause(&full_followers, &write(507, "storage-full"), &leader()), Some(true));
 }
