@@ -134,7 +134,9 @@ impl Laws {
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));
             note(hooks::NAME, None, tests.judge_rest(&exchanges));
-            note(rollouts::CAUSES, None, Reports { model, polls: &polls, machines, could_ask }.judge_picks());
+            let reports = Reports { model, polls: &polls, machines, could_ask };
+            note(rollouts::CAUSES, None, reports.judge_picks());
+            note(rollouts::CAUSES, None, reports.judge_fates(&|during| circumstances.reachable(during)));
             note(rollouts::CAUSES, None, model.judge_endings(&polls, machines));
             note(fleets::SHARE, None, model.judge_shares(&polls));
             note(rollouts::EVIDENCE, None, model.judge_evidence(&polls, || trace.count("stages passed on evidence")));

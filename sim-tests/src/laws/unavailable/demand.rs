@@ -73,7 +73,7 @@ impl Demand {
     }
 }
 
-fn all_groups(failure: &Failure, samples: &Samples) -> BTreeSet<GroupId> {
+pub(super) fn all_groups(failure: &Failure, samples: &Samples) -> BTreeSet<GroupId> {
     samples.at(failure.ended + SAMPLED_WITHIN).groups.iter().copied().chain([GroupId::MAIN]).collect()
 }
 

@@ -10,7 +10,8 @@ mod samples;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use confman::base::GroupId;
@@ -105,6 +106,21 @@ impl Circumstances {
         if !self.samples.is_empty() {
             self.failures.insert(id.to_owned(), failure);
         }
+    }
+
+    /// The members that the leaders of all groups could ask during all of a time. It is empty near an election or a
+    /// fault of any member.
+    pub fn reachable(&self, during: Range<Duration>) -> BTreeSet<u64> {
+        if self.samples.is_empty() {
+            return BTreeSet::new();
+        }
+        let reaches_all = |&node: &u64| {
+            let failure = Failure { node, began: during.start, ended: during.end, ..Failure::default() };
+            let obstacles = Obstacles { run: self, failure: &failure, aftermath: AFTERMATH_MAX };
+            obstacles.of_groups(&demand::all_groups(&failure, &self.samples), true).is_none()
+        };
+        let members = self.samples.at(during.end).leader(GroupId::MAIN).and_then(|it| it.members.as_ref());
+        members.filter(|it| it.all.iter().all(reaches_all)).map(|it| it.all.clone()).unwrap_or_default()
     }
 
     fn conclude(&self, failure: &Failure, demand: &Demand, trace: &Trace, excuses: &Excuses) -> Result<(), String> {

@@ -124,3 +124,9 @@ fn a_lack_of_room_or_space_must_be_real() {
     let full_followers = cluster(|_, it| it.nodes[1..].iter_mut().for_each(|node| node.lacks_space = true));
     assert_eq!(has_cause(&full_followers, &write(507, "storage-full"), &leader()), Some(true));
 }
+
+#[test]
+fn members_are_reachable_only_without_faults_and_elections() {
+    let runs = [healthy(), cut_until(19_000), elected_at(20)];
+    assert_eq!(runs.map(|run| run.reachable(ms(20_000)..ms(21_000)).len()), [3, 0, 0]);
+}

@@ -133,7 +133,7 @@ impl<'a> Polls<'a> {
         Ok(())
     }
 
-    /// Most fates need a report with a certain member. The others can follow from silence.
+    /// Most fates need a report with a certain member. `reports/fates.rs` checks the others.
     fn check_fate(&self, canary: &Value, attempt: &Value, at: Duration) -> Result<(), String> {
         let fate = fate(attempt, canary);
         let member = match fate {

@@ -13,7 +13,7 @@ use crate::model::Model;
 use crate::model::state::text;
 
 /// The log time can be ahead of all clocks, because each change is later than the one before.
-const LOG_TIME_AHEAD: Duration = Duration::from_millis(50);
+pub(super) const LOG_TIME_AHEAD: Duration = Duration::from_millis(50);
 
 impl Model {
     /// Checks each abort and each pass that a leader has decided.

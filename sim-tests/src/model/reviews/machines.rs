@@ -19,6 +19,8 @@ pub struct Machines {
     pub boots: BTreeMap<u64, Vec<Duration>>,
     /// By how much a time that a node has measured can be wrong.
     pub drift: Duration,
+    /// By how much a wall clock can be wrong.
+    pub clock_error: Duration,
     /// No clock has been ahead of one that showed this at the start of the run.
     pub latest_start: WallTime,
 }

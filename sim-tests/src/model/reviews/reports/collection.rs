@@ -14,6 +14,8 @@ use crate::model::{Credential, Does, Exchange};
 
 /// An instance is silent after this time.
 pub(super) const FRESH_FOR: Duration = Duration::from_secs(30);
+/// A process has missed a report after this time.
+pub(super) const OVERDUE_AFTER: Duration = Duration::from_secs(8);
 const KEPT_FOR: Duration = Duration::from_secs(600);
 /// A node removes old reports from time to time, and may be paused.
 const REMOVED_WITHIN: Duration = Duration::from_secs(60);

@@ -183,6 +183,9 @@ impl Page<'_> {
                 return Err(format!("{canary} must not be healthy"));
             }
         }
+        if item["healthy"] == false && self.reports.must_be_healthy(&canary, change, &processes, &self.collection) {
+            return Err(format!("{canary} must be healthy"));
+        }
         let may_have_left =
             fate == Some("left") || (fate.is_none() && polls.iter().any(|it| it.report["leaving"] == true));
         self.check_item(item, &processes, Some(Canary { rollout, fate, may_have_left }))

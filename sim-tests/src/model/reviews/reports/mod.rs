@@ -10,9 +10,13 @@
 //! | `item.rs` | the members of one listed instance |
 //! | `lists.rs` | the pages of instances and of canaries |
 //! | `candidates.rs` | which instances can be canaries |
+//! | `fates.rs` | when a canary can have vanished, left, or failed its requests |
+//! | `health.rs` | when a canary must be healthy |
 
 mod candidates;
 mod collection;
+mod fates;
+mod health;
 mod item;
 mod lists;
 mod status;
