@@ -20,6 +20,8 @@ pub(super) struct Demand {
     pub leaders: BTreeSet<GroupId>,
     /// Whether it needs all members of these groups.
     pub asks_all: bool,
+    /// Whether the model knows it as a read. Polls and plans are reads with the method `POST`.
+    pub is_read: bool,
     /// Whether its node gives up if other requests overtake it.
     pub can_be_overtaken: bool,
     /// The number of requests that can have waited for leaders at its arrival or at its end.
@@ -44,6 +46,7 @@ impl Demand {
     ) -> Demand {
         let request = &exchange.request;
         let mut demand = Demand {
+            is_read: !request.op.is_write(),
             can_be_overtaken: request.consul.is_some() || can_be_overtaken(&request.op),
             rivals: if failure.status == 503 { rivals(all, failure.began).max(rivals(all, failure.ended)) } else { 0 },
             ..Demand::default()

@@ -2,11 +2,12 @@
 //!
 //! Source: "Consistency", "Writes on a follower" and "Errors" in the guide on the REST API, and the guides on failures
 //! and on groups. The law is checked at the end of a run, when the model can say what each request has needed. A node's
-//! own claim that it has no leader is no cause.
+//! own claim that it has no leader does not count as a cause.
 
 mod demand;
 mod obstacles;
 mod samples;
+mod slugs;
 #[cfg(test)]
 mod tests;
 
@@ -48,6 +49,10 @@ pub struct Failure {
     /// Whether it has a token, and says that this cannot be verified, or has no body that could say so. The law of
     /// tokens checks that the node lacks the key.
     pub may_blame_token: bool,
+    /// Whether it says that the node is stopping.
+    pub blames_stop: bool,
+    /// Whether it says that the cluster has just been formed.
+    pub blames_new_cluster: bool,
     /// The shortest timeout that applies to the request.
     pub timeout: Duration,
     /// The number of waiting requests that can fill a node or a link.
@@ -153,7 +158,9 @@ impl Circumstances {
             307 if failure.is_write => Finding::Cause("redirects of writes to a leader"),
             507 if obstacles.lacks_space(&demand.groups()) => Finding::Cause("failures for lack of disk space"),
             507 => Finding::Groundless("the leader and a majority had disk space"),
-            504 if !failure.is_write => Finding::Groundless("the request was a read, which has no outcome"),
+            504 if !failure.is_write || demand.is_read => {
+                Finding::Groundless("the request was a read, which has no outcome")
+            }
             _ => self.find_lack(obstacles, demand),
         }
     }
@@ -163,6 +170,9 @@ impl Circumstances {
         let failure = obstacles.failure;
         if failure.may_be("overloaded") && failure.may_blame_token {
             return Finding::Cause("failures for lack of the key of a token");
+        }
+        if let Some(why) = slugs::find_mismatch(obstacles, demand) {
+            return Finding::Groundless(why);
         }
         if let Some(cause) = obstacles.of_node() {
             return Finding::Cause(cause);

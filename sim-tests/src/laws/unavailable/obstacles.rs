@@ -48,7 +48,7 @@ impl Obstacles<'_> {
     pub fn of_node(&self) -> Option<&'static str> {
         let node = self.failure.node;
         if self.failure.is_stopping || !self.has_replica(GroupId::MAIN) {
-            return Some("failures of a node that starts, stops or is no member");
+            return Some("failures of a node that starts, stops or is not a member");
         }
         let mut states = self.recent().iter().filter_map(|it| it.node(node));
         states.any(|it| it.has_fault).then_some("failures of a node with a fault")
@@ -57,6 +57,11 @@ impl Obstacles<'_> {
     /// Whether the node had a replica in service during the whole request.
     pub fn has_replica(&self, group: GroupId) -> bool {
         self.current().iter().all(|it| it.is_in_service(self.failure.node, group))
+    }
+
+    /// Whether the node had an entry during the whole request.
+    pub fn has_applied(&self, group: GroupId, index: u64) -> bool {
+        self.current().iter().all(|it| it.applied(self.failure.node, group) >= index)
     }
 
     /// An obstacle between the node and the majorities of these groups, or all their members.

@@ -130,3 +130,30 @@ fn members_are_reachable_only_without_faults_and_elections() {
     let runs = [healthy(), cut_until(19_000), elected_at(20)];
     assert_eq!(runs.map(|run| run.reachable(ms(20_000)..ms(21_000)).len()), [3, 0, 0]);
 }
+
+#[test]
+fn an_election_does_not_explain_every_slug() {
+    let demand = Demand { entries: [(GroupId::MAIN, 0)].into(), ..leader() };
+    let judged = |failure: Failure| has_cause(&elected_at(20), &failure, &demand);
+    assert_eq!(judged(write(503, "not-a-member")), Some(false));
+    assert_eq!(judged(write(503, "version-not-reached")), Some(false));
+    assert_eq!(judged(Failure { ended: ms(20_300), ..write(503, "version-not-reached") }), Some(true));
+    for is_stopping in [false, true] {
+        assert_eq!(judged(Failure { is_stopping, blames_stop: true, ..write(503, "overloaded") }), Some(is_stopping));
+    }
+    let poll = Demand { is_read: true, ..leader() };
+    assert_eq!(has_cause(&elected_at(20), &write(504, "outcome-unknown"), &poll), Some(false));
+}
+
+#[test]
+fn a_node_with_a_fault_blames_only_what_a_read_needs() {
+    let run = cluster(|_, it| it.nodes[1].has_fault = true);
+    let judged = |slug: &str, index| {
+        let demand = Demand { entries: [(GroupId::MAIN, index)].into(), ..Demand::default() };
+        has_cause(&run, &Failure { is_write: false, ..write(503, slug) }, &demand)
+    };
+    assert_eq!(judged("overloaded", 4), Some(true));
+    assert_eq!(judged("no-leader", 4), Some(false));
+    assert_eq!(judged("version-not-reached", 4), Some(false));
+    assert_eq!(judged("version-not-reached", 5), Some(true));
+}
