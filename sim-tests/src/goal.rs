@@ -13,6 +13,8 @@ use serde::{Deserialize, Serialize};
 const ROLLOUT_REQUIRED: &str = "rollout-required";
 /// What a real node logs with the reason for which it stops itself. The simulated host logs nothing.
 const FATAL_LINE: &str = "fatal error: stopping the node";
+/// A text with at most this edit distance to a slug gets a warning.
+const TYPOS_MAX: usize = 2;
 /// The phase in which the cluster is formed.
 const START: &str = "start";
 
@@ -45,6 +47,10 @@ pub struct Detector {
     symptom: Option<Symptom>,
 }
 
+fn slugs() -> impl Iterator<Item = &'static str> {
+    Slug::ALL.iter().map(|slug| slug.as_str()).chain([ROLLOUT_REQUIRED])
+}
+
 impl FromStr for Goal {
     type Err = String;
 
@@ -53,7 +59,7 @@ impl FromStr for Goal {
             return Err("a goal is a slug or a part of a log line, and cannot be empty".to_owned());
         }
         let slug = text.strip_prefix(TYPE_BASE).unwrap_or(text);
-        if slug == ROLLOUT_REQUIRED || Slug::ALL.iter().any(|known| known.as_str() == slug) {
+        if slugs().any(|known| known == slug) {
             Ok(Goal::Slug(slug.to_owned()))
         } else {
             Ok(Goal::Logged(text.to_owned()))
@@ -66,6 +72,17 @@ impl Goal {
     pub fn text(&self) -> &str {
         let (Goal::Slug(text) | Goal::Logged(text)) = self;
         text
+    }
+
+    /// A warning if the text may be a mistyped slug: words with hyphens, or a text that is close to a slug.
+    pub fn warning(&self) -> Option<String> {
+        let Goal::Logged(text) = self else { return None };
+        let name = text.strip_prefix(TYPE_BASE).unwrap_or(text).to_lowercase();
+        let (typos, nearest) = slugs().map(|slug| (strsim::osa_distance(&name, slug), slug)).min()?;
+        let has_form = name.contains('-') && name.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+        (has_form || typos <= TYPOS_MAX).then(|| {
+            format!("{text:?} is not a known slug, so it is searched as log text. The nearest slug is {nearest}")
+        })
     }
 
     /// The line of a report that says that it was not reached.
@@ -131,6 +148,19 @@ mod tests {
 
     fn detector(goal: &str) -> Detector {
         Detector::new(goal.parse().unwrap())
+    }
+
+    #[test]
+    fn a_mistyped_slug_gets_a_warning_with_the_nearest_one() {
+        let warning = |text: &str| text.parse::<Goal>().unwrap().warning();
+        for (text, slug) in
+            [("version-unkown", "version-unknown"), ("overlaoded", "overloaded"), ("NO_LEADER", "no-leader")]
+        {
+            assert!(warning(text).unwrap().ends_with(slug), "{text}");
+        }
+        for text in ["no-leader", "leader", "fatal error", "a read-only disk"] {
+            assert_eq!(warning(text), None);
+        }
     }
 
     #[test]

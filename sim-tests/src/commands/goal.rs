@@ -11,6 +11,13 @@ pub struct Sought {
 }
 
 impl Sought {
+    /// Prints a warning if the goal may be a mistyped slug.
+    pub fn warn_of_typo(&self) {
+        if let Some(warning) = self.goal.as_ref().and_then(Goal::warning) {
+            eprintln!("warning: {warning}");
+        }
+    }
+
     /// Adds the goal to a command line of make.
     pub fn add_to(&self, command: String) -> String {
         match &self.goal {

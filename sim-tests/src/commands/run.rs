@@ -75,6 +75,9 @@ fn events(text: &str) -> Result<Range<u64>, String> {
 
 impl Arguments {
     pub fn run(self) -> ExitCode {
+        if !self.json {
+            self.sought.warn_of_typo();
+        }
         let schedule = match self.origin.read() {
             Ok(schedule) => schedule,
             Err(why) => return failed(&why),

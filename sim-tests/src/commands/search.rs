@@ -76,6 +76,7 @@ fn sizes(pool: &Pool) -> String {
 
 impl Arguments {
     pub fn run(self) -> ExitCode {
+        self.sought.warn_of_typo();
         self.search().map_or_else(|why| failed(&why), ExitCode::from)
     }
 

@@ -50,6 +50,7 @@ pub struct Arguments {
 
 impl Arguments {
     pub fn run(self) -> ExitCode {
+        self.sought.warn_of_typo();
         match self.shrink() {
             Ok(code) => code,
             Err(why) => failed(&why),

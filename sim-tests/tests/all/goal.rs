@@ -46,6 +46,14 @@ fn a_search_varies_a_schedule_until_a_client_gets_the_slug() {
 }
 
 #[test]
+fn a_search_warns_of_a_mistyped_slug_before_it_reads_its_schedule() {
+    let folder = TempDir::new().unwrap();
+    let missing = text(&folder.path().join("missing.json"));
+    let search = ["search", "--schedule", &missing, "--runs", "0", "--goal", "no-laeder"];
+    expect(&search, 2, &["searched as log text. The nearest slug is no-leader"]);
+}
+
+#[test]
 fn a_schedule_is_shrunk_to_the_fault_that_reaches_the_goal() {
     let folder = TempDir::new().unwrap();
     let fault = |id, what| Fault { id, when: When::AtMs(50 * id), for_ms: Some(20), who: Who::All, what };
