@@ -83,6 +83,10 @@ impl Likeness {
         for (node, report) in archive.reports() {
             likeness.lacks.extend(incidents(report).into_iter().map(|what| format!("a fault: {node} {what}")));
         }
+        // A node that is still down has no report with its events.
+        for member in archive.status.iter().flat_map(|status| &status.nodes).filter(|member| !member.reachable) {
+            likeness.lacks.push(format!("a fault: node-{} was down or cut off when the archive was made", member.node));
+        }
         likeness.schedule.fit()?;
         Ok(likeness)
     }

@@ -103,9 +103,9 @@ fn pack(folder: &TempDir, files: &[(&str, Value)]) -> String {
     path
 }
 
-/// The voters 2, 5 and 7, and the learner 9. Only the first two have a report.
+/// The voters 2, 5 and 7, and the learner 9. Only the first two have a report, and node 7 is down.
 fn irregular_cluster() -> Vec<(&'static str, Value)> {
-    let member = |node: u64| json!({ "node": node, "address": "", "url": "", "storage": "", "voter": node != 9, "reachable": true, "groups": [] });
+    let member = |node: u64| json!({ "node": node, "address": "", "url": "", "storage": "", "voter": node != 9, "reachable": node != 7, "groups": [] });
     let group = |group: u32, prefixes: &[&str], slots: &str, voters: [u64; 3]| json!({ "group": group, "state": "active", "prefixes": prefixes, "slots": slots, "voters": voters, "learners": [], "down": [] });
     let groups = [group(0, &[], "", [2, 5, 7]), group(1, &[], "0-40", [2, 5, 7]), group(2, &["shop"], "", [9, 2, 5])];
     let event =
@@ -175,6 +175,7 @@ not carried over:
   format level 4: the cluster has the newest
   the report of node-7: refused
   a fault: node-5 was killed or lost its power before 4
+  a fault: node-7 was down or cut off when the archive was made
 ";
     assert_eq!(report, expected);
 }
