@@ -95,7 +95,7 @@ impl Course {
         }
         let events = self.served(Scan { cluster, node: cluster.leader().unwrap_or(1) }.audit().await)?;
         let mut ending = ending_of(cluster, &events);
-        // The steady round trip is no fault.
+        // The steady round trip does not count as a fault.
         ending.disturbed.forget(latency);
         self.laws.judge_history(&self.trace, &self.history, ending);
         self.stop_if_violated()
