@@ -37,11 +37,11 @@ impl Progress {
             *self =
                 Progress { rounds: self.rounds + 1, key, remaining: routine.draw(rng).into(), repeatable: Vec::new() };
         }
-        let Some(RoutineStep { kind, is_in_parent, options }) = self.remaining.pop_front() else { return drawn };
+        let Some(RoutineStep { kind, ancestor, options }) = self.remaining.pop_front() else { return drawn };
         if options.contains(&Share::IdempotencyKey) {
             self.repeatable.push(drawn.id.clone());
         }
-        let namespace = if is_in_parent { parent_of(NAMESPACES[0]) } else { NAMESPACES[0] };
+        let namespace = (0..ancestor).fold(NAMESPACES[0], |child, _| parent_of(child));
         let key = match self.repeatable.choose(rng) {
             Some(write) if kind == AGAIN => write,
             _ => &self.key,

@@ -99,6 +99,31 @@ pub(super) fn add_those_of_features(rng: &mut StdRng, low: &mut BTreeMap<String,
     }
 }
 
+/// The limits besides [`LOW_OF_FEATURES`] that change how a single node reads.
+const OF_READS: [&str; 9] = [
+    "memoryValueBytes",
+    "watchRevisions",
+    "changesPassed",
+    "trimmedChanges",
+    "api::groups::audit_search::PAGES_SEARCHED_MAX",
+    "audit::actor::STEP_EVENTS",
+    "http::cache::BYTES_MAX",
+    "keys::scan::ROWS_FIRST",
+    "watch::recent::BYTES_MAX",
+];
+
+/// Lowers some limits of reads, and none of replication or storage.
+pub(super) fn draw_those_of_reads(rng: &mut StdRng) -> BTreeMap<String, usize> {
+    let mut low = BTreeMap::new();
+    for (name, choices) in LOW.iter().chain(LOW_OF_MODULES).filter(|(name, _)| OF_READS.contains(name)) {
+        if rng.random_bool(0.4) {
+            low.insert((*name).to_owned(), *pick(rng, choices));
+        }
+    }
+    add_those_of_features(rng, &mut low);
+    low
+}
+
 /// Half of the seeds use the normal limits. The others have some low ones.
 pub(super) fn draw(rng: &mut StdRng) -> BTreeMap<String, usize> {
     let share = *pick(rng, &[0.0, 0.0, 0.2, 0.6]);

@@ -12,7 +12,8 @@ use crate::workload::{all_kinds, kind_named};
 
 /// Its text has steps with spaces between them, like `^set delete|txn get+effective`.
 ///
-/// `|` separates the choices of a step. `^` means the same key in the parent, and `+` adds an [option](Share).
+/// `|` separates the choices of a step. `^` means the same key in the parent, and `^^` in the grandparent. `+` adds
+/// an [option](Share).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Routine {
@@ -25,7 +26,8 @@ pub struct Routine {
 #[derive(Clone, Debug, PartialEq)]
 pub struct RoutineStep {
     pub kind: String,
-    pub is_in_parent: bool,
+    /// 0 for the namespace of the routine, 1 for its parent, and so on.
+    pub ancestor: usize,
     /// The options that it always has.
     pub options: Vec<Share>,
 }
@@ -43,7 +45,8 @@ impl Routine {
 
 impl RoutineStep {
     fn parse(text: &str) -> Result<RoutineStep, String> {
-        let mut words = text.strip_prefix('^').unwrap_or(text).split('+');
+        let request = text.trim_start_matches('^');
+        let mut words = request.split('+');
         let kind = words.next().unwrap_or_default().to_owned();
         if kind_named(&kind).is_none() {
             let known = Vec::from_iter(all_kinds().map(|(name, ..)| *name)).join(", ");
@@ -53,7 +56,7 @@ impl RoutineStep {
         for name in words {
             options.push(serde_json::from_value(name.into()).map_err(|why| format!("invalid option: {why}"))?);
         }
-        Ok(RoutineStep { kind, is_in_parent: text.starts_with('^'), options })
+        Ok(RoutineStep { kind, ancestor: text.len() - request.len(), options })
     }
 }
 
@@ -89,12 +92,12 @@ mod tests {
 
     #[test]
     fn each_choice_is_drawn_at_its_place() {
-        let routine = Routine::try_from("^set+override  delete|txn".to_owned()).unwrap();
+        let routine = Routine::try_from("^^set+override  delete|txn".to_owned()).unwrap();
         let rng = &mut stream(1, "routine");
         let mut seconds = BTreeSet::new();
         for _ in 0..20 {
             let [first, second] = &routine.draw(rng)[..] else { panic!("it has two steps") };
-            assert_eq!((&*first.kind, first.is_in_parent, second.is_in_parent), ("set", true, false));
+            assert_eq!((&*first.kind, first.ancestor, second.ancestor), ("set", 2, 0));
             assert_eq!(first.options, [Share::Routine, Share::Override]);
             seconds.insert(second.kind.clone());
         }

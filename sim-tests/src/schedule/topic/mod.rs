@@ -2,14 +2,19 @@
 
 mod conditions;
 mod table;
+mod walks;
 
 use std::collections::BTreeSet;
 
+use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::generate::pick;
 use super::{Feature, Routine, Schedule};
 use crate::seed::stream;
+
+/// One of so many runs with a topic has walks.
+const WALKS_ONE_IN: u32 = 3;
 
 /// Routines that suit each other, with what they need.
 pub(super) struct Topic {
@@ -22,7 +27,8 @@ pub(super) struct Topic {
 
 impl Topic {
     pub fn of_seed(seed: u64) -> &'static Topic {
-        pick(&mut stream(seed, "schedule/topic"), table::TOPICS)
+        let has_walks = stream(seed, "schedule/topic/walks").random_ratio(1, WALKS_ONE_IN);
+        pick(&mut stream(seed, "schedule/topic"), if has_walks { walks::TOPICS } else { table::TOPICS })
     }
 
     /// These features, and those that the routines need.
@@ -55,6 +61,6 @@ mod tests {
             assert!(topic.features.iter().all(|feature| feature.is_in(&schedule)), "{}", topic.name);
             names.extend(schedule.workload.topic);
         }
-        assert_eq!(names.len(), table::TOPICS.len());
+        assert_eq!(names.len(), table::TOPICS.len() + walks::TOPICS.len());
     }
 }
