@@ -50,7 +50,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
         stage.shows(node, "/api/v1/cluster", json!({ "alarms": alarms })).await?;
         model.uses_secrets(stage, node).await?;
     }
-    Ok(())
+    model.keeps_leader_without_any_key(stage).await
 }
 
 impl Model {
@@ -115,6 +115,19 @@ impl Model {
         self.nodes.values_mut().for_each(|it| it.leaders_seen = 0);
         let is_on_any = NODES.iter().any(|node| self.has(*node, self.master_key));
         same("whether the leader has the master key", is_on_any, self.has(self.leader, self.master_key))
+    }
+
+    /// If no node has the master key, a handover gains nothing.
+    async fn keeps_leader_without_any_key(&self, stage: &mut Stage) -> Checked {
+        stage.steps.push("all nodes lose the master key".to_owned());
+        for node in NODES {
+            stage.node(node)?.reload_master_keys(master_keys(&[1 - self.master_key]));
+        }
+        for _ in 0..50 {
+            sleep(SECOND / 10).await;
+            same("the leader", Some(self.leader), stage.cluster.leader())?;
+        }
+        Ok(())
     }
 
     /// Each kind with its nodes.

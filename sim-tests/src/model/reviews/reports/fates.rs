@@ -125,11 +125,15 @@ fn count_failures<'r>(reports: impl Iterator<Item = (Duration, &'r Value)>, roll
 }
 
 impl Reports<'_> {
-    /// Checks each new fate `vanished`, `left` and `failed-requests`.
+    /// Checks each new fate `vanished`, `left` and `failed-requests`, and that no decision overlooks a failure.
     pub fn judge_fates(&self, reachable: Reachable<'_>) -> Result<(), String> {
         for (at, decision) in &self.model.executions.decisions {
             let Decision { id, before, after, .. } = decision;
             for canary in items(&before["canaries"]) {
+                let goes_on = after["fates"].is_object() && fate(after, canary).is_none();
+                if goes_on && self.has_known_failure(canary, decision, *at, reachable) {
+                    return Err(format!("{canary} has crashed or rejected {id}, and has no fate at {at:.3?}: {after}"));
+                }
                 let Some(new) = fate(after, canary).filter(|new| Some(*new) != fate(before, canary)) else { continue };
                 let judged = match new {
                     "vanished" => self.evidence(canary, decision, *at, reachable).check_vanished(),
@@ -161,6 +165,22 @@ impl Reports<'_> {
         let reached = reachable(recently..at);
         let began = if reached.is_empty() { picked } else { recently };
         Collection { began, ended: at, reached, unreachable: Vec::new() }
+    }
+
+    /// Whether the leader has definitely collected a crash on the overlay, or its rejection.
+    fn has_known_failure(&self, canary: &Value, decision: &Decision, at: Duration, reachable: Reachable<'_>) -> bool {
+        let rollout = &decision.before["progress"]["rollout"];
+        let is_failure = |report: &Value| {
+            let has_crashed = report["crashed"] == true && report["applied"]["rollout"] == *rollout;
+            has_crashed || report["rejected"]["rollout"] == *rollout
+        };
+        if !self.polls.of(canary, at).iter().any(|poll| is_failure(poll.report)) {
+            return false;
+        }
+        let key @ [namespace, ..] = key_of_canary(canary);
+        let round = self.round(canary, decision, at, reachable);
+        let processes: Processes<'_> = self.collect(namespace, &round).remove(&key).unwrap_or_default();
+        processes.values().any(|it| it.known.is_some() && it.last.iter().all(|last| is_failure(last.poll.report)))
     }
 
     fn evidence(&self, canary: &Value, decision: &Decision, at: Duration, reachable: Reachable<'_>) -> Evidence {
