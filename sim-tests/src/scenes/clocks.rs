@@ -20,6 +20,8 @@ const AHEAD_MS: i64 = 365 * 24 * 3_600_000;
 const PATIENCE: Duration = Duration::from_secs(3);
 /// The time in which a node notices the log time that it has applied.
 const NOTICED_WITHIN: Duration = Duration::from_millis(200);
+/// Nodes read the clocks of the others once a second. Until then, they ignore a step of their own clock.
+const READ_WITHIN: Duration = Duration::from_millis(1_500);
 
 /// Sets all clocks ahead, and lets two leaders write.
 pub(super) async fn play(stage: &mut Stage) -> Checked {
@@ -36,12 +38,14 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     let before = time_passes(cluster, &members).await.ok_or_else(unserved)?;
     sleep(NOTICED_WITHIN).await;
     members.iter().for_each(|node| world.clock(*node).step(CAUSE, AHEAD_MS));
+    sleep(READ_WITHIN).await;
     let mut after = time_passes(cluster, &[leader]).await;
     if let Some(next) = members.choose(&mut stage.rng) {
         stage.operator(PATIENCE).ask_at(leader, Asked::Lead { node: *next }).await;
         after = after.max(time_passes(cluster, &[*next]).await);
     }
     members.iter().for_each(|node| world.clock(*node).mend(CAUSE));
+    sleep(READ_WITHIN).await;
     // A node that was restarted has nothing to compare its clock with.
     needs(processes() == running, "nodes that keep running")?;
     Ok(clocks::check(before, after.ok_or_else(unserved)?, elapsed() - began)?)
