@@ -77,6 +77,16 @@ impl Caller {
         self.grants.iter().any(|(role, top)| role.includes(Role::Reader) && overlaps(top))
     }
 
+    /// Whether Spring Cloud Consul lists this folder besides that of an application on which the caller has a grant.
+    pub fn has_spring_folder(&self, folder: &str) -> bool {
+        let Some(folder) = folder.strip_suffix('/') else { return false };
+        let (context, profile) = folder.split_once(',').unwrap_or((folder, ""));
+        let is_shared =
+            |own: &str| own.rsplit_once('/').is_some_and(|(top, _)| context == format!("{top}/application"));
+        let mut readable = self.grants.iter().filter(|(role, _)| role.includes(Role::Reader));
+        !profile.contains('/') && readable.any(|(_, own)| own == context || is_shared(own))
+    }
+
     pub fn manages(&self, key: &Value) -> bool {
         grants_of(key).all(|(_, prefix)| self.has(Role::Admin, Some(prefix)))
     }

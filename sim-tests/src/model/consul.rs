@@ -31,12 +31,18 @@ pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<
             name: name.to_owned(),
             is_list: has("recurse") || has("keys"),
             is_of_keys: has("keys"),
+            is_raw: has("raw") && !has("recurse") && !has("keys"),
             separator: query.get("separator").filter(|_| has("keys")).map(|it| decoded(it)).unwrap_or_default(),
             after: number("index"),
         };
         return Some(Request { is_linearizable: !has("stale"), ..translated(request, Op::Read(Read::Tree(tree)))? });
     }
     let consul = Consul { cas: number("cas"), flags: number("flags").unwrap_or(0) };
+    if request.method() == Method::PUT && name.ends_with('/') {
+        // It stores nothing, so a node responds by itself.
+        let op = Op::Write(Write::Folder { has_value: !request.body().is_empty() });
+        return Some(Request { consul: Some(consul), is_linearizable: false, ..translated(request, op)? });
+    }
     let write = if has("recurse") {
         Write::DeleteTree(name.to_owned())
     } else {
@@ -151,8 +157,12 @@ impl KeyWrite<'_> {
 impl Model {
     pub(super) fn check_consul(&self, exchange: &Exchange, consul: Consul, told: &Answered) -> Result<(), String> {
         let (Model { state, logs, .. }, request) = (self, &exchange.request);
-        if let Op::Write(Write::DeleteTree(prefix)) = &request.op {
-            return self.check_tree_delete(exchange, prefix, told);
+        match &request.op {
+            Op::Write(Write::DeleteTree(prefix)) if request.is_valid() => {
+                return self.check_tree_delete(exchange, prefix, told);
+            }
+            Op::Write(Write::DeleteTree(_) | Write::Folder { .. }) => return self.check_unlogged(exchange, told),
+            _ => {}
         }
         let (_, ops) = request.op.txn().expect("each other write of Consul is a transaction");
         let (name @ (namespace, key), new) = &ops[0];
@@ -173,6 +183,15 @@ impl Model {
         let done = written.map_or("has no effect".to_owned(), |it| format!("has taken effect at {}", it.stamp.at));
         let last = || brief(write.seen.last().unwrap_or(&&Value::Null));
         if is_allowed { Ok(()) } else { Err(format!("it {done}, and its entry was {}", last())) }
+    }
+
+    /// Checks a write that never reaches the log. It succeeds, unless it must be refused in any state.
+    fn check_unlogged(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+        if let Some(at) = self.last_entry_of(exchange) {
+            return Err(format!("it must store nothing, and has the log entry {at}"));
+        }
+        let is_allowed = self.ends_without_effect(exchange, told, told.status == 200 && told.body == true)?;
+        if is_allowed { Ok(()) } else { Err("it must succeed".to_owned()) }
     }
 
     /// Whether a write may end with this response, and change nothing more. `is_explained` if the entries explain it.

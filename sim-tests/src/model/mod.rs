@@ -93,7 +93,7 @@ pub use members::Members;
 pub use needs::Needs;
 use pages::{Copies, Cursors};
 pub use pages::{check_page_size, pages_may_end_early};
-pub use parse::parse;
+pub use parse::{parse, password};
 pub use pattern::shorten;
 use pattern::{Variables, brief};
 use reads::Reading;

@@ -211,7 +211,7 @@ impl Model {
         let owner = |namespace| Some(logs.owner(namespace)).filter(|it| born.contains(it)).unwrap_or(GroupId::MAIN);
         let mut namespaces = op.namespaces();
         if let Op::Read(Read::Spring(spring)) = op {
-            namespaces.extend(spring.shared.iter().map(String::as_str));
+            namespaces.extend(spring.named.iter().filter(|it| it.is_shared).map(|it| it.namespace.as_str()));
         }
         let owners = Vec::from_iter(namespaces.into_iter().map(owner));
         let is_of_namespace = match op {

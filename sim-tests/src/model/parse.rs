@@ -1,6 +1,7 @@
 //! Reads a request of the REST API from its form in HTTP.
 
 use axum::http::Request as HttpRequest;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use confman::base::{LogId, WallTime};
 use serde_json::{Value, json};
@@ -103,9 +104,17 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
 /// A linearizable request of another protocol, which has none of the options of the REST API.
 pub(super) fn translated(request: &HttpRequest<Bytes>, op: Op) -> Option<Request> {
     let header = |name: &str| request.headers().get(name)?.to_str().ok();
-    let secret = ["x-consul-token", "x-api-key", "authorization"].into_iter().find_map(header)?;
+    let secret = ["x-consul-token", "x-api-key", "authorization"].into_iter().find_map(header);
+    let secret = secret.or_else(|| request.uri().query()?.split('&').find_map(|pair| pair.strip_prefix("token=")))?;
+    let secret = password(secret).unwrap_or_else(|| secret.to_owned());
     let any = HttpRequest::get("/api/v1/keys").header("x-api-key", secret.trim_start_matches("Bearer "));
     Some(Request { op, is_linearizable: true, is_effective: true, ..parse(&any.body(Bytes::new()).ok()?)? })
+}
+
+/// The password in a header of Basic authentication (RFC 7617).
+pub fn password(authorization: &str) -> Option<String> {
+    let pair = BASE64_STANDARD.decode(authorization.strip_prefix("Basic ")?).ok()?;
+    Some(String::from_utf8(pair).ok()?.split_once(':')?.1.to_owned())
 }
 
 impl Http<'_> {

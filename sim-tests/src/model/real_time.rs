@@ -10,7 +10,7 @@ use std::time::Duration;
 use confman::base::{GroupId, LogId, WallTime};
 
 use super::logs::Logs;
-use super::request::{Op, Read, Request};
+use super::request::{Op, Read, Request, Write};
 use super::state::{Cut, State};
 use crate::model::{Answered, Exchange, versions};
 
@@ -73,13 +73,15 @@ impl Shown {
         let is_own = |version: &LogId| [owner, told.version.map(|it| it.group())].contains(&Some(version.group()));
         let names_others = !request.op.spans_groups() && !request.versions.iter().any(is_own);
         let is_foreign = names_others && !request.versions.is_empty() && told.version.is_some();
-        if request.is_linearizable || request.op.is_write() {
+        // A node responds to the write of a folder by itself, as to a read.
+        let is_write = request.op.is_write() && !matches!(request.op, Op::Write(Write::Folder { .. }));
+        if request.is_linearizable || is_write {
             add("which a node has shown before", &mut self.before(None, exchange.began));
         } else if is_foreign {
             let mut own = self.before(None, exchange.began).filter(is_own);
             add("because the request names only versions of other groups", &mut own);
         }
-        if !request.op.is_write() {
+        if !is_write {
             add("which the request names", &mut request.versions.iter().copied().filter(|it| logs.has(*it)));
             add("which the session of its client has seen", &mut request.seen.iter().copied());
             add("which this node has shown before", &mut self.before(exchange.node, exchange.began));

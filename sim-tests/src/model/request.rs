@@ -52,7 +52,7 @@ pub struct Request {
     /// Its values may have duplicate keys.
     pub takes_duplicates: bool,
     pub layout: Layout,
-    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or deletes a tree.
+    /// It is a write of Consul's KV API. Then `op` is a transaction without comparisons, or is about a folder.
     pub consul: Option<Consul>,
 }
 
@@ -131,6 +131,10 @@ pub enum Write {
     },
     /// Deletes the entries whose names in Consul's KV API begin with this text.
     DeleteTree(String),
+    /// Writes a name of Consul's KV API that ends with a slash. It stores nothing.
+    Folder {
+        has_value: bool,
+    },
 }
 
 /// What the author of a change request writes.
@@ -238,6 +242,8 @@ pub struct Tree {
     pub is_list: bool,
     /// It wants no values.
     pub is_of_keys: bool,
+    /// The body of the response is the value of one key.
+    pub is_raw: bool,
     /// Each name ends with the first one after the prefix. Empty if the names are whole.
     pub separator: String,
     /// A blocking query waits for a change after this index.
@@ -247,14 +253,22 @@ pub struct Tree {
 /// What a client of Spring Cloud Config reads.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Spring {
-    /// The namespaces of the profile and of the application, each with the name of its source.
-    pub named: [(String, String); 2],
-    /// The `application` namespaces. Clients write no entries there, but a node reads their groups too.
-    pub shared: [String; 2],
-    /// Empty for the current state.
-    pub label: Vec<LogId>,
+    /// The strongest comes first.
+    pub named: Vec<Source>,
+    /// The strongest comes first. An empty one is the current state.
+    pub labels: Vec<Vec<LogId>>,
     /// The extension of a file. Empty for the property sources.
     pub format: String,
+}
+
+/// A namespace that a path of Spring names.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Source {
+    pub namespace: String,
+    /// The name of its property source.
+    pub name: String,
+    /// It is an `application` namespace, which needs no grant.
+    pub is_shared: bool,
 }
 
 /// A state of the past.

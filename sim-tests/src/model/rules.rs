@@ -15,7 +15,11 @@ impl Request {
     /// Whether it is well-formed, and within the limits of the API.
     pub fn is_valid(&self) -> bool {
         let takes_key = self.idempotency_key.is_none() || self.op.is_repeatable();
-        let has_options = !matches!(&self.op, Op::Read(Read::File(_, format)) if !self.layout.suits(format));
+        let has_options = match &self.op {
+            Op::Read(Read::File(_, format)) => self.layout.suits(format),
+            Op::Write(Write::DeleteTree(_)) => self.consul.is_none_or(|consul| consul.cas.is_none()),
+            _ => true,
+        };
         !self.is_misspelt && (1..=1_000).contains(&self.limit) && takes_key && has_options && self.op.is_within_limits()
     }
 
@@ -109,7 +113,7 @@ impl Op {
                 W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
                 W::SkipMessage(..) | W::RotateHook(..) => vec![(Role::Admin, None)],
                 W::Step(_, Step::Approve(_) | Step::Advance(_)) => vec![(Role::Publisher, None)],
-                W::Step(..) | W::DeleteTree(_) => vec![(Role::Writer, None)],
+                W::Step(..) | W::DeleteTree(_) | W::Folder { .. } => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
                 W::RotateKeyring { .. } => vec![(Role::Admin, Some(""))],
@@ -118,7 +122,7 @@ impl Op {
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
-            Op::Read(R::Spring(it)) => it.named.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
+            Op::Read(R::Spring(it)) => it.own_namespaces().map(|path| (Role::Reader, Some(path))).collect(),
             Op::Read(R::Plan(wish)) => wish.namespaces().into_iter().map(|path| (Role::Reader, Some(path))).collect(),
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
@@ -142,7 +146,7 @@ impl Op {
             | Op::Read(R::Audit(Some(path), _) | R::Namespace(path) | R::Quota(path)) => vec![path],
             Op::Read(R::List { filter, .. } | R::File(filter, _)) => vec![&filter.namespace],
             Op::Read(R::Plan(wish)) => wish.namespaces(),
-            Op::Read(R::Spring(spring)) => spring.named.iter().map(|(path, _)| path.as_str()).collect(),
+            Op::Read(R::Spring(spring)) => spring.own_namespaces().collect(),
             Op::Read(R::Comparison([(one, _), (other, _)])) => vec![other, one],
             Op::Write(W::CreateKey { grants, .. }) => grants.iter().map(|(_, path)| path.as_str()).collect(),
             Op::Write(W::SetHook(_, hook)) => hook["namespace"].as_str().into_iter().collect(),
@@ -196,6 +200,7 @@ impl Op {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
                 Op::Read(Read::Plan(wish)) => wish.origin() != Some(&wish.namespace),
+                Op::Write(Write::Folder { has_value }) => !has_value,
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
@@ -235,7 +240,7 @@ impl Op {
         ) = self
         {
             return 3;
-        } else if let Op::Write(W::DeleteTree(_)) = self {
+        } else if let Op::Write(W::DeleteTree(_) | W::Folder { .. }) = self {
             return 1;
         }
         let grants = if let Op::Write(W::CreateKey { grants, .. }) = self { &grants[..] } else { &[] };

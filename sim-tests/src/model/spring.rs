@@ -1,13 +1,16 @@
-//! The reads of Spring Cloud Config: the namespace of a profile, that of its application, and then their ancestors.
+//! The reads of Spring Cloud Config. Each label has the namespaces of the profiles, those of the applications, and then
+//! their ancestors.
 
-use confman::base::LogId;
+use std::collections::BTreeMap;
+
+use confman::base::{GroupId, LogId};
 use serde_json::{Map, Value, json};
 
 use super::environments::is_secret;
 use super::erasure::Erased;
 use super::layouts::{self, flatten, unquoted};
 use super::pattern::Variables;
-use super::request::{Role, Spring};
+use super::request::{Role, Source, Spring};
 use super::state::{Cut, Id, revision, text};
 use super::{Model, files};
 use crate::model::{Answered, Exchange, versions};
@@ -15,7 +18,13 @@ use crate::model::{Answered, Exchange, versions};
 /// The name and the entries of each source, the strongest first.
 type Sources<'a> = Vec<(String, Vec<&'a Value>)>;
 
-/// A path after `/spring/`, with one application and one profile.
+/// The state of each group that one label stands for.
+type Cuts = BTreeMap<GroupId, Cut>;
+
+/// The name of a source of a weaker label ends with this text and a version.
+const AT: &str = " at ";
+
+/// A path after `/spring/`.
 pub(super) fn parse_path(path: &str) -> Option<Spring> {
     let (parent, rest) = path.split_once("-/")?;
     let (rest, format) = rest.rsplit_once('.').unwrap_or((rest, ""));
@@ -25,80 +34,154 @@ pub(super) fn parse_path(path: &str) -> Option<Spring> {
         ("", [application, profile, label]) | (_, [label, application, profile]) => (application, profile, *label),
         _ => return None,
     };
-    let application = application.replace("(_)", "/");
-    let (outer, inner) = (format!("{parent}{application}"), format!("{parent}{application}/{profile}"));
-    let named = [(inner.clone(), format!("{inner} ({application}-{profile})")), (outer.clone(), outer)];
-    let shared = [format!("{parent}application/{profile}"), format!("{parent}application")];
-    Some(Spring { named, shared, label: versions(label), format: format.to_owned() })
+    let named = named(parent, &application.replace("(_)", "/"), profile);
+    Some(Spring { named, labels: labels(label), format: format.to_owned() })
+}
+
+/// The namespaces of two lists, in which the last item wins.
+fn named(parent: &str, applications: &str, profiles: &str) -> Vec<Source> {
+    let mut all = Vec::<Source>::new();
+    for profile in profiles.rsplit(',').chain([""]) {
+        for application in applications.rsplit(',').chain(["application"]) {
+            let mut namespace = format!("{parent}{application}");
+            let mut name = namespace.clone();
+            if !profile.is_empty() {
+                namespace = format!("{namespace}/{profile}");
+                name = format!("{namespace} ({application}-{profile})");
+            }
+            if all.iter().all(|stronger| stronger.namespace != namespace) {
+                all.push(Source { namespace, name, is_shared: application == "application" });
+            }
+        }
+    }
+    all
+}
+
+/// Clients draw at most two labels. A version with revisions of several groups is one label.
+fn labels(list: &str) -> Vec<Vec<LogId>> {
+    let mut all = Vec::<Vec<LogId>>::new();
+    for item in list.split(',') {
+        match (item.parse::<LogId>().ok(), all.last_mut()) {
+            (Some(next), Some(label)) if !label.is_empty() && label.iter().all(|it| it.group() != next.group()) => {
+                label.push(next);
+                label.sort_by_key(|it| it.group());
+            }
+            (next, _) => all.push(Vec::from_iter(next)),
+        }
+    }
+    all.dedup();
+    all.reverse();
+    all
+}
+
+/// Each way to take one item from every list.
+fn combinations<T: Clone>(lists: impl Iterator<Item = Vec<T>>) -> Vec<Vec<T>> {
+    lists.fold(vec![Vec::new()], |all: Vec<Vec<T>>, list| {
+        let longer = |item: &T| Vec::from_iter(all.iter().map(|start| [start.clone(), vec![item.clone()]].concat()));
+        list.iter().flat_map(longer).collect()
+    })
+}
+
+impl Spring {
+    /// The namespaces that need a grant.
+    pub(super) fn own_namespaces(&self) -> impl Iterator<Item = &str> {
+        self.named.iter().filter(|it| !it.is_shared).map(|it| it.namespace.as_str())
+    }
 }
 
 impl Model {
     pub(super) fn check_spring(&self, exchange: &Exchange, spring: &Spring, told: &Answered) -> Result<(), String> {
-        let Model { state, logs, .. } = self;
+        let logs = &self.logs;
         let request = &exchange.request;
         if told.is_unavailable() || self.is_refused(exchange, told, &self.shown.bounds(logs, exchange, told))? {
             return Ok(());
         }
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
-        let at = |versions: &[LogId], namespace: &str| {
-            let group = logs.owner(namespace);
-            let own = versions.iter().find(|it| it.group() == group).or(versions.first())?;
-            Some(logs.cut(group, logs.index_in(group, *own).filter(|_| logs.has(*own))?))
-        };
-        let states = |namespace: &str| match &spring.label[..] {
-            [] => self.shown.during(state, logs, namespace, exchange),
-            label => Vec::from_iter(at(label, namespace)),
-        };
-        let [inner, outer] = spring.named.each_ref().map(|(namespace, _)| states(namespace));
-        let is_one_group = logs.owner(&spring.named[0].0) == logs.owner(&spring.named[1].0);
-        let pairs = inner.iter().flat_map(|one| outer.iter().map(move |other| [one, other]));
-        let mut pairs = pairs.filter(|[one, other]| !is_one_group || one.0 == other.0);
+        let named = Vec::from_iter(spring.named.iter().filter(|it| caller.reads(&it.namespace)));
+        let choices = |labels: &[Vec<LogId>]| combinations(labels.iter().map(|it| self.cuts_of(it, &named, exchange)));
+        let states = choices(&spring.labels);
+        let possible = Vec::from_iter(states.iter().map(|labels| self.sources_of_labels(&named, labels)));
         // For each entry whose secrets the caller may not read: whether it can read as one, or as a plain value.
         let guarded = |sources: &Sources<'_>| {
             let entries = sources.iter().flat_map(|(_, all)| all);
             let entries = entries.filter(|entry| !caller.has(Role::Secrets, Some(text(&entry["namespace"]))));
             Vec::from_iter(entries.map(|entry| self.secrecies(entry, exchange)))
         };
-        let may_have_secret = |cuts| guarded(&self.sources_of(spring, cuts)).iter().any(|it| it.contains(&true));
-        let may_be_gone = || {
-            let all = spring.named.iter().map(|(namespace, _)| namespace).chain(&spring.shared);
-            all.filter(|it| caller.reads(it)).any(|it| self.may_lack_one_of(&states(it), it, exchange))
+        let may_have_secret = |sources: &Sources<'_>| guarded(sources).iter().any(|it| it.contains(&true));
+        let may_be_gone = |label: &[LogId]| {
+            let mut all = named.iter().map(|it| it.namespace.as_str());
+            all.any(|it| self.may_lack_one_of(&self.states_of_label(label, it, exchange), it, exchange))
         };
-        let erased = |cuts| {
-            let sources = self.sources_of(spring, cuts);
-            self.has_erased_value(sources.iter().flat_map(|(_, all)| all).copied(), exchange)
-        };
-        let erased = Vec::from_iter(pairs.clone().map(erased));
+        let erased =
+            |sources: &Sources<'_>| self.has_erased_value(sources.iter().flat_map(|(_, all)| all).copied(), exchange);
+        let erased = Vec::from_iter(possible.iter().map(erased));
         match (told.status.as_u16(), told.slug()) {
             (404, "not-found") | (410, "compacted") if erased.iter().any(|it| *it != Erased::No) => return Ok(()),
             (200, _) if erased.iter().min() == Some(&Erased::Yes) => return Err("it needs an erased value".to_owned()),
             (200 | 400, _) => {}
-            (403, "forbidden") if pairs.any(may_have_secret) => return Ok(()),
-            (404, "not-found") if !spring.label.is_empty() && may_be_gone() => return Ok(()),
+            (403, "forbidden") if possible.iter().any(may_have_secret) => return Ok(()),
+            (404, "not-found") if spring.labels.iter().any(|it| !it.is_empty() && may_be_gone(it)) => return Ok(()),
             // It reads in several steps, between which the floor can pass the state that was current.
-            (410, "compacted") if spring.label.is_empty() && may_be_gone() => return Ok(()),
+            (410, "compacted") if spring.labels.iter().any(|it| it.is_empty() && may_be_gone(it)) => return Ok(()),
             _ => return Err("it cannot have this status".to_owned()),
         }
         let found = found(&spring.format, told)?;
-        let check = |cuts: [&Cut; 2]| {
-            let sources = self.sources_of(spring, cuts);
-            if guarded(&sources).iter().any(|it| !it.contains(&false)) {
+        let check = |sources: &Sources<'_>| {
+            if guarded(sources).iter().any(|it| !it.contains(&false)) {
                 return Err("it must be refused, because it has a secret".to_owned());
             }
-            match (rendered(&spring.format, &sources, exchange.request.resolves), &found) {
+            match (rendered(&spring.format, sources, exchange.request.resolves), &found) {
                 (Some(expected), Some(found)) => Variables::default().check("its properties", &expected, found),
                 (None, None) => Ok(()),
                 (None, Some(_)) => Err("it must be 400, because its placeholders are circular".to_owned()),
                 (Some(_), None) => Err("the status must be 200".to_owned()),
             }
         };
-        let shown = spring.named.each_ref().map(|(of, _)| at(&versions(text(&told.body["version"])), of));
-        if let [Some(inner), Some(outer)] = &shown {
-            check([inner, outer])?;
+        for labels in labels_shown(told).map(|labels| choices(&labels)).unwrap_or_default() {
+            check(&self.sources_of_labels(&named, &labels))?;
         }
-        let mut all = pairs.map(check);
+        let mut all = possible.iter().map(check);
         let first = all.next().ok_or("it must be refused, because its label is not in the history")?;
         first.or_else(|what| all.find(Result::is_ok).unwrap_or(Err(what)))
+    }
+
+    /// The states that a label can stand for in the group of a namespace.
+    fn states_of_label(&self, label: &[LogId], namespace: &str, exchange: &Exchange) -> Vec<Cut> {
+        let Model { state, logs, shown, .. } = self;
+        let group = logs.owner(namespace);
+        match label.iter().find(|it| it.group() == group).or(label.first()) {
+            None => shown.during(state, logs, namespace, exchange),
+            Some(own) if logs.has(*own) => Vec::from_iter(logs.index_in(group, *own).map(|it| logs.cut(group, it))),
+            Some(_) => Vec::new(),
+        }
+    }
+
+    /// The same for all namespaces of a request. Those of one group have one state.
+    fn cuts_of(&self, label: &[LogId], named: &[&Source], exchange: &Exchange) -> Vec<Cuts> {
+        let mut groups = BTreeMap::<GroupId, Vec<&str>>::new();
+        for source in named {
+            groups.entry(self.logs.owner(&source.namespace)).or_default().push(&source.namespace);
+        }
+        let is_same = |namespace: &str, one: &Cut, other: &Cut| {
+            let lineage = self.state.sources(namespace, one);
+            lineage == self.state.sources(namespace, other)
+                && self.state.winners(&lineage, one) == self.state.winners(&lineage, other)
+        };
+        let lists = groups.values().map(|namespaces| {
+            let mut states = self.states_of_label(label, namespaces[0], exchange);
+            // Changes of other namespaces would only multiply the combinations.
+            states.dedup_by(|one, other| namespaces.iter().all(|it| is_same(it, one, other)));
+            states
+        });
+        combinations(lists).into_iter().map(|cuts| groups.keys().copied().zip(cuts).collect()).collect()
+    }
+
+    fn sources_of_labels<'a>(&'a self, named: &[&Source], labels: &'a [Cuts]) -> Sources<'a> {
+        let mut all = self.sources_of(named, &labels[0]);
+        for weaker in &labels[1..] {
+            all.extend(self.sources_of(named, weaker).into_iter().map(|(name, entries)| (name + AT, entries)));
+        }
+        all
     }
 
     /// Whether a revision of an entry reads as a secret, in each state that the node can have had during a request. An old
@@ -125,9 +208,11 @@ impl Model {
     }
 
     /// An ancestor has only what its heirs show of it.
-    fn sources_of<'a>(&'a self, spring: &Spring, cuts: [&'a Cut; 2]) -> Sources<'a> {
-        let (mut names, mut entries) = (spring.named.to_vec(), Vec::<&Value>::new());
-        for ((namespace, _), cut) in spring.named.iter().zip(cuts) {
+    fn sources_of<'a>(&'a self, named: &[&Source], cuts: &'a Cuts) -> Sources<'a> {
+        let mut names = Vec::from_iter(named.iter().map(|it| (it.namespace.clone(), it.name.clone())));
+        let mut entries = Vec::<&Value>::new();
+        for Source { namespace, .. } in named {
+            let cut = &cuts[&self.logs.owner(namespace)];
             let lineage = self.state.sources(namespace, cut);
             entries.extend(self.state.winners(&lineage, cut).into_values().flatten());
             let has_new = entries.iter().any(|entry| names.iter().all(|(known, _)| entry["namespace"] != *known));
@@ -143,11 +228,31 @@ impl Model {
     }
 }
 
+/// The versions that a response states for its labels. A file has none.
+fn labels_shown(told: &Answered) -> Option<Vec<Vec<LogId>>> {
+    let sources = told.body["propertySources"].as_array()?;
+    let weaker = sources.iter().filter_map(|source| Some(text(&source["name"]).split_once(AT)?.1));
+    let mut all = Vec::from_iter(weaker.map(versions));
+    all.dedup();
+    all.insert(0, versions(text(&told.body["version"])));
+    all.iter().all(|label| !label.is_empty()).then_some(all)
+}
+
+/// Removes the versions that [`labels_shown`] reads from the names of sources.
+fn without_versions(mut sources: Value) -> Value {
+    for source in sources.as_array_mut().into_iter().flatten() {
+        if let Some((name, _)) = text(&source["name"]).split_once(AT) {
+            source["name"] = format!("{name}{AT}").into();
+        }
+    }
+    sources
+}
+
 /// The sources or the properties of a response. `None` if it is the refusal of circular placeholders.
 fn found(format: &str, told: &Answered) -> Result<Option<Value>, String> {
     Ok(Some(match format {
         _ if told.status == 400 => return Ok(None),
-        "" => told.body["propertySources"].clone(),
+        "" => without_versions(told.body["propertySources"].clone()),
         // Only line breaks are escaped, in what clients draw.
         "properties" => {
             let lines = text(&told.body).lines().map(|line| line.split_once(": ").unwrap_or((line, "")));

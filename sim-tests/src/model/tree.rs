@@ -30,16 +30,17 @@ pub(super) struct ReadTree {
 /// The items of a response, by their names.
 type Items = BTreeMap<String, Value>;
 
-/// A key with a slash is set apart, unless its namespace cannot be deeper.
+/// A key with a slash is set apart, unless its namespace cannot be deeper, or cannot have its first segment.
 pub fn consul_name(namespace: &str, key: &str) -> String {
-    let is_clear = !key.contains('/') || namespace.split('/').count() == SEGMENTS_MAX;
+    let is_clear = key.split_once('/').is_none_or(|(first, _)| first.contains(','))
+        || namespace.split('/').count() == SEGMENTS_MAX;
     format!("{namespace}/{}{key}", if is_clear { "" } else { "-/" })
 }
 
 /// The entry with this name, if it is valid. Clients draw names with a namespace, and only valid characters.
 pub(super) fn entry_named(name: &str) -> Option<Name> {
     let (before, _) = name.rsplit_once('/')?;
-    let segments = before.split('/').take_while(|it| *it != "-" && it.len() <= SEGMENT_BYTES_MAX);
+    let segments = before.split('/').take_while(|it| *it != "-" && !it.contains(',') && it.len() <= SEGMENT_BYTES_MAX);
     let namespace = Vec::from_iter(segments.take(SEGMENTS_MAX)).join("/");
     let rest = name.strip_prefix(&namespace)?.strip_prefix('/')?;
     let key = rest.strip_prefix("-/").unwrap_or(rest);
@@ -66,6 +67,7 @@ impl Tree {
 
     fn is_forbidden_to(&self, caller: &Caller) -> bool {
         match self.is_list {
+            true if !self.is_of_keys && caller.has_spring_folder(&self.name) => false,
             true => !caller.reads_a_part_of(&self.name),
             false => entry_named(&self.name).is_some_and(|(namespace, _)| !caller.reads(&namespace)),
         }
@@ -88,7 +90,8 @@ impl Model {
             return Err("the status must be 403".to_owned());
         }
         let index = told.index.ok_or("it must have an index")?;
-        let items = told.body.as_array().map_or(&[][..], Vec::as_slice);
+        let raw = (tree.is_raw && told.status == 200).then(|| json!([{ "Key": tree.name, "Raw": told.body }]));
+        let items = raw.as_ref().unwrap_or(&told.body).as_array().map_or(&[][..], Vec::as_slice);
         let status = if items.is_empty() { 404 } else { 200 };
         if told.status != status || !items.is_sorted_by(|one, next| name_in(one) < name_in(next)) {
             return Err("it must have entries in the order of their names, or the status 404".to_owned());
@@ -196,6 +199,10 @@ impl Model {
             }
             if !caller.may_see(entry) {
                 return Err(format!("must be refused, because {name} is a secret"));
+            }
+            if tree.is_raw {
+                items.insert(name.clone(), json!({ "Key": name, "Raw": entry["value"] }));
+                continue;
             }
             let value = Some(text(&entry["value"])).filter(|it| !it.is_empty()).map(|it| BASE64_STANDARD.encode(it));
             let flags = text(&entry["labels"][FLAGS]).parse::<u64>().unwrap_or(0);

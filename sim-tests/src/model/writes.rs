@@ -207,7 +207,9 @@ impl Writing<'_> {
             Write::DeleteHook(name) => self.delete_hook(name)?,
             Write::SkipMessage(name, named) => self.skip_message(name, *named)?,
             Write::RotateHook(name, keep_old) => self.rotate_hook(name, *keep_old)?,
-            Write::TestHook(_) | Write::RotateKeyring { .. } | Write::DeleteTree(_) => return Err(Expected::absent()),
+            Write::TestHook(_) | Write::RotateKeyring { .. } | Write::DeleteTree(_) | Write::Folder { .. } => {
+                return Err(Expected::absent());
+            }
         })
     }
 

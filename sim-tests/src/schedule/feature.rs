@@ -197,8 +197,10 @@ impl Feature {
             ),
             Feature::Parents => (PARENT_KINDS, &[(Effective, &[50, 90])]),
             Feature::Secrets => (SECRET_KINDS, &[(Sealed, &[10, 25, 50]), (Masked, &[0, 10, 30])]),
-            Feature::Consul => (CONSUL_KINDS, &[(Cas, &[30, 70]), (Folders, &[0, 30, 60])]),
-            Feature::Spring => (SPRING_KINDS, &[]),
+            Feature::Consul => {
+                (CONSUL_KINDS, &[(Cas, &[30, 70]), (Folders, &[0, 30, 60]), (ConsulForms, &[0, 15, 40])])
+            }
+            Feature::Spring => (SPRING_KINDS, &[(SpringForms, &[0, 30, 60])]),
             Feature::Files => (
                 &[],
                 &[

@@ -206,6 +206,10 @@ pub enum Share {
     Scheduled,
     /// A draft also writes to the parent. A new API key has a lower role on the parent than on its own namespace.
     Spanning,
+    /// A read of Spring has lists, a named label or Basic authentication. A write is in an `application` namespace.
+    SpringForms,
+    /// A request of Consul has `raw`, `token`, a comma or a folder in its name, or both `recurse` and `cas`.
+    ConsulForms,
 }
 
 impl Share {
@@ -213,7 +217,8 @@ impl Share {
     fn distracts(self) -> bool {
         use Share::*;
         let refuses = [Condition, Secret, Token, Extreme, Teams, Cas, Race, Rival];
-        let replaces = [Repeat, Cache, Past, Head, Reviewed, NestedKey, DryRun, DraftDryRun, Folders];
+        let replaces =
+            [Repeat, Cache, Past, Head, Reviewed, NestedKey, DryRun, DraftDryRun, Folders, SpringForms, ConsulForms];
         let alters = [Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference];
         refuses.contains(&self) || replaces.contains(&self) || alters.contains(&self)
     }

@@ -64,6 +64,7 @@ impl Draw<'_> {
         }
         self.prefer_nested_key();
         self.prefer_reviewed_key();
+        self.prefer_shared_namespace(kind);
         let is_usual = !["consulSet", "consulDelete", "spring", "ticket", PLAN, ASK_PLAN].contains(&kind);
         if is_usual {
             self.stretch_name();
@@ -108,7 +109,10 @@ impl Draw<'_> {
             plain = plain.with("accept-encoding", self.pick(&["gzip", "gzip, identity;q=0"]));
         }
         if plain.path.starts_with(CONSUL) {
-            return plain.with("x-consul-token", &drawn.secret);
+            return self.with_consul_token(plain, &drawn.secret);
+        }
+        if plain.path.starts_with("/spring/") && self.has_form(Share::SpringForms, 2) {
+            return self.with_password(plain, &drawn.secret);
         }
         if !drawn.secret.is_empty() {
             plain = plain.with_key(&drawn.secret, self.one_in(2));

@@ -39,7 +39,7 @@ pub(super) fn describe(served: &Served<'_>, slug: &str) -> Option<Failure> {
         status,
         slug: slug.to_owned(),
         target: served.header("location").and_then(node_in),
-        may_blame_token: is_token(served.credential()) && (body.is_empty() || served.says("the token")),
+        may_blame_token: is_token(&served.credential()) && (body.is_empty() || served.says("the token")),
         blames_stop: served.says("this node is stopping"),
         blames_new_cluster: served.says("has just been formed"),
         timeout,

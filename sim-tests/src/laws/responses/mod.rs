@@ -61,9 +61,10 @@ impl Served<'_> {
     }
 
     /// The API key or the token of the request. Empty without one.
-    fn credential(&self) -> &str {
+    fn credential(&self) -> String {
         let header = ["authorization", "x-api-key", "x-consul-token"].iter().find_map(|name| self.asks(name));
-        header.or(self.parameter("token")).and_then(|it| it.rsplit(' ').next()).unwrap_or_default()
+        let plain = header.or(self.parameter("token")).and_then(|it| it.rsplit(' ').next()).unwrap_or_default();
+        header.and_then(crate::model::password).unwrap_or_else(|| plain.to_owned())
     }
 
     /// Whether the credential has the form of an API key that the cluster has created.

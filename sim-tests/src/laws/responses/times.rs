@@ -36,13 +36,13 @@ pub struct Credentials(Lookup<(u64, u32, String), Duration>);
 impl Credentials {
     pub(super) fn add(&mut self, served: &Served<'_>) {
         let is_accepted = served.response.status().is_success() && served.path().starts_with("/api/v1/config/");
-        if is_accepted && (served.has_cluster_key() || is_token(served.credential())) {
+        if is_accepted && (served.has_cluster_key() || is_token(&served.credential())) {
             self.0.entry(Credentials::key(served)).or_insert_with(elapsed);
         }
     }
 
     fn key(served: &Served<'_>) -> (u64, u32, String) {
-        (served.process.node, served.process.number, served.credential().to_owned())
+        (served.process.node, served.process.number, served.credential())
     }
 
     /// How long the check of the credential may take.
@@ -54,7 +54,7 @@ impl Credentials {
             TICKET_CHECK + KEY_CHECK
         } else if served.has_cluster_key() && (!is_known || may_have_ended) {
             KEY_CHECK
-        } else if is_token(served.credential()) && !is_known {
+        } else if is_token(&served.credential()) && !is_known {
             wait_for_issuer(served)
         } else {
             Duration::ZERO

@@ -80,7 +80,7 @@ fn names_the_past(request: &Request) -> bool {
     let of_op = match &request.op {
         Op::Write(write) => matches!(write, Write::RollBack(..) | Write::Step(..)),
         Op::Read(Read::Watch { from, .. }) => !from.is_empty(),
-        Op::Read(Read::Spring(spring)) => !spring.label.is_empty(),
+        Op::Read(Read::Spring(spring)) => spring.labels.iter().any(|label| !label.is_empty()),
         Op::Read(Read::Comparison(sides)) => sides.iter().any(|(_, moment)| moment.is_some()),
         Op::Read(Read::History(_) | Read::Audit(..) | Read::Resource(Id::Change(_))) => true,
         Op::Read(read) => !read.moments().is_empty(),
