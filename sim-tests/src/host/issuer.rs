@@ -81,7 +81,7 @@ pub fn config(workload: &Workload) -> Option<OidcConfig> {
     let mut grants = Vec::new();
     for rule in LOGIN.rules {
         let (claim, value) = rule.condition.expect("a grant for a fixed namespace has a condition");
-        if claim != "groups" && !workload.shares.contains_key(&Share::Claims) {
+        if claim != "groups" && !workload.uses(Share::Claims) {
             continue;
         }
         for (role, namespace) in rule.grants() {
@@ -91,7 +91,7 @@ pub fn config(workload: &Workload) -> Option<OidcConfig> {
             grants.push(ClaimGrant { claim: claim.to_owned(), value: value.to_owned(), grant });
         }
     }
-    workload.shares.contains_key(&Share::Token).then(|| OidcConfig {
+    workload.uses(Share::Token).then(|| OidcConfig {
         issuer: LOGIN.url.to_owned(),
         audience: LOGIN.audience.to_owned(),
         authority: None,
@@ -102,7 +102,7 @@ pub fn config(workload: &Workload) -> Option<OidcConfig> {
 
 /// The default settings, with `[[auth.issuers]]` if a workload uses it. Only a file can have that section.
 pub fn interfaces(workload: &Workload) -> Interfaces {
-    if !workload.shares.contains_key(&Share::OtherIssuer) {
+    if !workload.uses(Share::OtherIssuer) {
         return Interfaces::default();
     }
     let Provider { name, url, audience, principal_claim, rules, .. } = PODS;

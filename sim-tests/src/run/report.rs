@@ -11,7 +11,8 @@ use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::sometimes::Point;
 use crate::trace::{Trace, moment, short};
 
-/// A corpus has so many runs of each topic, because one takes only some choices of its routines.
+/// A corpus has so many runs of each topic, because one takes only some choices of its routines. On a single node, one
+/// run has enough steps.
 const RUNS_OF_A_TOPIC: u64 = 3;
 
 /// The result of a run.
@@ -102,7 +103,8 @@ impl Report {
         all.extend(self.scenes.iter().map(|scene| scene.name()));
         let lasting = liveness.iter().flat_map(|plan| &plan.lasting);
         let of_liveness = lasting.map(|it| Sort::Check.number((discriminant(&it.what), it.seat == 1)));
-        let of_topic = workload.topic.iter().map(move |name| Sort::Check.number((name, seed % RUNS_OF_A_TOPIC)));
+        let variant = if self.schedule.nodes == 1 { 0 } else { seed % RUNS_OF_A_TOPIC };
+        let of_topic = workload.topic.iter().map(move |name| Sort::Check.number((name, variant)));
         let fleets = fleets.iter().flat_map(|fleets| &fleets.all);
         let harms = fleets.clone().filter_map(|it| Some(Sort::Check.number(("harm", discriminant(&it.effect?.harm)))));
         let incidents = fleets.flat_map(|it| &it.incidents).map(|(_, it)| Sort::Check.number(discriminant(it)));

@@ -19,8 +19,8 @@ const SILENT_AT_START_ONE_IN: u32 = 17;
 /// About this many operations of the clients at most, during the faults.
 const OPERATIONS_MAX: u64 = 800;
 const DENSE_OPERATIONS_MAX: u64 = 250;
-/// Walks spend most of their time on responses, and so send about a third of this.
-const WALK_OPERATIONS_MAX: u64 = 1_600;
+/// These clients spend most of their time on responses, and so send about a third of this.
+const SINGLE_NODE_OPERATIONS_MAX: u64 = 1_600;
 /// The longest delay of a frame in a network that counts as fast.
 const FAST_DELAY_US_MAX: u64 = 1_500;
 
@@ -184,8 +184,8 @@ pub(super) fn fit(schedule: &mut Schedule) {
         (false, Some(_)) => OPERATIONS_MAX / 2,
         (false, None) => OPERATIONS_MAX,
     };
-    let walks_alone = schedule.nodes == 1 && !workload.routines.is_empty();
-    workload.limit(schedule.disturbed_ms, if walks_alone { WALK_OPERATIONS_MAX } else { operations_max });
+    let has_cheap_steps = schedule.nodes == 1 && !workload.routines.is_empty();
+    workload.limit(schedule.disturbed_ms, if has_cheap_steps { SINGLE_NODE_OPERATIONS_MAX } else { operations_max });
 }
 
 pub(super) fn pick<'a, T>(rng: &mut StdRng, from: &'a [T]) -> &'a T {

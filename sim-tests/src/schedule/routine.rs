@@ -37,6 +37,10 @@ impl Routine {
         self.steps.iter().flatten().any(|step| step.kind == kind)
     }
 
+    pub(super) fn has_option(&self, option: Share) -> bool {
+        self.steps.iter().flatten().any(|step| step.options.contains(&option))
+    }
+
     /// Takes one choice for each step.
     pub fn draw(&self, rng: &mut StdRng) -> Vec<RoutineStep> {
         self.steps.iter().map(|choices| pick(rng, choices).clone()).collect()

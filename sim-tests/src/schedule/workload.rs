@@ -319,6 +319,13 @@ impl Workload {
         REVIEW_KINDS.iter().any(|(kind, ..)| self.mix.contains_key(*kind) || is_in_routine(kind))
     }
 
+    /// Whether any operation can have this option.
+    pub fn uses(&self, option: Share) -> bool {
+        self.shares.contains_key(&option)
+            || self.routines.iter().any(|routine| routine.has_option(option))
+            || self.operations.iter().flatten().any(|operation| operation.options.contains(&option))
+    }
+
     pub fn has_rollouts(&self) -> bool {
         self.shares.contains_key(&Share::Rollout)
     }

@@ -13,6 +13,18 @@ use crate::schedule::{NAMESPACES, Share};
 pub(super) const ROUTINE_KINDS: &[Kind] = &[
     ("inherit", 0, |d| Plain::put(d.of("namespaces"), json!({ "parents": [parent_of(&d.name.0)] }))),
     ("disinherit", 0, |d| Plain::put(d.of("namespaces"), json!({ "parents": [] }))),
+    // One transaction sets or deletes the key in the namespace and in its parent.
+    ("writeBoth", 0, |d| {
+        let (own, key) = d.name.clone();
+        let ops = [own.as_str(), parent_of(&own)].map(|namespace| {
+            let deletes = d.one_in(2);
+            let mut op = if deletes { Value::Null } else { d.content() };
+            op["namespace"] = json!(namespace);
+            op["key"] = json!(key);
+            json!({ if deletes { "delete" } else { "set" }: op })
+        });
+        Plain::post("/api/v1/txn", Some(json!({ "ops": ops })))
+    }),
     ("requireKey", 0, |d| d.set_policy(json!({ "required": [d.name.1] }))),
     ("setSchema", 0, |d| d.set_policy(json!({ "schemas": { &d.name.1: { "type": "integer", "maximum": 7 } } }))),
     ("requireApprovals", 0, |d| {

@@ -14,7 +14,7 @@ const FAST_TOPIC_MS: u64 = 1_500;
 /// Enough for timers, stages, the retries of hooks, and a wait for a leader.
 const SLOW_TOPIC_MS: u64 = 4_000;
 /// With so many keys, the entry of a timer stays as it is until that fires.
-const KEYS_WITH_TIMERS: u64 = 50;
+pub(super) const KEYS_WITH_TIMERS: u64 = 50;
 
 /// Gives each client room for an entry of its own, and spends the time of the scenes on more steps.
 pub(super) fn suit_routines(schedule: &mut Schedule, rng: &mut StdRng) {

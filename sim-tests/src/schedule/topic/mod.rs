@@ -1,6 +1,8 @@
 //! Runs that go deep into one topic. Most of their requests are steps of [routines](super::Routine).
 
+mod cases;
 mod conditions;
+mod single_node;
 mod table;
 mod walks;
 
@@ -8,13 +10,14 @@ use std::collections::BTreeSet;
 
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::IteratorRandom;
 
 use super::generate::pick;
 use super::{Feature, Routine, Schedule};
 use crate::seed::stream;
 
-/// One of so many runs with a topic has walks.
-const WALKS_ONE_IN: u32 = 3;
+/// One of so many runs with a topic has a case or walks.
+const SINGLE_NODE_ONE_IN: u32 = 3;
 
 /// Routines that suit each other, with what they need.
 pub(super) struct Topic {
@@ -27,8 +30,14 @@ pub(super) struct Topic {
 
 impl Topic {
     pub fn of_seed(seed: u64) -> &'static Topic {
-        let has_walks = stream(seed, "schedule/topic/walks").random_ratio(1, WALKS_ONE_IN);
-        pick(&mut stream(seed, "schedule/topic"), if has_walks { walks::TOPICS } else { table::TOPICS })
+        let rng = &mut stream(seed, "schedule/topic/walks");
+        if !rng.random_ratio(1, SINGLE_NODE_ONE_IN) {
+            pick(&mut stream(seed, "schedule/topic"), table::TOPICS)
+        } else if rng.random_bool(0.5) {
+            pick(rng, walks::TOPICS)
+        } else {
+            cases::all().choose(rng).expect("there are cases")
+        }
     }
 
     /// These features, and those that the routines need.
@@ -49,18 +58,22 @@ impl Topic {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
     use super::*;
     use crate::schedule::generate_with;
 
     #[test]
     fn seeds_draw_each_topic_with_its_features() {
         let mut names = BTreeSet::new();
-        for schedule in (0..300).map(|seed| generate_with(seed, &[Feature::Topic])) {
+        let seed_of_each = BTreeMap::from_iter((0..5_000).map(|seed| (Topic::of_seed(seed).name, seed)));
+        for seed in (0..300).chain(seed_of_each.into_values()) {
+            let schedule = generate_with(seed, &[Feature::Topic]);
             schedule.check().unwrap();
             let topic = Topic::of_seed(schedule.seed);
             assert!(topic.features.iter().all(|feature| feature.is_in(&schedule)), "{}", topic.name);
             names.extend(schedule.workload.topic);
         }
-        assert_eq!(names.len(), table::TOPICS.len() + walks::TOPICS.len());
+        assert_eq!(names.len(), table::TOPICS.len() + walks::TOPICS.len() + cases::all().count());
     }
 }

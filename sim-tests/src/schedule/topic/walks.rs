@@ -1,19 +1,16 @@
 //! Topics whose routines are drawn, so that they also take the steps that nobody has thought of.
 //!
 //! A walk has only a few kinds of writes and reads, and takes them in turn (Groce and others 2012). So it comes back to
-//! the same read after each change of its entry. Most walks run on a single node, where a step costs a third.
+//! the same read after each change of its entry.
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 
-use super::Topic;
-use crate::host::net::NetSettings;
+use super::{Topic, single_node};
 use crate::schedule::Feature::{self, *};
 use crate::schedule::generate::pick;
-use crate::schedule::{
-    Application, FAST_PAUSE_MS, GroupChange, GroupStep, History, Routine, Schedule, Share, What, When, Who, limits,
-};
+use crate::schedule::{Routine, Schedule};
 
 const WALKS_PER_RUN: usize = 30;
 const WRITES_PER_WALK: usize = 8;
@@ -50,7 +47,7 @@ const STEPS: &[Steps] = &[
     Steps {
         feature: Some(Parents),
         writes: "^set ^set+small ^set+label ^delete ^delete ^txn ^repair ^^set|^^delete inherit|disinherit \
-                 inherit|disinherit ^inherit|^disinherit ^inherit|^disinherit setParents",
+                 inherit|disinherit ^inherit|^disinherit ^inherit|^disinherit setParents writeBoth writeBoth",
         reads: "",
     },
     Steps { feature: Some(Secrets), writes: "set+sealed set+sealed ^set+sealed txn+sealed rotateKeyring", reads: "" },
@@ -63,7 +60,7 @@ const STEPS: &[Steps] = &[
     Steps { feature: Some(Spring), writes: "", reads: "spring spring spring spring" },
     Steps {
         feature: Some(Consul),
-        writes: "consulSet ^consulSet consulSet+cas consulSet+folders consulDelete+cas consulDelete+folders",
+        writes: "consulSet ^consulSet consulSet+cas+rival consulSet+folders consulDelete+cas consulDelete+folders",
         reads: "tree tree tree tree+folders ^tree",
     },
     Steps {
@@ -103,11 +100,7 @@ const fn walks(name: &'static str, features: &'static [Feature]) -> Topic {
 
 fn prepare(schedule: &mut Schedule, rng: &mut StdRng) {
     schedule.workload.routines = (0..WALKS_PER_RUN).map(|_| draw_walk(schedule, rng)).collect();
-    let needs_cluster = [Members, Upgrade, Damage, Fleets].iter().any(|feature| feature.is_in(schedule));
-    if !needs_cluster {
-        use_single_node(schedule, rng);
-        hurry_clients(schedule, rng);
-    }
+    single_node::prepare(schedule, LENGTH_MS, rng);
 }
 
 fn draw_walk(schedule: &Schedule, rng: &mut StdRng) -> Routine {
@@ -133,58 +126,6 @@ fn draw_walk(schedule: &Schedule, rng: &mut StdRng) -> Routine {
         steps.push(pick(rng, &reads).as_str());
     }
     Routine::try_from(steps.join(" ")).expect("the table has valid steps")
-}
-
-/// One fast node, which restarts once in half of the runs. Low limits divide pages, scans and caches.
-fn use_single_node(schedule: &mut Schedule, rng: &mut StdRng) {
-    schedule.faults.clear();
-    schedule.scenes.clear();
-    schedule.nodes = 1;
-    schedule.spares = 0;
-    schedule.disturbed_ms = LENGTH_MS;
-    schedule.network = NetSettings { delay_us: (50, 300), ..NetSettings::default() };
-    schedule.disk.sync_us = (200, 3_000);
-    let knobs = &mut schedule.knobs;
-    knobs.silent_at_start = None;
-    knobs.write_timeout_ms = None;
-    knobs.segment_bytes = 64 << 10;
-    knobs.snapshot_log_bytes = 64 << 10;
-    knobs.limits = limits::draw_those_of_reads(rng);
-    if rng.random_ratio(3, 4) {
-        knobs.history = History::default();
-    }
-    if let Some(plan) = &mut schedule.groups {
-        let prefix = (*pick(rng, &["a", "a", "b"])).to_owned();
-        plan.learners.clear();
-        plan.steps = vec![GroupStep { at_ms: rng.random_range(0..LENGTH_MS / 2), change: GroupChange::Split(prefix) }];
-    }
-    if rng.random_bool(0.5) {
-        let when = When::AtMs(rng.random_range(LENGTH_MS / 3..LENGTH_MS * 2 / 3));
-        schedule.add_fault(when, 10, Who::All, pick(rng, &[What::Crash, What::PowerLoss]).clone());
-    }
-}
-
-/// Two clients work with hardly a pause. Each writes between the pages of the other, and during long watches.
-fn hurry_clients(schedule: &mut Schedule, rng: &mut StdRng) {
-    let workload = &mut schedule.workload;
-    workload.clients = 2;
-    workload.with_library = u64::from(rng.random_ratio(1, 4));
-    workload.watchers = *pick(rng, &[0, 1, 2]);
-    workload.namespaces = if schedule.groups.is_some() { 5 } else { 3 };
-    workload.keys = 3;
-    workload.first_entries = *pick(rng, &[0, 9]);
-    workload.value_bytes = 32;
-    workload.pause_ms = FAST_PAUSE_MS + 1;
-    workload.calm_operations = 0;
-    workload.calm_lag_ms = 0;
-    workload.shares.insert(Share::Hurry, 90);
-    // Each write wakes all applications, and sends a message for each hook.
-    if workload.has_rollouts() {
-        workload.applications = vec![Application::Feed, Application::Live];
-    }
-    if !workload.shares.contains_key(&Share::PickyReceiver) {
-        workload.mix.remove("setHook");
-    }
 }
 
 #[cfg(test)]
