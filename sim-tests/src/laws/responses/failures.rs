@@ -42,6 +42,7 @@ pub(super) fn describe(served: &Served<'_>, slug: &str) -> Option<Failure> {
         may_blame_token: is_token(&served.credential()) && (body.is_empty() || served.says("the token")),
         blames_stop: served.says("this node is stopping"),
         blames_new_cluster: served.says("has just been formed"),
+        is_verification: served.is_verification(),
         timeout,
         room: if knobs.limits.keys().any(|name| name.starts_with("link")) { ROOM_OF_LINK } else { ROOM },
         text: served.describe(),

@@ -42,6 +42,10 @@ impl Served<'_> {
         self.response.status().as_u16()
     }
 
+    fn is_verification(&self) -> bool {
+        self.path() == "/api/v1/audit/verify"
+    }
+
     fn is_read(&self) -> bool {
         [Method::GET, Method::HEAD].contains(self.request.method())
     }
@@ -121,6 +125,9 @@ impl Laws {
         inner.credentials.add(served);
         if let Some(failure) = failures::describe(served, slug(&problem)) {
             inner.circumstances.add(served.asks("x-request-id").unwrap_or_default(), failure);
+        }
+        if served.is_verification() && served.status() == 200 {
+            inner.circumstances.verifications.push((served.process.node, served.began..elapsed()));
         }
         let checked = [
             (form::NAME, form::check(served, &problem)),

@@ -53,6 +53,8 @@ pub struct Failure {
     pub blames_stop: bool,
     /// Whether it says that the cluster has just been formed.
     pub blames_new_cluster: bool,
+    /// Whether it asks for a verification of the audit log.
+    pub is_verification: bool,
     /// The shortest timeout that applies to the request.
     pub timeout: Duration,
     /// The number of waiting requests that can fill a node or a link.
@@ -68,6 +70,8 @@ pub struct Circumstances {
     pub disturbed: Disturbed,
     /// The failures that are not checked yet, by the IDs of their requests.
     pub failures: BTreeMap<String, Failure>,
+    /// The node and the time of each verification of the audit log.
+    pub verifications: Vec<(u64, Range<Duration>)>,
 }
 
 /// What the law has found for a failure.
@@ -171,6 +175,9 @@ impl Circumstances {
         if failure.may_be("overloaded") && failure.may_blame_token {
             return Finding::Cause("failures for lack of the key of a token");
         }
+        if failure.may_be("overloaded") && self.meets_verification(failure) {
+            return Finding::Cause("failures during another verification");
+        }
         if let Some(why) = slugs::find_mismatch(obstacles, demand) {
             return Finding::Groundless(why);
         }
@@ -198,6 +205,12 @@ impl Circumstances {
         } else {
             "the node had no fault and needed no other node, and the timeout had not passed"
         })
+    }
+
+    /// A node runs one verification of the audit log at a time.
+    fn meets_verification(&self, failure: &Failure) -> bool {
+        let mut others = self.verifications.iter().filter(|(node, _)| *node == failure.node);
+        failure.is_verification && others.any(|(_, time)| time.start <= failure.ended && failure.began <= time.end)
     }
 
     /// Whether the node still lacked an entry at the timeout. A read that asks a leader needs all that was committed.

@@ -157,3 +157,13 @@ fn a_node_with_a_fault_blames_only_what_a_read_needs() {
     assert_eq!(judged("version-not-reached", 4), Some(false));
     assert_eq!(judged("version-not-reached", 5), Some(true));
 }
+
+#[test]
+fn a_verification_is_refused_only_during_another_one_on_its_node() {
+    let failure = Failure { is_write: false, is_verification: true, ..write(503, "overloaded") };
+    let judged = |node, end_ms| {
+        let run = Circumstances { verifications: vec![(node, ms(19_000)..ms(end_ms))], ..healthy() };
+        has_cause(&run, &failure, &leader())
+    };
+    assert_eq!([judged(2, 21_000), judged(3, 21_000), judged(2, 19_500)], [Some(true), Some(false), Some(false)]);
+}
