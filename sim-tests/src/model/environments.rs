@@ -158,8 +158,9 @@ impl Reading<'_> {
         (is_masked || self.caller.may_see(entry)).then(|| shown(entry, namespace, is_masked))
     }
 
-    /// An old plain value reads like a secret while its entry is one. The node has read in a state from `since` on. Where
-    /// those differ, `is_hidden` tells what it has done.
+    /// An old plain value reads like a secret while its entry is one. The node must hide it if that holds in all
+    /// states within the bounds of the request. It may if that holds in any state from `since` on, because a watch keeps
+    /// its events. `is_hidden` then tells what it has done.
     pub(super) fn veiled_since<'v>(
         &self,
         entry: &'v Value,
@@ -172,13 +173,20 @@ impl Reading<'_> {
         if is_secret(entry) || !changes.clone().any(makes_secret) {
             return Cow::Borrowed(entry);
         }
-        let since = since.filter(|_| !self.logs.has_groups()).max(revision(entry));
-        let known = changes.clone().filter(|it| Some(it.stamp.at) <= since).count();
         let end = self.exchange.response.as_ref().map(|(end, _)| *end);
-        let mut states =
-            changes.skip(known.saturating_sub(1)).take_while(|it| end.is_none_or(|end| it.stamp.asked <= end));
+        let states_from = |first: Option<LogId>| {
+            let known = changes.clone().filter(|it| Some(it.stamp.at) <= first).count();
+            let states = changes.clone().skip(known.saturating_sub(1));
+            states.take_while(move |it| end.is_none_or(|end| it.stamp.asked <= end))
+        };
+        let since = since.filter(|_| !self.logs.has_groups()).max(revision(entry));
+        // The version of a read of the past says nothing about the current entry.
+        let owner = self.logs.owner(text(&entry["namespace"]));
+        let bounds = self.bounds.iter().map(|bound| bound.version);
+        let least = bounds.filter(|version| self.logs.index_in(owner, *version).is_some()).max();
+        let must_hide = states_from(since.max(least)).all(makes_secret);
         let mut row = Cow::Borrowed(entry);
-        if states.clone().any(makes_secret) && (states.all(makes_secret) || is_hidden()) {
+        if states_from(since).any(makes_secret) && (must_hide || is_hidden()) {
             row.to_mut()["secret"] = true.into();
         }
         row
@@ -189,13 +197,19 @@ impl Reading<'_> {
         self.unless_erased(self.veiled_since(entry, self.told.version, || {
             let body = &self.told.body;
             let items = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
-            let is_same =
-                |it: &Value| ["key", "revision"].iter().all(|name| it[name].is_null() || it[name] == entry[name]);
             matches!(self.told.status.as_u16(), 400 | 403)
                 || body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
-                || items.chain([body]).any(|it| is_same(it) && is_secret(it))
+                || items.chain([body]).any(|it| may_show(it, entry) && is_secret(it))
         }))
     }
+}
+
+/// Whether an item of a response can be this entry. It may lack members, and one revision can write a key in several
+/// namespaces.
+fn may_show(item: &Value, entry: &Value) -> bool {
+    let source = if item["from"].is_null() { "namespace" } else { "from" };
+    let members = [("key", "key"), ("revision", "revision"), (source, "namespace")];
+    members.into_iter().all(|(shown, stored)| item[shown].is_null() || item[shown] == entry[stored])
 }
 
 /// An entry in a namespace that has it, or inherits it.
