@@ -26,6 +26,8 @@ const PLACE: Place = FIRST_CLIENT + 966;
 const PAUSE: Duration = Duration::from_millis(200);
 /// The run waits for the timers that are due within this time.
 const SOON: Duration = Duration::from_secs(2);
+/// A stage that waits for instances moves its deadline by at most this time.
+const POSTPONED_MAX: Duration = Duration::from_secs(180);
 
 impl Course {
     /// Disturbs the receivers, and follows the clocks until the end of the run.
@@ -53,6 +55,7 @@ impl Course {
         let (members, give_up_at) = (cluster.members(), elapsed() + SOON + served::WITHIN);
         let clocks = members.iter().map(|node| SimClock::new(cluster.world().clock(*node)).wall());
         let (soon, scan) = (clocks.min().unwrap_or_default().after(SOON), Scan { cluster, node: members[0] });
+        let mut last_deadline = soon;
         loop {
             let mut waiting = None;
             for (state, member, step) in [("scheduled", "publishAt", "reject"), ("unconfirmed", "confirmBy", "confirm")]
@@ -64,11 +67,14 @@ impl Course {
                         let stop = Plain::post(format!("/api/v1/changes/{id}/{step}"), None);
                         stop.send(cluster, PLACE, scan.node, ADMIN_KEY).await;
                     }
+                    let deadline = change["progress"]["deadline"].as_str().and_then(WallTime::parse);
+                    last_deadline = last_deadline.max(deadline.unwrap_or(soon));
                     waiting = Some(format!("change {id} is still {state}, with {member} {}", change[member]));
                 }
             }
             let Some(what) = waiting else { return self.stop_if_violated() };
-            self.goes_on_until(give_up_at, timers::NAME, what).await?;
+            let postponed = Duration::from_millis(last_deadline.0 - soon.0).min(POSTPONED_MAX);
+            self.goes_on_until(give_up_at + postponed, timers::NAME, what).await?;
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman::base::LogId;
+use confman::base::limits::TRIMMED_CHANGES;
 use serde_json::{Value, json};
 
 use super::{ACTION, name_of};
@@ -83,7 +84,9 @@ impl Writing<'_> {
 
     fn may_erase(&self, name: &Name, proposing: &[Value]) -> Result<(), Expected> {
         let last = self.state.changes(&Id::Entry(name.clone())).next_back();
-        let has_history = last.is_some_and(|it| it.after.is_some() || it.stamp.at.index.0 > self.floor);
+        // If the history below the floor does not fit into one step, its values can still be there.
+        let is_left_over = self.took_effect && self.state.changes.len() > TRIMMED_CHANGES.get();
+        let has_history = last.is_some_and(|it| it.after.is_some() || it.stamp.at.index.0 > self.floor || is_left_over);
         let is_guarded = proposing.iter().any(|change| {
             changes::is_in(change, &["unconfirmed"]) && changes::undoing(change).iter().any(|op| op.0 == *name)
         });
