@@ -146,8 +146,9 @@ impl Outcome<'_> {
     }
 
     pub fn check_traffic(&self) -> Result<(), String> {
+        let of_all_stages = self.fleet.min_outcomes * self.fleet.stages.len() as u64;
         match self.processes.iter().map(|it| it.served).sum::<u64>() {
-            served if self.notice.is_none() && served < self.fleet.min_outcomes => {
+            served if self.notice.is_none() && served < of_all_stages => {
                 Err(format!("it was published after {served} requests"))
             }
             _ => Ok(()),

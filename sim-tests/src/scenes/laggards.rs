@@ -24,7 +24,9 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     soon(async || stage.ok(1, lead(1)).await).await?;
     let slow = DiskFault::SlowSyncs(2_000);
     let fault = stage.pick([slow, slow, DiskFault::SlowIo(2_000), DiskFault::Stall(elapsed() + SECOND * 70)]);
-    stage.steps.push(format!("{fault:?} at node {LAGGARD}"));
+    // The follower lacks fewer entries than a usual purge keeps, or more.
+    let writes = stage.pick([80, 180]);
+    stage.steps.push(format!("{fault:?} at node {LAGGARD}, and {writes} writes"));
     let disk = |node| stage.cluster.world().disk(node);
     disk(LAGGARD).disturb(CAUSE, fault);
     // The follower gets at most two entries with each sync.
@@ -32,7 +34,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
         for value in [VALUE, "new"] {
             stage.ok(1, Plain::set("a/k", value)).await?;
         }
-        stage.clients(1, (1, 180), &|_| Plain::set("a/other", &"x".repeat(5_000))).await?;
+        stage.clients(1, (1, writes), &|_| Plain::set("a/other", &"x".repeat(5_000))).await?;
         require(!disk(1).paths_with(VALUE.as_bytes()).is_empty(), "the log must have the value before its erasure")?;
         stage.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await?;
         sleep(SECOND * 30).await;

@@ -52,14 +52,24 @@ pub(super) async fn restarts_while_cut_off(requests: &Requests<'_>, node: u64) -
     }
     let mut cut = Troubles::new(cluster);
     let id = cut.isolate(node);
-    cluster.begin_outage(node, id);
-    cluster.end(node).await;
+    let stop = async || {
+        cluster.begin_outage(node, id);
+        cluster.end(node).await;
+    };
+    // The data of a node grows old while it is stopped, or before that.
+    let stops_late = node.is_multiple_of(2);
+    if !stops_late {
+        stop().await;
+    }
     let checked = async {
         let other = if node == 1 { 2 } else { 1 };
         for (group, _) in served.iter().filter(|(group, _)| voters(cluster, *group).len() >= 3) {
             requests.insist(async || requests.write(other, *group, "restart", 0).await).await?;
         }
         sleep(requests.staleness().limit + Duration::from_secs(1)).await;
+        if stops_late {
+            stop().await;
+        }
         cluster.end_outage(node, id);
         for (group, before) in served {
             let shown = requests.insist(async || requests.read(node, group).await).await;
