@@ -74,6 +74,12 @@ table! {
         file: "tests/black_box/cli.rs",
         test: "lists_with_several_pages_are_complete",
     }
+    OtherConsulRoutes {
+        gap: Requests(&["/v1/agent", "/v1/status", "/v1/catalog", "/v1/session", "dc", "acquire", "release"]),
+        reason: "They read no entries, or are refused in any state.",
+        file: "tests/black_box/environments/consul.rs",
+        test: "both_apis_see_the_same_entries",
+    }
 
     // Responses that the model accepts without computing them.
     Unavailable {
