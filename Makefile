@@ -96,9 +96,9 @@ sim-search: ## Keep and vary the schedules that reach something new: make sim-se
 	@$(SIM_BUILD)
 	@$(SIM) search $(SEARCHED) $(SOUGHT) --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
 
-sim-corpus: ## Make the corpus of make test again, with a search from nothing: make sim-corpus [RUNS=2000]
+sim-corpus: ## Make the corpus of make test again, with a search that begins with it: make sim-corpus [RUNS=2000]
 	@$(SIM_BUILD)
-	@$(SIM) search --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
+	@$(SIM) search --corpus sim-tests/corpus.jsonl --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
 
 sim-shrink: ## The smallest schedule that still breaks the same law, or reaches a goal: make sim-shrink SEED=42, or SCHEDULE=FILE [GOAL='text']
 	@$(SIM_BUILD)

@@ -49,7 +49,7 @@ pub struct Arguments {
     #[arg(long, value_name = "FILE")]
     write_corpus: Option<PathBuf>,
     /// The maximum number of those schedules. The default suits `make test`.
-    #[arg(long, value_name = "N", default_value_t = 150)]
+    #[arg(long, value_name = "N", default_value_t = 190)]
     corpus_size: usize,
     /// Write the schedule of each failure, and that which reaches the goal, to this folder.
     #[arg(long, value_name = "DIR", default_value = "target/sim-search")]
