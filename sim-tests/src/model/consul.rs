@@ -182,7 +182,11 @@ impl Model {
         };
         let done = written.map_or("has no effect".to_owned(), |it| format!("has taken effect at {}", it.stamp.at));
         let last = || brief(write.seen.last().unwrap_or(&&Value::Null));
-        if is_allowed { Ok(()) } else { Err(format!("it {done}, and its entry was {}", last())) }
+        if is_allowed {
+            Ok(())
+        } else {
+            Err(format!("it {done}, and no state of its entry allows that result. The last one was {}", last()))
+        }
     }
 
     /// Checks a write that never reaches the log. It succeeds, unless it must be refused in any state.

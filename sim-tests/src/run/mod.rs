@@ -70,7 +70,7 @@ pub fn run(
     let runtime = Runtime::with_seed_and_config(schedule.scheduler(), madsim::Config::default());
     let laws = Laws::new(trace.clone(), after);
     laws.election_timeout(Duration::from_millis(schedule.knobs.election_timeout_ms.1));
-    if schedule.workload.has_rollouts() || schedule.fleets.is_some() {
+    if schedule.workload.may_collect_reports() || schedule.fleets.is_some() {
         laws.expect_rollouts();
     }
     let (history, issued) = (History::judged_by(laws.clone()), Arc::<Mutex<Vec<Operation>>>::default());

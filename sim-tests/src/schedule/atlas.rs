@@ -141,7 +141,7 @@ fn permanent(schedule: &Schedule) -> Result<(), String> {
     let mut struck = 0;
     for fault in schedule.faults.iter().filter(|fault| fault.for_ms.is_none()) {
         if !fault.what.can_be_permanent() {
-            return Err(format!("fault {}: a {} is never for good", fault.id, fault.what.name()));
+            return Err(format!("fault {}: a {} is never for good: set forMs", fault.id, fault.what.name()));
         }
         struck += match &fault.who {
             Who::Nodes(nodes) => nodes.len() as u64,

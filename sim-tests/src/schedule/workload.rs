@@ -330,6 +330,14 @@ impl Workload {
         self.shares.contains_key(&Share::Rollout)
     }
 
+    /// Whether a node may have to ask the others for their instances, if only because of a routine.
+    pub fn may_collect_reports(&self) -> bool {
+        let is_in_routine = |kind| self.routines.iter().any(|routine| routine.has_kind(kind));
+        self.uses(Share::Rollout)
+            || self.uses(Share::Required)
+            || ["requireStages", "instances", "canaries"].into_iter().any(is_in_routine)
+    }
+
     /// Whether it has parents or secrets.
     pub fn has_environments(&self) -> bool {
         self.shares.contains_key(&Share::Effective) || self.shares.contains_key(&Share::Sealed)
