@@ -50,7 +50,7 @@ type EncodeEvent = Box<dyn Fn(&KeyChange) -> Vec<u8> + Send + Sync>;
 
 pub(super) struct Shared {
     pub host: Host,
-    source: Arc<dyn Source>,
+    pub source: Arc<dyn Source>,
     encode: EncodeEvent,
     recent: Mutex<Recent>,
     /// Watchers that have to catch up read the store one after the other, in the order in which they came.

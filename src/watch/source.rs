@@ -25,6 +25,10 @@ pub trait Source: Send + Sync {
     fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         Ok(None)
     }
+    /// Whether the state is on other nodes. The hub then does not learn of erasures and new secrets in time.
+    fn is_remote(&self) -> bool {
+        false
+    }
     /// Gets the changes that [`Source::changed_since`] has reported as [`Since::Elsewhere`].
     fn fetch(&self, _after: LogIndex, _filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {
         Box::pin(std::future::ready(Ok(Since::Elsewhere)))

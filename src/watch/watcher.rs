@@ -18,6 +18,8 @@ pub struct Watcher {
     /// What was applied when the watch started. Changes up to here already exist, so the watcher reads them without
     /// waiting.
     applied_at_start: LogId,
+    /// Events in memory up to here may have values that were erased or hidden before the watch started.
+    outdated_upto: Option<LogId>,
     woken: Arc<Notify>,
     /// Revisions that were read from the store and not returned yet, and the last log id that they cover.
     buffered: VecDeque<Arc<Revision>>,
@@ -41,7 +43,17 @@ impl Watcher {
         filter: Filter,
         woken: Arc<Notify>,
     ) -> Watcher {
-        Watcher { hub, filter, position: from, applied_at_start, woken, buffered: VecDeque::new(), buffered_upto: from }
+        let outdated_upto = hub.source.is_remote().then_some(applied_at_start);
+        Watcher {
+            hub,
+            filter,
+            position: from,
+            applied_at_start,
+            outdated_upto,
+            woken,
+            buffered: VecDeque::new(),
+            buffered_upto: from,
+        }
     }
 
     pub fn filter(&self) -> &Filter {
@@ -95,6 +107,7 @@ impl Watcher {
         let mut position = self.position;
         match self.hub.recent().lookup(&mut position, &self.filter) {
             Lookup::Nothing => position.index < self.applied_at_start.index,
+            Lookup::Found(revision) => self.may_be_outdated(&revision),
             found => matches!(found, Lookup::ReadStore),
         }
     }
@@ -104,13 +117,22 @@ impl Watcher {
         self.applied_at_start = self.applied_at_start.max(applied);
     }
 
+    fn may_be_outdated(&self, revision: &Revision) -> bool {
+        self.outdated_upto.is_some_and(|upto| revision.id.index <= upto.index)
+    }
+
     fn lookup(&mut self) -> Result<Lookup, Ended> {
         if let Some(revision) = self.buffered.pop_front() {
             self.position = if self.buffered.is_empty() { self.buffered_upto } else { revision.id };
             return Ok(Lookup::Found(revision));
         }
+        let before = self.position;
         match self.hub.recent().lookup(&mut self.position, &self.filter) {
             Lookup::Ended(why) => Err(why),
+            Lookup::Found(revision) if self.may_be_outdated(&revision) => {
+                self.position = before;
+                Ok(Lookup::ReadStore)
+            }
             Lookup::Nothing if self.position.index < self.applied_at_start.index => Ok(Lookup::ReadStore),
             other => Ok(other),
         }

@@ -181,6 +181,10 @@ impl Source for RemoteChanges {
         Ok(Since::Elsewhere)
     }
 
+    fn is_remote(&self) -> bool {
+        true
+    }
+
     fn before_last(&self, _: u64) -> Result<LogId, StoreError> {
         Ok(self.watches.upgrade().and_then(|watches| watches.groups.note_seen(self.group, None)).unwrap_or_default())
     }
