@@ -18,9 +18,11 @@ pub struct Content {
     pub is_sealed: bool,
 }
 
-/// Two more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
+/// Three more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
 const ERASED: char = '#';
 const VEILED: char = '!';
+#[cfg(feature = "node")]
+const RESOLVED: char = '$';
 
 impl Content {
     pub fn new(value: impl Into<String>, value_type: ValueType) -> Content {
@@ -66,6 +68,18 @@ impl Content {
     #[cfg(feature = "node")]
     pub(crate) fn unveiled(&self) -> Option<&str> {
         self.value.strip_prefix(VEILED).filter(|_| self.is_sealed)
+    }
+
+    /// Makes it a secret whose text was resolved from secrets, for one reader and with its rights. No entry is stored so.
+    #[cfg(feature = "node")]
+    pub(crate) fn seal_resolved(&mut self, text: &str) {
+        self.seal(format!("{RESOLVED}{text}"));
+    }
+
+    /// The text of [`Self::seal_resolved`].
+    #[cfg(feature = "node")]
+    pub(crate) fn resolved_secret(&self) -> Option<&str> {
+        self.value.strip_prefix(RESOLVED).filter(|_| self.is_sealed)
     }
 
     /// The lowest format level whose nodes can read it.

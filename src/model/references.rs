@@ -1,10 +1,20 @@
 //! References between the entries of a namespace: `${db.host}` in a string is the text of that entry, and `$${` is `${`.
+//!
+//! A text that has used a secret is a secret. `syntax` explains defaults, like that of `${db.port:5432}`.
+
+pub(crate) mod syntax;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeMap;
+
+use self::syntax::{Reference, Separator};
 
 /// The maximum size of a resolved value, and of all that one [`Resolver`] reads and makes.
 const VALUE_BYTES_MAX: usize = 1 << 20;
 const TOTAL_BYTES_MAX: usize = 32 << 20;
+/// What a key counts besides its texts.
+const KEY_OVERHEAD_BYTES: usize = 88;
 
 /// An entry, as far as references depend on it.
 pub(crate) struct Referent {
@@ -21,140 +31,227 @@ pub(crate) enum Unresolved<E> {
     Unreadable(E),
 }
 
-/// Resolves each entry once. `find` also learns whether the text of a secret is needed.
-pub(crate) struct Resolver<F> {
+/// Resolves each entry once. `find` returns the entry of a name, which may be no valid key.
+pub(crate) struct Resolver<F, E> {
     find: F,
-    /// `None` while an entry waits for another one.
-    known: BTreeMap<String, Option<Referent>>,
+    known: BTreeMap<String, Known<E>>,
     bytes: usize,
+}
+
+/// What a resolver has learned about a name.
+enum Known<E> {
+    Missing,
+    /// The entry waits for another one.
+    Waiting,
+    Resolved(Referent),
+    /// `find` has failed for the entry, or for one that it needs.
+    Unreadable(E),
 }
 
 /// An entry that is being resolved.
 struct Open {
     key: String,
     stored: Referent,
-    /// How much of the stored text is resolved, and to what.
+    /// How many bytes of the stored text are resolved.
     read: usize,
-    text: String,
+    /// The positions of the braces that end the defaults around `read`, the innermost last.
+    default_ends: Vec<usize>,
+    resolved: Referent,
+}
+
+/// What a reference stands for. Positions count from its start.
+enum Target<'a> {
+    /// An entry that must be resolved first.
+    Pending(Open),
+    /// A resolved entry, and the position of the closing brace.
+    Entry { key: &'a str, end: usize },
+    /// A default is a secret if it replaces an empty secret.
+    Default { start: usize, end: usize, is_secret: bool },
+}
+
+/// The result of looking for a key.
+enum Lookup {
+    Missing,
+    Pending(Open),
+    Resolved,
 }
 
 pub(crate) fn has_references(text: &str) -> bool {
     text.contains("${")
 }
 
-impl<E, F: FnMut(&str, bool) -> Result<Option<Referent>, E>> Resolver<F> {
-    pub fn new(find: F) -> Resolver<F> {
-        Resolver { find, known: BTreeMap::new(), bytes: 0 }
-    }
-
-    pub fn resolve(&mut self, key: &str, stored: Referent) -> Result<&str, Unresolved<E>> {
-        if !self.known.contains_key(key) {
-            let mut path = vec![self.open(key, stored)];
-            while !path.is_empty() {
-                if let Err(error) = self.step(&mut path) {
-                    path.iter().for_each(|open| drop(self.known.remove(&open.key)));
-                    return Err(error);
-                }
-            }
-        }
-        Ok(&self.known[key].as_ref().expect("nothing waits any more").text)
-    }
-
-    fn open(&mut self, key: &str, stored: Referent) -> Open {
-        self.bytes += key.len() + stored.text.len() + size_of::<Open>();
-        self.known.insert(key.to_owned(), None);
-        Open { key: key.to_owned(), stored, read: 0, text: String::new() }
-    }
-
-    /// Takes the last entry of the path past its next reference, or to the entry that this needs first.
-    fn step(&mut self, path: &mut Vec<Open>) -> Result<(), Unresolved<E>> {
-        let Open { key, stored, read, text } = path.last_mut().expect("the caller has checked it");
-        let broken = |why: &str| Err(Unresolved::Broken(format!("{key:?} {why}")));
-        let (rest, is_secret) = (&stored.text[*read..], stored.is_secret);
-        if text.len() > VALUE_BYTES_MAX {
-            return broken("would have more than 1 MiB");
-        } else if self.bytes > TOTAL_BYTES_MAX {
-            return Err(Unresolved::TooLarge);
-        } else if rest.is_empty() {
-            let Open { key, stored, text, .. } = path.pop().expect("it was just seen");
-            self.known.insert(key, Some(Referent { text, ..stored }));
-            return Ok(());
-        }
-        let (length, added) = match rest.find("${").filter(|_| stored.is_string) {
-            None => (rest.len(), [rest, ""]),
-            Some(at) if rest[..at].ends_with('$') => (at + 2, [&rest[..at], "{"]),
-            Some(at) => {
-                let Some((name, _)) = rest[at + 2..].split_once('}') else {
-                    return broken("has a ${ without an end. Write $${ for these two characters");
-                };
-                let exposes = || broken(&format!("refers to the secret {name:?}, and must be a secret too"));
-                match self.known.get(name) {
-                    Some(Some(source)) if source.is_secret && !is_secret => return exposes(),
-                    Some(Some(source)) => (at + name.len() + 3, [&rest[..at], &source.text]),
-                    Some(None) => return broken(&format!("refers to {name:?} in a cycle")),
-                    None => {
-                        let next = match (self.find)(name, is_secret).map_err(Unresolved::Unreadable)? {
-                            Some(source) if source.is_secret && !is_secret => return exposes(),
-                            Some(source) => self.open(name, source),
-                            None if is_secret => return broken("is a secret, and refers to a key that does not exist"),
-                            None => {
-                                return broken(&format!(
-                                    "refers to {:?}, which does not exist",
-                                    format!("{name:.512}")
-                                ));
-                            }
-                        };
-                        path.push(next);
-                        return Ok(());
-                    }
-                }
-            }
-        };
-        self.bytes += added[1].len();
-        text.extend(added);
-        *read += length;
-        Ok(())
+impl Referent {
+    /// A secret that is not decrypted. It has no references, and does not count as empty.
+    pub fn masked() -> Referent {
+        Referent { text: "*".to_owned(), is_string: false, is_secret: true }
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+impl Open {
+    fn broken<E>(&self, why: &str) -> Unresolved<E> {
+        Unresolved::Broken(format!("{:?} {why}", self.key))
+    }
 
-    fn resolved(text: &str, is_secret: bool) -> String {
-        let find = |key: &str, _| {
-            let text = match (key, key.parse::<i32>()) {
-                ("host" | "secret", _) | (_, Ok(0)) => "h".to_owned(),
-                ("json" | "cycle", _) => "${a}".to_owned(),
-                ("leak", _) => "${secret}".to_owned(),
-                ("escaped", _) => "$${host}".to_owned(),
-                (_, Ok(n @ 1..)) => format!("${{{}}}", n - 1),
-                (_, Ok(n)) => format!("${{{}}}", n + 1).repeat(2),
-                _ => return Ok::<_, ()>(None),
+    fn lacks_end<E>(&self) -> Unresolved<E> {
+        self.broken("has a ${ without an end. Write $${ for these two characters")
+    }
+
+    fn lacks_key<E>(&self, name: &str) -> Unresolved<E> {
+        if self.stored.is_secret {
+            return self.broken("is a secret, and refers to a key that does not exist");
+        }
+        self.broken(&format!("refers to {:?}, which does not exist", format!("{name:.512}")))
+    }
+}
+
+impl<E: Clone, F: FnMut(&str) -> Result<Option<Referent>, E>> Resolver<F, E> {
+    pub fn new(find: F) -> Resolver<F, E> {
+        Resolver { find, known: BTreeMap::new(), bytes: 0 }
+    }
+
+    /// The entry with its references replaced.
+    pub fn resolve(&mut self, key: &str, stored: Referent) -> Result<&Referent, Unresolved<E>> {
+        let mut path = Vec::new();
+        if !matches!(self.known.get(key), Some(Known::Resolved(_))) {
+            path.push(self.open(key, stored));
+        }
+        while !path.is_empty() {
+            if let Err(error) = self.step(&mut path) {
+                self.abandon(path, &error);
+                return Err(error);
+            }
+        }
+        Ok(self.resolved(key))
+    }
+
+    fn resolved(&self, key: &str) -> &Referent {
+        let Some(Known::Resolved(resolved)) = self.known.get(key) else { unreachable!("the caller has resolved it") };
+        resolved
+    }
+
+    fn open(&mut self, key: &str, stored: Referent) -> Open {
+        self.bytes += key.len() + stored.text.len() + KEY_OVERHEAD_BYTES;
+        self.known.insert(key.to_owned(), Known::Waiting);
+        let resolved = Referent { text: String::new(), ..stored };
+        Open { key: key.to_owned(), stored, read: 0, default_ends: Vec::new(), resolved }
+    }
+
+    /// A list continues after an unreadable entry. Its other entries must not follow the same path again.
+    fn abandon(&mut self, path: Vec<Open>, error: &Unresolved<E>) {
+        for open in path {
+            match error {
+                Unresolved::Unreadable(why) => self.known.insert(open.key, Known::Unreadable(why.clone())),
+                Unresolved::Broken(_) | Unresolved::TooLarge => self.known.remove(&open.key),
             };
-            Ok(Some(Referent { text, is_string: key != "json", is_secret: key == "secret" }))
-        };
-        match Resolver::new(find).resolve("a", Referent { text: text.to_owned(), is_string: true, is_secret }) {
-            Ok(text) => text.to_owned(),
-            Err(Unresolved::Broken(why)) => why,
-            Err(_) => "too large".to_owned(),
         }
     }
 
-    #[test]
-    fn a_reference_resolves_or_says_why_not() {
-        for (text, is_secret, expected) in [
-            ("$ $$ ${host}:${host} $${host} ${escaped} ${json}", false, "$ $$ h:h ${host} ${host} ${a}"),
-            ("${20000}", false, "h"),
-            ("${secret}", true, "h"),
-            ("${secret}", false, r#""a" refers to the secret "secret", and must be a secret too"#),
-            ("${secret}${leak}", true, r#""leak" refers to the secret "secret", and must be a secret too"#),
-            ("${cycle}", false, r#""cycle" refers to "a" in a cycle"#),
-            ("${typo}", false, r#""a" refers to "typo", which does not exist"#),
-            ("pass${word}", true, r#""a" is a secret, and refers to a key that does not exist"#),
-            ("${-60}", false, r#""-21" would have more than 1 MiB"#),
-        ] {
-            assert_eq!(resolved(text, is_secret), expected);
+    /// Advances the last entry of the path, or adds the entry that it needs first.
+    fn step(&mut self, path: &mut Vec<Open>) -> Result<(), Unresolved<E>> {
+        let open = path.last_mut().expect("the caller has checked it");
+        if open.resolved.text.len() > VALUE_BYTES_MAX {
+            return Err(open.broken("would have more than 1 MiB"));
         }
+        if self.bytes > TOTAL_BYTES_MAX {
+            return Err(Unresolved::TooLarge);
+        }
+        if open.read == open.stored.text.len() {
+            let Open { key, resolved, .. } = path.pop().expect("it was just seen");
+            self.known.insert(key, Known::Resolved(resolved));
+        } else if let Some(needed) = self.advance(open)? {
+            path.push(needed);
+        }
+        Ok(())
+    }
+
+    /// Passes the end of a default, a literal text or a reference. Returns the entry that a reference waits for.
+    fn advance(&mut self, open: &mut Open) -> Result<Option<Open>, Unresolved<E>> {
+        let limit = open.default_ends.last().copied().unwrap_or(open.stored.text.len());
+        let rest = &open.stored.text[open.read..limit];
+        if rest.is_empty() {
+            open.default_ends.pop();
+            open.read += "}".len();
+        } else if !open.stored.is_string {
+            open.resolved.text.push_str(rest);
+            open.read = limit;
+        } else if let Some(literal) = syntax::literal(rest) {
+            open.resolved.text.push_str(literal.text);
+            open.read += literal.stored_bytes;
+        } else {
+            match self.target(open, Reference(rest))? {
+                Target::Pending(needed) => return Ok(Some(needed)),
+                Target::Entry { key, end } => {
+                    let source = self.resolved(key);
+                    open.resolved.text.push_str(&source.text);
+                    open.resolved.is_secret |= source.is_secret;
+                    open.read += end + "}".len();
+                    self.bytes += source.text.len();
+                }
+                Target::Default { start, end, is_secret } => {
+                    open.resolved.is_secret |= is_secret;
+                    open.default_ends.push(open.read + end);
+                    open.read += start;
+                    // A default is scanned once more for each one around it.
+                    self.bytes += end;
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn target<'a>(&mut self, open: &Open, reference: Reference<'a>) -> Result<Target<'a>, Unresolved<E>> {
+        let name = reference.whole_name().ok_or_else(|| open.lacks_end())?;
+        match self.look_up(open, name)? {
+            Lookup::Pending(needed) => Ok(Target::Pending(needed)),
+            Lookup::Resolved => Ok(Target::Entry { key: name, end: "${".len() + name.len() }),
+            // A password may contain `${a:b}` by chance, and must not silently become another one.
+            Lookup::Missing if open.stored.is_secret => Err(open.lacks_key(name)),
+            Lookup::Missing => self.key_or_default(open, reference)?.ok_or_else(|| open.lacks_key(name)),
+        }
+    }
+
+    /// The target of a reference whose whole name is no key. `None` if it has neither a key nor a default.
+    fn key_or_default<'a>(
+        &mut self,
+        open: &Open,
+        reference: Reference<'a>,
+    ) -> Result<Option<Target<'a>>, Unresolved<E>> {
+        let Some(fallback) = reference.fallback() else { return Ok(None) };
+        let end = reference.end().ok_or_else(|| open.lacks_end())?;
+        // In `PORT=${PORT:-8080}`, the author does not mean the entry itself.
+        for split in reference.splits().rev().filter(|split| split.key != open.key) {
+            let source = match self.look_up(open, split.key)? {
+                Lookup::Missing => continue,
+                Lookup::Pending(needed) => return Ok(Some(Target::Pending(needed))),
+                Lookup::Resolved => self.resolved(split.key),
+            };
+            if source.text.is_empty() && split.separator == Separator::IfEmpty {
+                return Ok(Some(Target::Default { start: split.default_start(), end, is_secret: source.is_secret }));
+            }
+            return Ok(Some(Target::Entry { key: split.key, end }));
+        }
+        let has_default = fallback.separator != Separator::Required;
+        Ok(has_default.then_some(Target::Default { start: fallback.default_start(), end, is_secret: false }))
+    }
+
+    fn look_up(&mut self, open: &Open, name: &str) -> Result<Lookup, Unresolved<E>> {
+        if name.len() > syntax::KEY_BYTES_MAX {
+            return Ok(Lookup::Missing);
+        }
+        match self.known.get(name) {
+            Some(Known::Resolved(_)) => return Ok(Lookup::Resolved),
+            Some(Known::Waiting) => return Err(open.broken(&format!("refers to {name:?} in a cycle"))),
+            Some(Known::Unreadable(why)) => return Err(Unresolved::Unreadable(why.clone())),
+            Some(Known::Missing) => {}
+            None => {
+                if let Some(source) = (self.find)(name).map_err(Unresolved::Unreadable)? {
+                    return Ok(Lookup::Pending(self.open(name, source)));
+                }
+                self.known.insert(name.to_owned(), Known::Missing);
+                self.bytes += KEY_OVERHEAD_BYTES;
+            }
+        }
+        self.bytes += name.len();
+        Ok(Lookup::Missing)
     }
 }

@@ -52,11 +52,12 @@ impl Plan {
 
 type Found = Result<Option<Referent>, Infallible>;
 
-fn resolver<'a>(find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolver<impl FnMut(&str, bool) -> Found> {
-    Resolver::new(move |key: &str, _| Ok(find(key).map(referent)))
+fn resolver<'a>(find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolver<impl FnMut(&str) -> Found, Infallible> {
+    Resolver::new(move |key: &str| Ok(find(key).map(referent)))
 }
 
 fn referent(seen: Seen<'_>) -> Referent {
-    let text = seen.value.unwrap_or_default().to_owned();
-    Referent { text, is_string: seen.value_type == ValueType::String, is_secret: seen.is_secret() }
+    let Some(value) = seen.value else { return Referent::masked() };
+    let text = seen.value_type.as_text(value).to_owned();
+    Referent { text, is_string: seen.value_type == ValueType::String, is_secret: false }
 }

@@ -13,13 +13,14 @@ use crate::model::references::{Referent, Resolver, Unresolved, has_references};
 use crate::model::{Key, Namespace, ValueType};
 use crate::wire;
 
-/// Entries with their references replaced. A secret still needs a [`Disclosure`] to be shown.
+/// Entries with their references replaced, for one reader. An entry that has used a secret is a secret, and still needs
+/// the [`Disclosure`] of that reader to be shown.
 #[derive(Default)]
 pub(crate) struct Resolved {
     pub entries: Vec<Entry>,
     /// The secrets that are left out, each with the source that the reader does not get.
     pub withheld: BTreeMap<Key, (Key, Hidden)>,
-    /// Identifies the versions of all sources.
+    /// Identifies the versions of all sources, and the keys that were missing.
     pub sources: String,
 }
 
@@ -38,7 +39,11 @@ fn may_refer(Entry { content, .. }: &Entry) -> bool {
     content.value_type == ValueType::String && (content.is_sealed || has_references(&content.value))
 }
 
+/// `plain` is the text of a secret, if it is decrypted.
 fn referent(Entry { content, .. }: &Entry, plain: Option<String>) -> Referent {
+    if content.is_sealed && plain.is_none() {
+        return Referent::masked();
+    }
     let text = wire::ValueType::from(content.value_type).as_text(plain.as_ref().unwrap_or(&content.value)).to_owned();
     Referent { text, is_string: content.value_type == ValueType::String, is_secret: content.is_sealed }
 }
@@ -49,7 +54,7 @@ pub(in crate::api) fn refer_to<'a>(
     sources: &BTreeMap<Key, Entry>,
     is_wanted: impl Fn(&Key) -> bool,
 ) -> bool {
-    let mut resolver = Resolver::new(|name: &str, _| match Key::parse(name).ok() {
+    let mut resolver = Resolver::new(|name: &str| match Key::parse(name).ok() {
         Some(key) if is_wanted(&key) => Err(()),
         key => Ok(key.and_then(|key| sources.get(&key)).map(|source| referent(source, None))),
     });
@@ -66,20 +71,25 @@ pub(in crate::api) fn resolve(
     disclosure: &Disclosure,
 ) -> Result<Result<Resolved, BrokenReference>, ReadError> {
     let Resolved { mut entries, mut withheld, mut sources } = Resolved::default();
-    let mut resolver = Resolver::new(|name: &str, opens_secret| {
+    let mut resolver = Resolver::new(|name: &str| {
         let Ok(key) = Key::parse(name) else { return Ok(None) };
         let found = find(&key).map_err(|error| (key.clone(), Hidden::Failed(error)))?;
-        let Some(source) = found else { return Ok(None) };
+        let Some(source) = found else {
+            sources += "missing,";
+            return Ok(None);
+        };
         sources += &format!("{} {},", source.namespace, source.revision);
-        let plain = if opens_secret || source.content.is_erased() { disclosure.plain(&source) } else { Ok(None) };
-        plain.map(|plain| Some(referent(&source, plain))).map_err(|hidden| (key, hidden))
+        match disclosure.plain(&source) {
+            Ok(plain) => Ok(Some(referent(&source, plain))),
+            Err(hidden) => Err((key, hidden)),
+        }
     });
     for mut entry in all {
         // A secret that the reader does not get, or does not want, remains unchanged.
         let plain = if may_refer(&entry) { Hidden::withheld(disclosure.plain(&entry))? } else { None };
         if let Some(plain) = plain.filter(|plain| plain.is_some() == entry.content.is_sealed) {
-            entry.content.value = match resolver.resolve(entry.key.as_str(), referent(&entry, plain)) {
-                Ok(text) => text.to_owned(),
+            let resolved = match resolver.resolve(entry.key.as_str(), referent(&entry, plain)) {
+                Ok(resolved) => resolved,
                 Err(Unresolved::Broken(why)) => return Ok(Err(BrokenReference(entry.key, Some(why)))),
                 Err(Unresolved::TooLarge) => return Ok(Err(BrokenReference(entry.key, None))),
                 Err(Unresolved::Unreadable((_, Hidden::Failed(error)))) => return Err(error),
@@ -88,8 +98,10 @@ pub(in crate::api) fn resolve(
                     continue;
                 }
             };
-            if std::mem::take(&mut entry.content.is_sealed) {
-                entry.content.veil();
+            if resolved.is_secret {
+                entry.content.seal_resolved(&resolved.text);
+            } else {
+                entry.content.value.clone_from(&resolved.text);
             }
         }
         entries.push(entry);

@@ -12,7 +12,8 @@ use crate::wire::Slug;
 pub(super) const RESOLVE: Parameter = in_query(
     "resolve",
     forms::flag,
-    "Replace `${key}` in strings with that entry of the effective namespace, and `$${` with `${`. A reference that \
+    "Replace `${key}` in strings with that entry of the effective namespace, and `$${` with `${`. `${key:default}` \
+     and `${key:-default}` have a default. An entry that uses a secret is returned as a secret. A reference that \
      cannot be resolved is 422.",
 );
 
