@@ -9,7 +9,7 @@ use clap::builder::PossibleValuesParser;
 
 use super::formats::LayoutOptions;
 use crate::cli::connection::ConnectionOptions;
-use crate::cli::entries::{completed, read_all, resolving};
+use crate::cli::entries::{completed, read_all, references, resolving};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::Client;
@@ -86,6 +86,9 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
     let layout = if let Some((_, store)) = store { Err(store) } else { Ok(arguments.layout.of(format)?) };
     let text = arguments.connection.run(async |client| {
         let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
+        if arguments.resolve {
+            references::note_left(&entries);
+        }
         let text = match &layout {
             Ok(layout) => layout.write_whole(&entries),
             Err(store) => store.write(namespace, &entries),
@@ -141,6 +144,10 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
                 is_empty &= entries.is_empty();
                 let (mut text, count) = (String::new(), entries.len());
                 progress.iter_mut().filter(|_| entries.iter().any(|it| it.masked)).for_each(Progress::hide);
+                if arguments.resolve {
+                    progress.iter_mut().for_each(Progress::hide);
+                    references::note_left(&entries);
+                }
                 for line in without_secrets(entries).into_iter().map(Line::from) {
                     text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
                     text.push('\n');

@@ -2,6 +2,7 @@
 
 pub(super) mod erase;
 pub(super) mod history;
+pub(super) mod references;
 pub(super) mod search;
 pub(super) mod txn;
 
@@ -255,6 +256,9 @@ pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
         Ok(client.entry(namespace, key, at.as_deref()).await?)
     })?;
     let entry = entry.ok_or_else(|| not_found(namespace, key))?;
+    if *resolve {
+        references::note_left(&[Entry::from(entry.clone())]);
+    }
     match format {
         Format::Json => output::print_json(&entry),
         Format::Text if Screen::stdout().is_terminal() => output::print(&(entry.value.unwrap_or_default() + "\n")),
@@ -440,9 +444,15 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
         cells.map(plain)[..columns].to_vec()
     };
     options.run(async |client| {
-        let pages = for_output(resolving(inheriting(client.clone(), *own), *resolve), format)
+        let mut pages = for_output(resolving(inheriting(client.clone(), *own), *resolve), format)
             .entries(namespace, prefix, labels)?;
-        listing.print_pages(pages, None, row, Failure::from).await?;
+        while let Some(page) = pages.next_page().await? {
+            output::note_withheld(&page.withheld);
+            if *resolve {
+                references::note_left(&Vec::from_iter(page.items.iter().cloned().map(Entry::from)));
+            }
+            listing.print(page.items, row)?;
+        }
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));
         }
