@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 
-use super::feed::Selection;
+use super::feed::{Selection, Update};
 use super::{Client, LiveError};
 use crate::base::WallTime;
 use crate::host::CacheFile;
@@ -34,6 +34,8 @@ pub(super) struct Cached {
     #[serde(default)]
     pub provenance: Provenance,
     pub entries: Vec<Entry>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ancestors: Vec<String>,
     /// The keys of the secrets that are left out.
     pub withheld: Vec<String>,
 }
@@ -71,7 +73,7 @@ impl CacheWriter {
         &self,
         client: &Client,
         selection: &Selection,
-        entries: &[Entry],
+        update: &Update,
         origin: Origin,
     ) -> Result<(), LiveError> {
         let Origin { provenance, current_at } = origin;
@@ -79,13 +81,14 @@ impl CacheWriter {
         // A start from the cache has to tell the age of the entries.
         let Some(written_at) = written_at else { return Ok(()) };
         let (secrets, entries): (Vec<Entry>, Vec<Entry>) =
-            entries.iter().cloned().partition(|entry| entry.secret && !self.keeps_secrets);
+            update.entries.iter().cloned().partition(|entry| entry.secret && !self.keeps_secrets);
         let cached = Cached {
             addresses: client.inner.config.addresses().to_vec(),
             selection: selection.clone(),
             written_at,
             provenance,
             entries,
+            ancestors: update.ancestors.clone(),
             withheld: secrets.into_iter().map(|entry| entry.key).collect(),
         };
         self.file.replace(cached.encode()).await.map_err(|error| LiveError::CacheNotWritten(error.to_string()))?;

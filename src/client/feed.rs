@@ -97,6 +97,8 @@ pub struct Selection {
 #[doc(hidden)]
 pub struct Update {
     pub entries: Vec<Entry>,
+    /// The order in which inherited entries win. Empty if there is one ancestor, or the node is older than 0.5.0.
+    pub ancestors: Vec<String>,
     pub mark: Mark,
     /// Of an overlay: the same without it, if that is complete.
     published: Option<Box<Update>>,
@@ -112,10 +114,10 @@ impl Update {
 
     /// The mark for a process that makes a file or variables of the entries. `yields_same` says whether other entries
     /// have the same result as these.
-    pub fn mark_by_effect(&self, yields_same: impl FnOnce(&[Entry]) -> bool) -> Mark {
+    pub fn mark_by_effect(&self, yields_same: impl FnOnce(&Update) -> bool) -> Mark {
         // A rollout that changes no value affects nobody, and must still pass.
         let published = self.published.as_ref().filter(|it| !it.changed_keys(self).is_empty());
-        Mark { is_unaffected: published.is_some_and(|it| yields_same(&it.entries)), ..self.mark.clone() }
+        Mark { is_unaffected: published.is_some_and(|it| yields_same(it)), ..self.mark.clone() }
     }
 
     /// The keys whose values differ in `other`, in byte order.
@@ -304,7 +306,8 @@ impl Feed {
         }
         entries.sort_by(|one: &Entry, other| one.key.cmp(&other.key));
         let is_missing = entries.is_empty() && self.client.namespace(namespace).await?.is_none();
-        let update = Update { entries, mark: Mark { revision, ..Mark::default() }, ..Update::default() };
+        let ancestors = pages.ancestors().to_vec();
+        let update = Update { entries, ancestors, mark: Mark { revision, ..Mark::default() }, ..Update::default() };
         let problem = is_missing.then(|| LiveError::NotFound(namespace.clone()));
         Ok(Listing { update, problem, staleness: pages.staleness(), response_time })
     }

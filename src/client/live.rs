@@ -226,7 +226,7 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
         warnings.extend(keep::<T>(&reporter, &update, shape, true).await.err());
         let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into() });
         let live = Live(Handle { shared: shared.clone() }, receiver);
-        Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update.entries), warnings }))
+        Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update), warnings }))
     }
 
     /// Updates the view until all its clones are dropped, and then says goodbye to the cluster. After an error, it calls
@@ -258,7 +258,7 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
     }
 
     fn show(&mut self, update: &Update) -> Result<(), LiveError> {
-        let (json, reporter) = (self.shape.json(&update.entries), &self.shared.reporter);
+        let (json, reporter) = (self.shape.json(update), &self.shared.reporter);
         if json == self.current {
             reporter.continues(&update.mark);
             return Ok(());
@@ -279,17 +279,20 @@ async fn keep<T: DeserializeOwned>(
     shape: Shape,
     fits: bool,
 ) -> Result<(), LiveError> {
-    let is_usable =
-        |it: &&Update| if update.mark.is_overlay() { shape.deserialize::<T>(&it.entries).is_ok() } else { fits };
+    let is_usable = |it: &&Update| if update.mark.is_overlay() { shape.deserialize::<T>(it).is_ok() } else { fits };
     let Some(published) = update.published().filter(is_usable) else { return Ok(()) };
     reporter.keep(published).await
 }
 
 /// The value of an update. If it does not fit, the update is rejected.
 fn fit<T: DeserializeOwned>(reporter: &Reporter, update: &Update, shape: Shape) -> Result<T, LiveError> {
-    shape.deserialize(&update.entries).map_err(|(key, why)| {
+    shape.deserialize(update).map_err(|(key, why)| {
         // The text of serde can quote a value of a draft, which not every reader of the namespace may see.
-        reporter.rejects(&update.mark, key, if why.starts_with("missing field") { &why } else { "invalid value" });
+        reporter.rejects(
+            &update.mark,
+            key.as_deref(),
+            if why.starts_with("missing field") { &why } else { "invalid value" },
+        );
         LiveError::Misfit(key.map_or_else(|| why.clone(), |key| format!("{key}: {why}")))
     })
 }

@@ -24,6 +24,7 @@ pub struct Pages<T> {
     /// Of the first page, which determines the revision of all.
     confirmation: Confirmation,
     staleness: Option<Staleness>,
+    ancestors: Vec<String>,
     items: PhantomData<fn() -> T>,
 }
 
@@ -53,6 +54,8 @@ struct WirePage<T> {
     pagination: Pagination,
     #[serde(default)]
     withheld: Vec<String>,
+    #[serde(default)]
+    ancestors: Vec<String>,
 }
 
 impl<T: DeserializeOwned> Pages<T> {
@@ -68,6 +71,7 @@ impl<T: DeserializeOwned> Pages<T> {
             shows: Shows::Neither,
             confirmation: Confirmation::BySession,
             staleness: None,
+            ancestors: Vec::new(),
             items: PhantomData,
         }
     }
@@ -83,6 +87,11 @@ impl<T: DeserializeOwned> Pages<T> {
     /// Set if the first page was stale.
     pub(super) fn staleness(&self) -> Option<Staleness> {
         self.staleness.clone()
+    }
+
+    /// Those of an effective list, if it has several.
+    pub(super) fn ancestors(&self) -> &[String] {
+        &self.ancestors
     }
 
     /// Sets the maximum number of items per page. The default is 1000, which is also the limit.
@@ -108,8 +117,9 @@ impl<T: DeserializeOwned> Pages<T> {
         let call = Call { confirmation: self.confirmation, ..Call::read_state(path::with_query(&self.path, &query)) };
         // A list can belong to something that does not exist, like the history of a key that was never set.
         let response = found(self.client.show(call, self.shows).await?)?;
-        let WirePage { items, revision, pagination, withheld } = parse(&response, false)?;
+        let WirePage { items, revision, pagination, withheld, ancestors } = parse(&response, false)?;
         if matches!(self.next, Next::First) {
+            self.ancestors = ancestors;
             (self.confirmation, self.staleness) = (Confirmation::BySession, response.extensions().get().cloned());
         }
         let unexpected = |what: &str| Error::Unexpected { what: what.to_owned(), may_have_happened: false };

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 
 use super::Dialect;
 use crate::syntax::tree::{Kind, Node};
+use crate::syntax::yaml::keyword;
 use crate::wire::ValueType;
 
 /// Visits a node and all below it as Spring does, each with its key and depth. A scalar has a value, and so has an empty
-/// list: the empty string.
+/// list: the empty string. Only a null has the type `json`.
 pub(crate) fn flatten<E>(
     key: &str,
     node: &Node,
@@ -29,6 +30,9 @@ fn flatten_at<E>(
 ) -> Result<(), E> {
     let length = key.len();
     match &node.kind {
+        Kind::Scalar { text, is_plain: true } if node.tag.is_none() && keyword(text) == Some("null") => {
+            visit(key, depth, Some((ValueType::Json, "null".to_owned())))?;
+        }
         Kind::Scalar { .. } => visit(key, depth, Dialect::Spring.value(node).ok())?,
         Kind::List(items) => {
             visit(key, depth, items.is_empty().then(Default::default))?;

@@ -36,6 +36,7 @@ mod ini;
 pub(crate) mod json;
 pub(crate) mod keys;
 mod kubernetes;
+mod layers;
 pub(crate) mod layout;
 pub(crate) mod nested;
 pub(crate) mod nesting;

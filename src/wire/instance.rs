@@ -158,6 +158,10 @@ pub struct InstanceValues {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub published_tag: Option<String>,
+    /// The namespaces that the entries are inherited from, the strongest first. Absent unless there are several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub ancestors: Vec<String>,
 }
 
 /// The state of an instance.

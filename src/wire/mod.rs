@@ -24,6 +24,7 @@ mod hook;
 mod identity;
 pub(crate) mod instance;
 mod keyring;
+pub(crate) mod layers;
 mod list;
 mod members;
 mod namespace;

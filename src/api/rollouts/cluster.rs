@@ -17,6 +17,7 @@ use crate::api::groups::changes::AwaitIndex;
 use crate::api::groups::contacts::Contacts;
 use crate::api::groups::gateway::Gateway;
 use crate::api::groups::locator::Locator;
+use crate::api::groups::read::LineageQuery;
 use crate::api::groups::rpc::{NodeRpc, Rpc};
 use crate::api::groups::streams::Piece;
 use crate::api::groups::transport::Transport;
@@ -141,7 +142,20 @@ impl Rollouts {
     }
 
     pub(super) async fn fetch_offer(&self, followed: &Followed) -> Result<Offer, ReadError> {
-        self.ask_owner(&followed.namespace, &Wanted::default(), GetOffer { followed: followed.clone() }).await
+        let namespace = &followed.namespace;
+        let any = Wanted::default();
+        loop {
+            let offer = self.ask_owner(namespace, &any, GetOffer { followed: followed.clone() }).await?;
+            if !offer.has_several_ancestors(namespace) {
+                return Ok(offer);
+            }
+            let query = LineageQuery { namespace: namespace.clone(), at: offer.position.revision };
+            match self.ask_owner(namespace, &any, query).await {
+                // The floor of the history has passed the offer since it was read.
+                Err(ReadError::Compacted { .. }) => {}
+                lineage => return Ok(Offer { lineage: lineage?, ..offer }),
+            }
+        }
     }
 
     pub(super) async fn fetch_rollout(

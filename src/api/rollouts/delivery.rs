@@ -1,6 +1,6 @@
 //! The response to a poll: an offer, as one reader may see it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 
 use bytes::Bytes;
@@ -11,7 +11,7 @@ use crate::api::groups::references::{self, BrokenReference, Resolved};
 use crate::api::latest::{Disclosure, Hidden, ReadError};
 use crate::base::limits::limits;
 use crate::base::{LogId, sha256};
-use crate::model::Key;
+use crate::model::{Key, Namespace};
 use crate::wire::{Entry, InstanceValues};
 
 limits! {
@@ -96,6 +96,7 @@ impl Delivery {
         };
         values.revision = offer.position.revision.to_string();
         values.tag = self.tag.clone();
+        values.ancestors = ancestors(&values, &offer.lineage);
         Ok(Ok(values))
     }
 
@@ -212,6 +213,16 @@ impl Weighted for Body {
     fn weight_bytes(&self) -> usize {
         self.lock().map_or(0, |encoded| encoded.json.len())
     }
+}
+
+/// The part of a lineage that the entries are inherited from. A single ancestor needs no order.
+fn ancestors(values: &InstanceValues, lineage: &[Namespace]) -> Vec<String> {
+    let entries = values.items.iter().chain(values.published.iter().flatten());
+    let sources = BTreeSet::from_iter(entries.filter_map(|entry| entry.from.as_ref()));
+    if sources.len() < 2 {
+        return Vec::new();
+    }
+    lineage.iter().map(Namespace::to_string).filter(|ancestor| sources.contains(ancestor)).collect()
 }
 
 fn json(value: &impl serde::Serialize) -> Vec<u8> {

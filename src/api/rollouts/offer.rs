@@ -54,6 +54,9 @@ pub(crate) struct Offer {
     /// `None` if the entries are too large.
     pub published: Option<Layer>,
     pub overlay: Option<Overlay>,
+    /// The namespace and its ancestors, if the entries are from several ancestors. It has a request of its own.
+    #[serde(skip)]
+    pub lineage: Vec<Namespace>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -145,6 +148,14 @@ impl Offer {
     /// The rollout whose overlay an instance gets.
     pub(super) fn rollout_for(&self, id: &InstanceId) -> Option<LogId> {
         self.overlay.as_ref().filter(|overlay| overlay.canaries.contains(id)).map(|overlay| overlay.rollout)
+    }
+
+    /// Whether the selected entries are from several ancestors of their namespace.
+    pub(super) fn has_several_ancestors(&self, namespace: &Namespace) -> bool {
+        let published = self.published.iter().flat_map(|layer| layer.selected.values());
+        let proposed = self.overlay.iter().flat_map(|overlay| overlay.effects.selected.values().flatten());
+        let mut ancestors = published.chain(proposed).map(|entry| &entry.namespace).filter(|it| *it != namespace);
+        ancestors.next().is_some_and(|first| ancestors.any(|other| other != first))
     }
 
     /// The published entries with the overlay.

@@ -30,6 +30,7 @@ pub(in crate::api) async fn offer(api: &ApiHandle, followed: Followed) -> Result
             position: read_position(view, &followed.namespace)?,
             published: read_layer(view, &followed)?,
             overlay: read_overlay(view, &followed)?,
+            lineage: Vec::new(),
         })
     };
     api.look(&api.view()?, read).await

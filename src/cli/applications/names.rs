@@ -6,6 +6,7 @@ use serde_json::value::RawValue;
 
 use super::run::Variables;
 use crate::formats::nesting;
+use crate::wire::layers::Target;
 use crate::wire::{self, Entry, ValueType};
 
 /// Deeper lists and mappings remain JSON.
@@ -20,6 +21,15 @@ pub(super) enum Names {
 }
 
 impl Names {
+    /// How the layers of a namespace merge for these names.
+    pub fn target(self) -> Target<'static> {
+        match self {
+            Names::Keep | Names::Upper => Target::Flat,
+            Names::Dotnet => Target::Dotnet,
+            Names::Spring => Target::Spring,
+        }
+    }
+
     /// The error has a line for each key that cannot be a variable.
     pub fn variables(self, entries: &[Entry]) -> Result<Variables, String> {
         let (mut keys, mut variables, mut wrong) = (BTreeMap::new(), Variables::new(), Vec::new());

@@ -237,7 +237,7 @@ impl Renderer<'_> {
         if !update.mark.is_overlay() {
             self.refused = self.unwritten.clone().filter(|_| matches!(written, Err(Stop::Rejected(_)))).map(|it| it.0);
         }
-        let is_usable = |it: &&Update| self.render(&it.entries).is_ok_and(|(text, _)| Some(text) != self.refused);
+        let is_usable = |it: &&Update| self.render(it).is_ok_and(|(text, _)| Some(text) != self.refused);
         if let Some(published) =
             update.published().filter(is_usable).filter(|_| !matches!(written, Err(Stop::Signal(_))))
         {
@@ -249,19 +249,21 @@ impl Renderer<'_> {
     /// The file of an update. If it yields none, it is rejected.
     fn content(&self, update: &Update) -> Result<(String, Readers, Mark), Failure> {
         let reject = |_: &Failure| self.reporter.rejects(&update.mark, None, "the entries yield no file");
-        let (text, readers) = self.render(&update.entries).inspect_err(reject)?;
+        let (text, readers) = self.render(update).inspect_err(reject)?;
         let mark = update.mark_by_effect(|other| self.render(other).is_ok_and(|(other, _)| other == text));
         Ok((text, readers, mark))
     }
 
-    fn render(&self, entries: &[Entry]) -> Result<(String, Readers), Failure> {
+    fn render(&self, update: &Update) -> Result<(String, Readers), Failure> {
+        let entries = &update.entries[..];
         let namespace = &self.arguments.source.namespace;
         let text = match &self.template {
             _ if entries.is_empty() => Err("no entry is selected".to_owned()),
             Some(template) => template.render(namespace, entries),
             None => {
                 let format = self.arguments.format.as_deref().expect("the command line has a format or a template");
-                self.arguments.layout.of(format)?.write_whole(entries)
+                let layout = self.arguments.layout.of(format)?;
+                layout.write_whole(&layout.merged(entries, &update.ancestors))
             }
         };
         let refused = |why: &str| Failure::refused(format!("cannot render {namespace}: {why}"));

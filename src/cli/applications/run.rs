@@ -14,7 +14,7 @@ use super::restart;
 use crate::cli::connection::ReadOptions;
 use crate::cli::{Failure, detached};
 use crate::client::{Feed, Mark, Reporter, Start, Update};
-use crate::wire::Entry;
+use crate::wire::layers;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -111,7 +111,7 @@ impl Arguments {
     }
 
     fn configuration(&self, update: &Update) -> Result<Configuration, Failure> {
-        let variables = self.variables(&update.entries)?;
+        let variables = self.variables(update)?;
         if self.watch || self.source.cache.is_some() {
             restart::check_size(self, &variables)?;
         }
@@ -120,10 +120,11 @@ impl Arguments {
     }
 
     /// The variables for these entries, without those that `--keep` protects. Fails if a key cannot be a variable.
-    pub fn variables(&self, entries: &[Entry]) -> Result<Variables, Failure> {
+    pub fn variables(&self, update: &Update) -> Result<Variables, Failure> {
         let refused =
             |why| Failure::refused(why).advise("Select other keys with --prefix, or other names with --names");
-        let mut variables = self.names.variables(entries).map_err(refused)?;
+        let entries = layers::merge(&update.entries, &update.ancestors, self.names.target());
+        let mut variables = self.names.variables(&entries).map_err(refused)?;
         variables.retain(|name, _| !self.keep || std::env::var_os(name).is_none());
         Ok(variables)
     }

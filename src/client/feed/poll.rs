@@ -154,6 +154,7 @@ impl Feed {
     async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
         let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag, .. } =
             values;
+        let ancestors = values.ancestors;
         let (key, incomplete) =
             (withheld.into_iter().next(), |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld")));
         let problem = match &key {
@@ -171,10 +172,10 @@ impl Feed {
         let published = published_tag.map(|tag| {
             let entries = patched(&items, &published.unwrap_or_default(), &added.unwrap_or_default());
             let mark = Mark { tag, revision: revision.clone(), ..Mark::default() };
-            Box::new(Update { entries, mark, ..Update::default() })
+            Box::new(Update { entries, ancestors: ancestors.clone(), mark, ..Update::default() })
         });
         let mark = Mark { tag, revision, rollout, key, is_unaffected: false };
-        let update = Update { entries: items, mark, published, origin: None };
+        let update = Update { entries: items, ancestors, mark, published, origin: None };
         Ok(Listing { update, problem, ..Listing::default() })
     }
 }

@@ -301,7 +301,7 @@ impl Reporter {
         self.change(|state, _| state.usable = Some(Update { origin: None, ..update.clone() }));
         let Shared { client, selection, cache, .. } = &*self.0;
         let Some((cache, origin)) = cache.as_ref().zip(update.origin.clone()) else { return Ok(()) };
-        cache.write(client, selection, &update.entries, origin).await
+        cache.write(client, selection, update, origin).await
     }
 
     /// The last entries that were kept.

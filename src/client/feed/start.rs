@@ -48,7 +48,8 @@ impl Feed {
         }
         self.reported = Some(true);
         let age = Duration::from_millis(self.clock().wall().0.saturating_sub(cached.written_at.0));
-        Ok(Start { update: Update { entries: cached.entries, ..Update::default() }, source: Source::Cache { age } })
+        let update = Update { entries: cached.entries, ancestors: cached.ancestors, ..Update::default() };
+        Ok(Start { update, source: Source::Cache { age } })
     }
 
     /// Whether the first entries are at least as new as everything that anybody had read at this time.

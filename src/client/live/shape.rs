@@ -1,8 +1,12 @@
 //! Turns entries into a value of the caller's type.
 
+use std::borrow::Cow;
+
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::client::feed::Update;
+use crate::wire::layers::{self, Target};
 use crate::wire::{Entry, nesting};
 
 #[derive(Clone, Copy)]
@@ -27,13 +31,14 @@ impl<'a> Document<'a> {
 
 impl Shape {
     /// `None` if the keys cannot be nested.
-    pub fn json(self, entries: &[Entry]) -> Option<String> {
-        self.document(entries).ok().map(|document| document.json)
+    pub fn json(self, update: &Update) -> Option<String> {
+        self.document(&self.entries(update)).ok().map(|document| document.json)
     }
 
     /// The error has the key, if it is known.
-    pub fn deserialize<T: DeserializeOwned>(self, entries: &[Entry]) -> Result<T, (Option<&str>, String)> {
-        let Document { json, lines } = self.document(entries).map_err(|why| (None, why))?;
+    pub fn deserialize<T: DeserializeOwned>(self, update: &Update) -> Result<T, (Option<String>, String)> {
+        let entries = self.entries(update);
+        let Document { json, lines } = self.document(&entries).map_err(|why| (None, why))?;
         serde_json::from_str(&json).map_err(|error| {
             let text = error.to_string();
             let why = text.rsplit_once(" at line ").map_or(text.as_str(), |(why, _)| why);
@@ -41,8 +46,17 @@ impl Shape {
             // serde quotes values. An error without an entry can quote any of them.
             let is_secret = entry.map_or_else(|| entries.iter().any(|entry| entry.secret), |entry| entry.secret);
             let why = if is_secret && !why.starts_with("missing field") { "invalid value" } else { why };
-            (entry.map(|entry| entry.key.as_str()), why.to_owned())
+            // The merge can take an object apart, and the names of its members may be secret.
+            let stored = entry.and_then(|entry| update.entries.iter().rfind(|it| entry.key.starts_with(&it.key)));
+            (stored.or(entry).map(|entry| entry.key.clone()), why.to_owned())
         })
+    }
+
+    fn entries(self, update: &Update) -> Cow<'_, [Entry]> {
+        match self {
+            Shape::Flat => Cow::Borrowed(&update.entries),
+            Shape::Nested => layers::merge(&update.entries, &update.ancestors, Target::Document(".")),
+        }
     }
 
     fn document(self, entries: &[Entry]) -> Result<Document<'_>, String> {

@@ -60,6 +60,16 @@ pub(crate) fn layout(query: &Query, headers: &HeaderMap) -> Result<Option<Layout
     Ok(Some(layout))
 }
 
+/// The entries of a file that is made in memory.
+#[derive(Default)]
+struct Collected {
+    entries: Vec<Entry>,
+    ancestors: Vec<String>,
+    /// The length of their keys and values.
+    text_bytes: usize,
+    held_bytes: usize,
+}
+
 /// Like [`whole`], for a file that cannot be written entry by entry.
 pub(crate) async fn in_memory(
     state: &HttpState,
@@ -68,21 +78,23 @@ pub(crate) async fn in_memory(
     (layout, resolves): (Layout, bool),
     (reader, disclosure): (&Reader<'_>, Disclosure),
 ) -> Result<Response, Problem> {
-    let collect = |(all, bytes, held): &mut (Vec<Entry>, usize, usize), part: &ListAnswer| {
-        *held += part.entries.iter().map(held_bytes).sum::<usize>();
-        if *held > HELD_BYTES_MAX.get() {
+    let collect = |all: &mut Collected, part: &ListAnswer| {
+        all.held_bytes += part.entries.iter().map(held_bytes).sum::<usize>();
+        if all.held_bytes > HELD_BYTES_MAX.get() {
             let detail =
                 "the file has too many entries or labels: select fewer keys with prefix, or use the paged list";
             return Err(Problem::new(Slug::PayloadTooLarge, detail));
         }
-        *bytes += part.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum::<usize>();
-        all.extend_from_slice(&part.entries);
+        all.text_bytes += part.entries.iter().map(|it| it.key.as_str().len() + it.content.value.len()).sum::<usize>();
+        all.entries.extend_from_slice(&part.entries);
+        all.ancestors.clone_from(&part.ancestors);
         // Encryption makes values longer, and nesting makes keys shorter.
-        within_limit(*bytes / 2)
+        within_limit(all.text_bytes / 2)
     };
     let ReadAnswer { applied, value: (changed, all) } = reader.fold(of, at, Default::default, collect).await?;
     let dated = |problem: Problem| problem.version(applied);
-    let (mut entries, mut form) = (all.map_err(dated)?.0, format!("{layout:?}"));
+    let Collected { mut entries, ancestors, .. } = all.map_err(dated)?;
+    let mut form = format!("{layout:?}");
     if resolves {
         let moment = at.or(applied.map(Moment::Revision));
         let resolved = references::resolve_all(reader, (of.namespace, moment), entries).await.map_err(dated)?;
@@ -91,8 +103,13 @@ pub(crate) async fn in_memory(
     let etag = shape::varied(shape::for_rights(shape::file_etag(changed, "file"), disclosure.rights()), &form);
     let media_type = content_type(layout.media_type());
     let write = move || {
-        let show = |entry| plain(&entry, &disclosure).map(|plain| wire::Entry::from(entry).revealed(plain));
-        let entries = entries.into_iter().map(show).collect::<Result<Vec<_>, _>>()?;
+        let show = |entry: Entry| {
+            let plain = plain(&entry, &disclosure)?;
+            let from = ancestors.iter().find(|ancestor| *ancestor == entry.namespace.as_str()).cloned();
+            Ok(wire::Entry { from, ..wire::Entry::from(entry).revealed(plain) })
+        };
+        let entries = entries.into_iter().map(show).collect::<Result<Vec<_>, Problem>>()?;
+        let entries = layout.merged(&entries, &ancestors);
         let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unsayable("this file", why))?;
         within_limit(text.len()).map(|()| text)
     };
@@ -127,10 +144,26 @@ pub(crate) async fn whole(
             Err(place) => Some(place),
         },
     };
-    let begin = move || CheckedFile { format, writer: FileWriter::new(format), first: None, has_secrets: false };
+    let begin = move || CheckedFile {
+        format,
+        writer: FileWriter::new(format),
+        first: None,
+        has_secrets: false,
+        may_replace_list: false,
+    };
     let (checking, sending) = (disclosure.clone(), disclosure.clone());
     let answer = reader.fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
     let (changed, file) = answer.value;
+    let needs_merge = match &file {
+        Ok(file) => file.may_replace_list,
+        // The entry at fault may be an item of a replaced list.
+        Err(refusal) => of.is_effective && refusal.slug == Slug::InvalidValue,
+    };
+    if needs_merge && Layout::Flat(format).target().is_some() {
+        drop(place);
+        let merged = in_memory(state, headers, (of, at), (Layout::Flat(format), false), (reader, sending));
+        return Box::pin(merged).await;
+    }
     let file = file.map_err(|refusal| refusal.version(answer.applied))?;
     let place = place.filter(|place| place.is_for(changed) && !file.has_secrets && file.first.is_none());
     let (first, length) = file.finish();
@@ -152,11 +185,16 @@ struct CheckedFile {
     writer: FileWriter,
     first: Option<Part>,
     has_secrets: bool,
+    /// Whether it has several layers, and a list that is stored as `hosts[0]`.
+    may_replace_list: bool,
 }
 
 impl CheckedFile {
     fn add(&mut self, answer: &ListAnswer, disclosure: &Disclosure) -> Result<(), Problem> {
         self.has_secrets |= answer.has_secrets();
+        if !answer.ancestors.is_empty() {
+            self.may_replace_list |= answer.entries.iter().any(|entry| entry.key.as_str().contains("[0]"));
+        }
         answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format, disclosure))?;
         if self.writer.bytes() >= RESPONSE_PART_BYTES.get() && answer.unread.is_some() {
             let text = self.writer.take();

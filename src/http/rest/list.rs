@@ -222,7 +222,13 @@ impl PageEncoder {
         let expected = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();
         let mut bytes = Vec::with_capacity(expected);
         if is_first {
-            bytes.extend(br#"{"items":["#);
+            bytes.push(b'{');
+            if answer.ancestors.len() > 1 {
+                bytes.extend(br#""ancestors":"#);
+                shape::append_json(&mut bytes, &answer.ancestors);
+                bytes.push(b',');
+            }
+            bytes.extend(br#""items":["#);
         }
         let (members, withheld) =
             (self.shown.as_deref(), || self.withheld.lock().expect("no holder of this lock can panic"));

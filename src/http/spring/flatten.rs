@@ -13,6 +13,8 @@ use crate::wire::{Slug, ValueType};
 pub(super) struct Scalar {
     pub value_type: ValueType,
     pub text: String,
+    /// Whether it is the empty string of a null.
+    pub is_null: bool,
 }
 
 /// Distinct keys with their values, in the order of the entries and their text.
@@ -72,11 +74,15 @@ impl Flattener {
         }
         self.budget.spend(key.len())?;
         let Some((value_type, text)) = value else { return Ok(()) };
-        self.budget.spend(text.len())?;
+        let scalar = match value_type {
+            ValueType::Json => Scalar { value_type: ValueType::String, text: String::new(), is_null: true },
+            _ => Scalar { value_type, text, is_null: false },
+        };
+        self.budget.spend(scalar.text.len())?;
         let position = *self.positions.entry(key.to_owned()).or_insert(self.properties.len());
         match self.properties.get_mut(position) {
-            Some((_, earlier)) => *earlier = Scalar { value_type, text },
-            None => self.properties.push((key.to_owned(), Scalar { value_type, text })),
+            Some((_, earlier)) => *earlier = scalar,
+            None => self.properties.push((key.to_owned(), scalar)),
         }
         Ok(())
     }

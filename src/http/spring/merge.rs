@@ -5,18 +5,26 @@ use std::collections::BTreeMap;
 use super::flatten::{Properties, Scalar};
 use super::{Budget, DEPTH_MAX};
 use crate::http::response::problem::Problem;
+use crate::wire::layers::Target;
+use crate::wire::layers::rule::{Form, Place, remaining};
 
 pub(super) type Merged = BTreeMap<String, Scalar>;
 
-/// The sources are strongest first. A list comes whole from the first one that has it.
+/// The sources are strongest first.
 pub(super) fn merged(sources: impl Iterator<Item = Properties>) -> Merged {
-    let (mut merged, mut owners) = (Merged::new(), BTreeMap::new());
-    for (n, properties) in sources.enumerate() {
-        for (key, value) in properties {
-            let list = key.split('[').next().unwrap_or_default();
-            if *owners.entry(list.to_owned()).or_insert(n) == n {
-                merged.insert(key, value);
-            }
+    let mut places = Vec::new();
+    let mut properties = Vec::new();
+    for (layer, source) in sources.enumerate() {
+        for (key, value) in source {
+            let form = if value.is_null { Form::Whole } else { Form::Property };
+            places.push(Place { path: Target::Spring.path(&key, None), layer, form });
+            properties.push((key, value));
+        }
+    }
+    let mut merged = Merged::new();
+    for ((key, value), remains) in properties.into_iter().zip(remaining(&Vec::from_iter(&places))) {
+        if remains {
+            merged.insert(key, value);
         }
     }
     merged.remove("spring.profiles");
@@ -31,7 +39,7 @@ pub(super) fn resolved(properties: &Merged) -> Result<Merged, Problem> {
             problem.detail = format!("{key:?}: {}", problem.detail);
             problem
         })?;
-        resolved.insert(key.clone(), Scalar { value_type: value.value_type, text });
+        resolved.insert(key.clone(), Scalar { text, ..*value });
     }
     Ok(resolved)
 }

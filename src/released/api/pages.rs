@@ -17,7 +17,7 @@ pub struct ListAnswer {
     pub next_cursor: Option<String>,
 }
 
-twin_structs!(ListAnswer { entries: convert, revision, changed, unread, next_cursor });
+twin_structs!(ListAnswer { entries: convert, revision, changed, unread, next_cursor } added { ancestors });
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HistoryAnswer {

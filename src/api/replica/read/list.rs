@@ -36,6 +36,8 @@ pub struct ListAnswer {
     pub unread: Option<UnreadEntries>,
     /// Present in the last part of a page, if there are more entries.
     pub next_cursor: Option<String>,
+    /// Of an effective selection: the namespaces that it inherits from, the strongest first.
+    pub ancestors: Vec<String>,
 }
 
 impl ListAnswer {
@@ -109,11 +111,12 @@ impl UnreadEntries {
             }
             Some(page) => (None, Cursor::of_next_page(view, revision, found.next.map(Position::After), &page.query)?),
         };
+        let ancestors = lineage.iter().flat_map(|it| &it.namespaces[1..]).map(Namespace::to_string).collect();
         let changed = match lineage.filter(|_| self.at.is_none()) {
             Some(lineage) => view.lineage_changed(&lineage)?,
             None => list_changed(view, Some(&self.namespace), self.at)?,
         };
-        Ok(ListAnswer { entries: found.entries, revision, changed, unread, next_cursor })
+        Ok(ListAnswer { entries: found.entries, revision, changed, unread, next_cursor, ancestors })
     }
 }
 

@@ -158,6 +158,7 @@ fn offer_of(published: Option<Layer>, effects: Effects) -> Offer {
         position: Position { revision: LogId::new(1, 10), stamp: stamp() },
         published,
         overlay: Some(Overlay { rollout: first_stage().rollout, canaries: [instance(0).id].into(), effects }),
+        lineage: Vec::new(),
     }
 }
 
