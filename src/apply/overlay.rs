@@ -356,6 +356,24 @@ impl<'a> Overlay<'a> {
         Ok(found.into_iter().take(limit).collect())
     }
 
+    /// The first row of a range, as of now in the batch. Unlike [`Self::scan`], it does not visit the later rows.
+    fn first_row(&self, mut range: KeyRange) -> Result<Option<Row>, StoreError> {
+        let rows = self.rows.borrow();
+        while range.start < range.end {
+            let stored = self.store.scan(&range, 1, Direction::Forward)?.pop();
+            let own = rows
+                .range(range.start.clone()..range.end.clone())
+                .take_while(|(key, _)| stored.as_ref().is_none_or(|(first, _)| *key <= first))
+                .find(|(_, row)| matches!(row, OverlayRow::Written { .. }));
+            let Some((key, row)) = own else { return Ok(stored) };
+            match row.now() {
+                Some(value) => return Ok(Some((key.clone(), value.clone()))),
+                None => range.start = [&key[..], &[0]].concat().into(),
+            }
+        }
+        Ok(None)
+    }
+
     /// Writes a row whose key contains the index of the entry, so it cannot exist yet.
     fn write_new(&mut self, key: Bytes, value: Bytes) {
         let before = self.rows.get_mut().insert(key, OverlayRow::Written { stored: None, now: Some(value) });
@@ -416,6 +434,18 @@ impl View for Overlay<'_> {
         let state =
             history::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| e.in_store(self.store_name))?;
         self.key_at(namespace, key, state.revision())
+    }
+
+    fn next_key(
+        &self,
+        namespace: &Namespace,
+        prefix: &str,
+        after: Option<&Key>,
+    ) -> Result<Option<KeyState>, StoreError> {
+        let range = config::range(self.group, namespace, prefix, after);
+        let Some((row_key, row)) = self.first_row(range)? else { return Ok(None) };
+        let key = config::decode_key_in(self.group, namespace, &row_key).map_err(|e| self.unreadable(e))?;
+        config::decode_state(namespace.clone(), key, &row).map(Some).map_err(|e| self.unreadable(e))
     }
 
     fn namespace(&self, namespace: &Namespace) -> Result<Option<NamespaceRecord>, StoreError> {

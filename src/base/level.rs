@@ -29,7 +29,8 @@ impl Level {
     pub const ENVIRONMENTS: Level = Level(3);
     /// Resources can have annexes and conditions, old values can be erased, and approvals count for each namespace.
     pub const TEAMS: Level = Level(4);
-    /// Canaries can fail and be replaced, reports can count requests, and policies can require stages.
+    /// Canaries can fail and be replaced, reports can count requests, and policies can require stages. Writes derive
+    /// the label `nested.joined`.
     pub const EVIDENCE: Level = Level(5);
     /// The highest level that this version supports.
     pub const NEWEST: Level = Level::EVIDENCE;

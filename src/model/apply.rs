@@ -20,6 +20,7 @@ use bytes::Bytes;
 pub use self::membership::apply_membership;
 use self::quotas::Quotas;
 use super::latest::{Change, Command, Content, Effects, Entry, KeyState, Op, Outcome, Receipt, Txn, TxnOp};
+use super::nesting;
 use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
@@ -45,6 +46,15 @@ pub trait View {
     fn key_at(&self, namespace: &Namespace, key: &Key, revision: LogId) -> Result<Option<KeyState>, Self::Error>;
     /// The state that the current one of a key has replaced, if [`View::key_at`] has it.
     fn previous_state(&self, _namespace: &Namespace, _key: &Key) -> Result<Option<KeyState>, Self::Error> {
+        Ok(None)
+    }
+    /// The entry or tombstone of the first key that begins with `prefix` and is greater than `after`.
+    fn next_key(
+        &self,
+        _namespace: &Namespace,
+        _prefix: &str,
+        _after: Option<&Key>,
+    ) -> Result<Option<KeyState>, Self::Error> {
         Ok(None)
     }
     /// A namespace's current state or tombstone.
@@ -268,7 +278,8 @@ impl<'a, V: View> Transition<'a, V> {
                 if !self.command.write.condition.holds(current) {
                     return Ok(Outcome::PreconditionFailed { current });
                 }
-                self.set_one(before, (namespace, key), content, None)
+                let content = nesting::derive(self.view, namespace, key, content)?;
+                self.set_one(before, (namespace, key), &content, None)
             }
             Op::Delete { namespace, key } => {
                 // Deleting an absent entry has no effect, whatever the condition (RFC 9110, section 13.2.1).
@@ -343,7 +354,8 @@ impl<'a, V: View> Transition<'a, V> {
         if let Some(failed) = self.failed_compare(txn)? {
             return Ok(failed);
         }
-        self.kept_secrets(txn.ops(), None)?.map_or_else(|refusal| Ok(*refusal), |ops| self.perform(&ops))
+        let ops = nesting::derive_all(self.view, txn.ops())?;
+        self.kept_secrets(&ops, None)?.map_or_else(|refusal| Ok(*refusal), |ops| self.perform(&ops))
     }
 
     fn failed_compare(&self, txn: &Txn) -> Result<Option<Outcome>, V::Error> {

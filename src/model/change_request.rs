@@ -1,12 +1,13 @@
 //! Change requests: stored transactions with a reason, which are reviewed before they are published.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::codec::annexes;
-use super::latest::{Content, Entry, Op, Policies, Txn, TxnOp};
+use super::latest::{Content, Entry, Op, Policies, Txn, TxnOp, View};
 use super::required_stages::RolloutTerms;
 use super::rollout::Rollout;
 use super::{
@@ -336,6 +337,15 @@ impl ChangeRequest {
         let changed = BTreeSet::from_iter(self.draft.txn.ops().iter().map(TxnOp::name));
         all.extend(self.draft.txn.compare().iter().filter(|it| !changed.contains(&(&it.namespace, &it.key))).cloned());
         all
+    }
+
+    /// Its operations with their derived labels. A revert restores exactly the labels that its entries had.
+    pub(crate) fn ops_to_publish<V: View>(&self, view: &V) -> Result<Cow<'_, [TxnOp]>, V::Error> {
+        let ops = self.draft.txn.ops();
+        if self.reverts.is_some() && self.edits == 0 {
+            return Ok(Cow::Borrowed(ops));
+        }
+        super::nesting::derive_all(view, ops)
     }
 
     /// The operations that had an effect, each with the entry that it has replaced.

@@ -27,6 +27,7 @@ mod keyring;
 mod membership;
 mod name;
 mod namespace;
+pub(crate) mod nesting;
 mod new_checks;
 mod once;
 mod op;

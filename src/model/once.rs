@@ -124,7 +124,7 @@ pub enum StoredOutcome {
     Compacted {
         oldest: LogId,
     },
-    /// Like `Set`, for an entry that kept its previous labels.
+    /// Like `Set`, for an entry whose labels are not those of the request: they were kept or derived.
     SetKeepingLabels {
         version: u64,
         created_at: WallTime,
@@ -170,12 +170,13 @@ impl StoredOutcome {
         Some(match outcome {
             Outcome::Set { entry, .. } => {
                 let Entry { version, created_at, .. } = *entry;
-                match (op, &entry.content.labels) {
-                    (Op::Rollback { .. }, _) => {
+                let labels = entry.content.labels.clone().unwrap_or_default();
+                match op {
+                    Op::Rollback { .. } => {
                         StoredOutcome::RolledBack { version, created_at, content: entry.content.clone() }
                     }
-                    (Op::Set { content: Content { labels: None, .. }, .. }, Some(labels)) => {
-                        StoredOutcome::SetKeepingLabels { version, created_at, labels: labels.clone() }
+                    Op::Set { content, .. } if content.labels.clone().unwrap_or_default() != labels => {
+                        StoredOutcome::SetKeepingLabels { version, created_at, labels }
                     }
                     _ => StoredOutcome::Set { version, created_at },
                 }
@@ -240,7 +241,7 @@ impl Receipt {
                 set(namespace, key, content.clone(), version, created_at)
             }
             (StoredOutcome::SetKeepingLabels { version, created_at, labels }, Op::Set { namespace, key, content }) => {
-                set(namespace, key, content.stored(Some(&labels)), version, created_at)
+                set(namespace, key, Content { labels: Some(labels), ..content.clone() }, version, created_at)
             }
             (StoredOutcome::RolledBack { version, created_at, content }, Op::Rollback { namespace, key, .. }) => {
                 set(namespace, key, content, version, created_at)

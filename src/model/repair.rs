@@ -57,7 +57,7 @@ fn is_repairing_op<V: View>(view: &V, op: &TxnOp) -> Result<bool, V::Error> {
 impl ChangeRequest {
     /// Whether its operations are a repair, by their contents. Two encryptions of a secret never have the same content.
     pub(super) fn restores_previous_values<V: View>(&self, view: &V) -> Result<bool, V::Error> {
-        for op in self.draft.txn.ops() {
+        for op in self.ops_to_publish(view)?.iter() {
             if !is_repairing_op(view, op)? {
                 return Ok(false);
             }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use super::nesting::Nesting;
 use super::state::State;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
-use crate::formats::{self, Destination, Parsed, Problems, Source, Unreadable, existing, nesting, shell_word};
+use crate::formats::{self, Destination, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
 use crate::wire::{Entry, PlanNote};
 
@@ -178,6 +179,12 @@ impl File {
     fn want_entries(&mut self, state: &State, wanted: &mut Wanted) {
         let source = self.parsed.source.unwrap_or(Source::Entries);
         let (lines, numbers) = (std::mem::take(&mut self.parsed.lines), std::mem::take(&mut self.parsed.numbers));
+        if self.parsed.tells_nesting()
+            && let Some(namespace) = &self.options.namespace
+        {
+            let separator = self.options.separator.as_deref().unwrap_or(".").to_owned();
+            wanted.nesting.insert(namespace.clone(), Nesting::OfFile { separator });
+        }
         wanted.steps.reserve(lines.len());
         for (mut line, number) in lines.into_iter().zip(numbers) {
             let old = state.own(&line.namespace, &line.key);
@@ -186,13 +193,6 @@ impl File {
                 // An override does not take the labels of what it overrides.
                 (_, Some(inherited)) => existing::fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
                 _ => {}
-            }
-            if self.parsed.tells_nesting() {
-                line.labels = nesting::adopted(old.and_then(|old| old.labels.as_ref()), line.labels.as_ref());
-            } else if let (None, None, Some(inherited)) =
-                (old, &line.labels, state.effective(&line.namespace, &line.key))
-            {
-                line.labels = nesting::adopted(None, inherited.labels.as_ref());
             }
             let (namespace, key, mut new) = line.into_parts();
             if self.options.makes_secret(&key) {

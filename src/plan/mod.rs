@@ -11,6 +11,7 @@
 //! | `make.rs` | reads what a wish needs |
 //! | `state.rs`, `family.rs` | what is: entries, and parents |
 //! | `files.rs`, `wishes.rs` | what files want; what edits, promotions and rollbacks want |
+//! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
 //! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
 //! | `route.rs` | the order of writes, and their transactions |
@@ -23,6 +24,7 @@ mod family;
 mod files;
 mod limits;
 mod make;
+mod nesting;
 mod references;
 mod route;
 mod state;
@@ -126,6 +128,8 @@ struct Wanted {
     settings: BTreeMap<String, Settings>,
     /// The namespace that is deleted after the plan, and then inherits nothing.
     removed: Option<String>,
+    /// The namespaces in which the wish decides how keys are nested.
+    nesting: BTreeMap<String, nesting::Nesting>,
     notes: Notes,
 }
 
@@ -153,7 +157,8 @@ pub(crate) fn is_unchanged(old: &Entry, new: &NewValue) -> bool {
 
 impl Plan {
     /// Keeps what changes something. The warnings follow when the heirs are read.
-    fn new(state: State, Wanted { steps: wanted, mut settings, removed, mut notes }: Wanted, pace: Pace) -> Plan {
+    fn new(state: State, wanted: Wanted, pace: Pace) -> Plan {
+        let Wanted { steps: wanted, mut settings, removed, mut notes, .. } = nesting::labelled(&state, wanted);
         let (mut steps, mut deletes) = (Vec::with_capacity(wanted.len()), Vec::new());
         for mut step in wanted {
             let old = state.own(&step.namespace, &step.key);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::nesting::Nesting;
 use super::state::{State, Stored};
 use super::{Step, Wanted, kind, note};
 use crate::base::limits::VALUE_BYTES_MAX;
@@ -71,6 +72,7 @@ fn is_never_promoted(entry: &Entry) -> bool {
 /// Restores the entries that the namespace stored. Its parents stay.
 pub(super) fn rollback(state: &State, namespace: &str, then: &Stored, rollback: &PlanRollback) -> Wanted {
     let (PlanRollback { keys, keep_secrets, .. }, mut wanted) = (rollback, Wanted::default());
+    wanted.nesting.insert(namespace.to_owned(), Nesting::Restored);
     let all = then.entries.keys().chain(state.entries(namespace).map(|entry| &entry.key));
     let chosen: BTreeSet<&String> = if keys.is_empty() { all.collect() } else { keys.iter().collect() };
     for key in chosen {

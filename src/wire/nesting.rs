@@ -1,27 +1,26 @@
-//! Which separators of a key divide it into the names of a document.
-//!
-//! Normally all do. If a name has a separator itself, like `prometheus.io/scrape`, its entry has the label
-//! [`LABEL`], which lists the separators that are within names: `2` for the second one, `2,3`, or `0` for none.
+//! The names of entries in a document. `model::nesting` has the rule.
 
 use super::{Entry, Labels, Unsayable};
+pub(crate) use crate::model::nesting::LABEL;
+use crate::model::{LABELS_MAX, nesting};
 
-pub(crate) const LABEL: &str = "nested.joined";
+/// The value of [`LABEL`].
+pub(crate) fn label_in(labels: Option<&Labels>) -> Option<&str> {
+    labels?.get(LABEL).map(String::as_str)
+}
 
-/// The names of a key. Without a label, no name is empty, and brackets like `m[a.b]` stay together.
-pub(crate) fn names<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> Vec<&'a str> {
-    let joined = labels.and_then(|labels| labels.get(LABEL));
-    let joined = joined.map(|all| Vec::from_iter(all.split(',').filter_map(|n| n.trim().parse::<usize>().ok())));
-    let (mut names, mut start) = (Vec::new(), 0);
-    for (n, (at, _)) in (1..).zip(key.match_indices(separator)) {
-        let end = at + separator.len();
-        let is_in_brackets = key[..at].rfind('[') > key[..at].rfind(']') && key[end..].contains(']');
-        if joined.as_ref().map_or(start < at && end < key.len() && !is_in_brackets, |joined| !joined.contains(&n)) {
-            names.push(&key[start..at]);
-            start = end;
-        }
+/// These labels with a value of [`LABEL`], if they have room for it.
+pub(crate) fn with_label(labels: Option<&Labels>, label: &str) -> Labels {
+    let mut labels = labels.cloned().unwrap_or_default();
+    if labels.len() < LABELS_MAX || labels.contains_key(LABEL) {
+        labels.insert(LABEL.to_owned(), label.to_owned());
     }
-    names.push(&key[start..]);
-    names
+    labels
+}
+
+/// The names of a key.
+pub(crate) fn names<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> Vec<&'a str> {
+    nesting::names(key, separator, label_in(labels))
 }
 
 /// Each entry with its names. Fails if one would be a value and a mapping.

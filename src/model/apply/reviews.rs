@@ -399,7 +399,7 @@ impl<V: View> Transition<'_, V> {
         let (change, now) = (&mut subject.change, self.effects.log_time);
         self.must_be_revertible(change)?;
         self.credit_author(change)?;
-        self.perform(change.draft.txn.ops())?;
+        self.perform(&change.ops_to_publish(self.view)?)?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         if self.is_revert(change)? {
             self.mark_as_reverted()?;

@@ -1,0 +1,100 @@
+//! The label `nested.joined` in steps. A node derives it for each write that does not name it (`model/nesting/`).
+//!
+//! So a step keeps the label of the entry that it replaces or overrides: otherwise each plan would try to remove it.
+//! A wish that means other names states them, wherever a node might derive a label.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::state::State;
+use super::{Step, Wanted, is_unchanged};
+use crate::model::nesting::{LABEL, NO_LABEL, Stem, default_label};
+use crate::wire::nesting::{label_in, with_label};
+
+/// A wish that decides the names of its keys, also by the absence of a label.
+pub(super) enum Nesting {
+    /// A nested file. It has no other labels, so the entries keep theirs.
+    #[cfg_attr(not(feature = "node"), expect(dead_code, reason = "the client reads no files"))]
+    OfFile { separator: String },
+    /// A rollback.
+    Restored,
+}
+
+/// The keys with a label, and their stems that are joined.
+#[derive(Default)]
+struct JoinedNames(BTreeSet<String>);
+
+impl JoinedNames {
+    /// Those that a namespace can have or inherit while the plan is written.
+    fn around(namespace: &str, state: &State, wanted: &Wanted) -> JoinedNames {
+        let mut family = state.family.clone();
+        for (child, settings) in &wanted.settings {
+            family.set(child, [state.family.parents(child), &settings.parents[..]].concat());
+        }
+        let lineage = family.lineage(namespace);
+        let mut names = JoinedNames::default();
+        for entry in lineage.iter().flat_map(|source| state.entries(source)) {
+            names.add(&entry.key, label_in(entry.labels.as_ref()));
+        }
+        for step in wanted.steps.iter().filter(|step| lineage.contains(&step.namespace.as_str())) {
+            names.add(&step.key, step.new.as_ref().and_then(|new| label_in(new.labels.as_ref())));
+        }
+        names
+    }
+
+    fn add(&mut self, key: &str, label: Option<&str>) {
+        let Some(label) = label else { return };
+        self.0.insert(key.to_owned());
+        self.0.extend(Stem::all(key).filter(|stem| stem.is_joined_by(label)).map(|stem| stem.text.to_owned()));
+    }
+
+    /// Whether a node might derive a label for a key.
+    fn reach(&self, key: &str) -> bool {
+        !self.0.is_empty() && (self.0.contains(key) || Stem::all(key).any(|stem| self.0.contains(stem.text)))
+    }
+}
+
+/// Gives the steps their labels.
+pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
+    let mut joined = BTreeMap::new();
+    for namespace in wanted.nesting.keys() {
+        joined.insert(namespace, JoinedNames::around(namespace, state, &wanted));
+    }
+    for step in &mut wanted.steps {
+        match wanted.nesting.get(&step.namespace) {
+            Some(nesting) => state_names(state, nesting, &joined[&step.namespace], step),
+            None => keep_names(state, step),
+        }
+    }
+    wanted
+}
+
+fn keep_names(state: &State, step: &mut Step) {
+    let Some(new) = &mut step.new else { return };
+    let keeps_labels = new.labels.is_none() && state.own(&step.namespace, &step.key).is_some();
+    if keeps_labels || label_in(new.labels.as_ref()).is_some() {
+        return;
+    }
+    if let Some(effective) = state.effective(&step.namespace, &step.key)
+        && let Some(label) = label_in(effective.labels.as_ref())
+    {
+        new.labels = Some(with_label(new.labels.as_ref(), label));
+    }
+}
+
+fn state_names(state: &State, nesting: &Nesting, joined: &JoinedNames, step: &mut Step) {
+    let Some(new) = &mut step.new else { return };
+    let old = state.own(&step.namespace, &step.key);
+    let old_labels = old.and_then(|old| old.labels.as_ref());
+    let given = label_in(new.labels.as_ref());
+    let is_settled = || label_in(old_labels).is_none() && old.is_some_and(|old| is_unchanged(old, new));
+    if given.is_none() && (!joined.reach(&step.key) || is_settled()) {
+        return;
+    }
+    new.labels = match nesting {
+        Nesting::Restored => Some(with_label(new.labels.as_ref(), given.unwrap_or(NO_LABEL))),
+        Nesting::OfFile { separator } => {
+            let label = given.map_or_else(|| default_label(&step.key, separator), str::to_owned);
+            Some(with_label(old_labels, &label)).filter(|labels| Some(labels) != old_labels)
+        }
+    };
+}
