@@ -52,6 +52,11 @@ impl<'a> Reading<'a> {
         self.check_condition()?;
         self.check_named("revision", self.logs.owner(&filter.namespace), &cut)?;
         self.check_etag(&filter.namespace, &cut)?;
+        let ancestors = self.sources(&filter.namespace, &cut).split_off(1);
+        let ancestors = Value::from((ancestors.len() > 1).then_some(ancestors));
+        if self.told.body["items"].is_array() && self.told.body["ancestors"] != ancestors {
+            return Err(format!("its ancestors must be {ancestors}"));
+        }
         // A page can end early, but has its first entry.
         let count = self.told.items().len() + self.withheld().len();
         entries.iter().take(count.max(1)).filter(|it| !it.may_be_withheld).try_for_each(Resolved::must_succeed)?;

@@ -51,7 +51,13 @@ impl State {
     /// A namespace and its ancestors, in the order in which their entries win. One can occur several times.
     pub fn sources(&self, namespace: &str, cut: &Cut) -> Vec<String> {
         let inherited = self.parents(namespace, cut).into_iter().flat_map(|parent| self.sources(parent, cut));
-        [namespace.to_owned()].into_iter().chain(inherited).collect()
+        let mut all = vec![namespace.to_owned()];
+        for source in inherited {
+            if !all.contains(&source) {
+                all.push(source);
+            }
+        }
+        all
     }
 
     /// The entry that wins.

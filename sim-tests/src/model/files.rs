@@ -6,6 +6,7 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
 
 use super::environments::is_secret;
+use super::layers::merged;
 use super::layouts::Meaning;
 use super::reads::Reading;
 use super::references::Resolved;
@@ -15,7 +16,12 @@ use super::state::text;
 const LARGE_FILE_BYTES: usize = 7 << 20;
 
 impl Reading<'_> {
-    pub(super) fn check_file(&mut self, format: &str, entries: &[Resolved<'_>]) -> Result<(), String> {
+    pub(super) fn check_file(
+        &mut self,
+        format: &str,
+        entries: &[Resolved<'_>],
+        sources: &[String],
+    ) -> Result<(), String> {
         let (request, told) = (self.request, self.told);
         let bytes: usize = entries.iter().map(|it| text(&it.entry["value"]).len()).sum();
         if told.status == 413 && bytes > LARGE_FILE_BYTES || self.reports_unresolved(entries) {
@@ -24,7 +30,12 @@ impl Reading<'_> {
         self.check_not_erased(entries.iter().map(|it| &*it.entry))?;
         let is_hidden = |entry: &Value| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry));
         let shown = Vec::from_iter(entries.iter().map(|it| &*it.entry).filter(|it| !is_hidden(&self.veiled(it))));
-        let Meaning { content, conflicts } = request.layout.meaning(format, &shown);
+        let layer = |source: &String| Vec::from_iter(shown.iter().copied().filter(|it| it["namespace"] == *source));
+        let layers = Vec::from_iter(sources.iter().map(layer).filter(|layer| !layer.is_empty()));
+        let Meaning { content, conflicts } = match request.layout.keys(format) {
+            Some(keys) if layers.len() > 1 => request.layout.meaning(format, &Vec::from_iter(&merged(&layers, keys))),
+            _ => request.layout.meaning(format, &shown),
+        };
         if conflicts.iter().any(|keys| self.reports_conflict(keys)) {
             return Ok(());
         }

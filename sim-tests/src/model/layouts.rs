@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use saphyr_parser::{Event, Parser};
 use serde_json::{Map, Value, json};
 
+use super::layers::Keys;
 use super::state::text;
 
 /// The label that lists the separators of a key that do not divide it.
@@ -30,6 +31,16 @@ pub struct Meaning {
 impl Layout {
     fn nests(&self, format: &str) -> bool {
         self.is_nested || format == "toml"
+    }
+
+    /// `None` if the file has every entry.
+    pub fn keys(&self, format: &str) -> Option<Keys<'_>> {
+        match format {
+            _ if self.nests(format) => Some(Keys::Nested(self.separator.as_deref().unwrap_or("."))),
+            _ if self.is_indexed => Some(Keys::Indexed),
+            "json" | "yaml" => None,
+            _ => Some(Keys::Flat),
+        }
     }
 
     /// Whether a format has these options.
@@ -98,7 +109,7 @@ impl Layout {
 }
 
 /// The names of an entry in a nested file. Clients draw no empty names, and no separators in brackets.
-fn divided(entry: &Value, separator: &str) -> Vec<String> {
+pub fn divided(entry: &Value, separator: &str) -> Vec<String> {
     let joined = Vec::from_iter(text(&entry["labels"][JOINED]).split(',').filter_map(|it| it.parse::<usize>().ok()));
     let mut names = Vec::<String>::new();
     for (number, part) in text(&entry["key"]).split(separator).enumerate() {
@@ -134,6 +145,14 @@ pub fn unquoted(scalar: &Value) -> String {
 
 /// An entry as Spring reads it: a document has a property for each of its parts.
 pub fn properties(entry: &Value) -> Map<String, Value> {
+    without_nulls(properties_with_nulls(entry))
+}
+
+pub fn without_nulls(properties: Map<String, Value>) -> Map<String, Value> {
+    properties.into_iter().map(|(key, value)| (key, if value.is_null() { "".into() } else { value })).collect()
+}
+
+pub fn properties_with_nulls(entry: &Value) -> Map<String, Value> {
     // Clients draw YAML that is also JSON, or a plain scalar.
     let parsed = match text(&entry["type"]) {
         "string" => None,
@@ -153,7 +172,7 @@ pub fn flatten(key: &str, value: &Value, into: &mut Map<String, Value>) {
         Value::Array(all) if !all.is_empty() => {
             return all.iter().enumerate().for_each(|(n, it)| flatten(&format!("{key}[{n}]"), it, into));
         }
-        Value::Array(_) | Value::Null => "".into(),
+        Value::Array(_) => "".into(),
         _ => value.clone(),
     };
     into.insert(key.trim_start_matches('.').to_owned(), scalar);

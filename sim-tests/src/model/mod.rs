@@ -44,6 +44,7 @@ mod exchange;
 mod files;
 mod inherited;
 mod kinds;
+mod layers;
 mod layouts;
 mod logs;
 mod members;

@@ -188,7 +188,7 @@ impl Reading<'_> {
             Read::File(filter, format) => {
                 self.check_etag(&filter.namespace, cut)?;
                 let entries = self.resolved(&filter.namespace, &self.selected(filter, cut), cut);
-                self.check_file(format, &entries)
+                self.check_file(format, &entries, &self.sources(&filter.namespace, cut))
             }
             Read::History(name) => self.check_history(&Id::Entry(name.clone()), position, group, applied),
             Read::Diff { namespace, .. } => self.check_differences([namespace, namespace], position),

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::environments::is_secret;
 use super::erasure::Erased;
+use super::layers::put_properties;
 use super::layouts::{self, flatten, unquoted};
 use super::pattern::Variables;
 use super::request::{Role, Source, Spring};
@@ -274,11 +275,10 @@ fn rendered(format: &str, sources: &[(String, Vec<&Value>)], resolves: bool) -> 
         return Some(sources.iter().map(|(name, all)| json!({ "name": name, "source": properties(all) })).collect());
     }
     let mut merged = Map::new();
-    for stronger in sources.iter().rev().map(|(_, entries)| properties(entries)) {
-        // A list replaces all items of a weaker one.
-        merged.retain(|key, _| stronger.keys().all(|other| other.split('[').next() != key.split('[').next()));
-        merged.extend(stronger);
+    for (_, entries) in sources.iter().rev() {
+        put_properties(&mut merged, entries.iter().flat_map(|entry| layouts::properties_with_nulls(entry)).collect());
     }
+    let merged = layouts::without_nulls(merged);
     let shown = |(key, value): (&String, &Value)| {
         let value = match value.as_str() {
             Some(text) if resolves => expanded(text, &merged, &[key])?.into(),

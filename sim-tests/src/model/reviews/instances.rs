@@ -164,6 +164,11 @@ impl Reading<'_> {
                 }))
             }
         };
+        let delivered = Vec::from_iter(items(&expected.body["items"]).iter().chain(items(&expected.body["published"])));
+        let ancestors = Vec::from_iter(sources.iter().filter(|it| delivered.iter().any(|entry| entry["from"] == **it)));
+        if ancestors.len() > 1 {
+            expected = expected.with("ancestors", json!(ancestors));
+        }
         let tag = if told.status == 204 { &report["seen"] } else { &told.body["tag"] };
         let first = self.learned.tagged.entry(text(tag).to_owned()).or_insert_with(|| expected.body.clone());
         if *first != expected.body || !tag.is_string() || (told.status != 204 && *tag == report["seen"]) {

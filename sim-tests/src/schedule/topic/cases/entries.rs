@@ -232,6 +232,16 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "layers",
+        &[Files, Parents],
+        &[
+            "^inherit inherit ^^set+nestedKey+document ^^set+nestedKey ^set+nestedKey+document ^set+nestedKey \
+             set+nestedKey file+effective+layout file+effective+layout file+effective list+effective",
+            "delete+nestedKey ^delete+nestedKey ^^delete+nestedKey delete+nestedKey ^delete+nestedKey \
+             ^^delete+nestedKey file+effective+layout set+nestedKey+document file+effective+layout",
+        ],
+    ),
+    quick(
         "spring merges",
         &[Spring, Files, References, Erasure],
         &[
