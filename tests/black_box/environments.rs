@@ -6,6 +6,7 @@ mod edits;
 mod erasure;
 mod folder;
 mod inheritance;
+mod layers;
 mod new_cluster;
 mod plans;
 mod programs;

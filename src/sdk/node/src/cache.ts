@@ -12,6 +12,7 @@ interface Content {
   writtenAt: number;
   provenance?: { revision?: string };
   entries: Entry[];
+  ancestors?: string[];
   withheld: string[];
 }
 
@@ -37,18 +38,18 @@ export class Cache {
       this.#checkRegular();
       const [, sum, text = ""] = ENVELOPE.exec(fs.readFileSync(this.file, "utf8")) ?? [];
       if (sum !== sha256(text)) return "it is damaged";
-      const { addresses, selection, withheld, entries, provenance, writtenAt } = JSON.parse(text) as Content;
+      const { addresses, selection, withheld, entries, ancestors, provenance, writtenAt } = JSON.parse(text) as Content;
       if (!addresses.some((it) => this.addresses.includes(it))) return `it is of another cluster: ${addresses.join()}`;
       if (describe(selection) !== describe(this.selection)) return `it is of another selection: ${describe(selection)}`;
       if (withheld.length) return `it lacks the secrets ${withheld.join(", ")}`;
-      return { entries, revision: provenance?.revision ?? "", source: "cache", writtenAt };
+      return { entries, ancestors, revision: provenance?.revision ?? "", source: "cache", writtenAt };
     } catch (error) {
       return error instanceof SyntaxError || error instanceof TypeError ? "it is damaged" : messageOf(error);
     }
   }
 
   /** Returns a warning if the cache will not help in an outage. */
-  write({ entries, revision }: Update): ConfmanError | undefined {
+  write({ entries, ancestors, revision }: Update): ConfmanError | undefined {
     const isKept = (entry: Entry): boolean => this.keepsSecrets || !entry.secret;
     const withheld = entries.filter((entry) => !isKept(entry)).map((entry) => entry.key);
     const text = JSON.stringify({
@@ -57,6 +58,7 @@ export class Cache {
       writtenAt: Date.now(),
       provenance: { revision },
       entries: entries.filter(isKept),
+      ancestors,
       withheld,
     } satisfies Content);
     try {

@@ -26,7 +26,7 @@ function leaves(names: string[], value: unknown): Entry[] {
 }
 
 /** The inverse of `parseExactly`. */
-function jsonText(value: unknown): string {
+export function jsonText(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(jsonText).join()}]`;
   if (isGroup(value)) {
     const members = membersOf(value).map(([name, member]) => `${JSON.stringify(name)}:${jsonText(member)}`);
@@ -51,7 +51,7 @@ export function readFile(file: string, { namespace, prefix }: Selection, isFlat 
   } else if (documents.length === 1 && isGroup(documents[0])) {
     entries = entriesOf(documents[0], isFlat);
   } else {
-    const advice = `\`confman render --namespace ${namespace} --format json --out FILE\` or \`confman export\``;
+    const advice = `\`confman render --namespace ${namespace} --format json --nested --out FILE\` or \`confman export\``;
     throw new ConfmanError("invalid", `cannot read CONFMAN_FILE ${file}: expected the JSON of ${advice}`);
   }
   return entries.filter((entry) => entry.key.startsWith(prefix));

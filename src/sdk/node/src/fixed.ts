@@ -19,7 +19,7 @@ export class FixedView<T> implements Fixed<T> {
   constructor(entries: Entry[], source: Source, { flat = false, parse }: Options<T>) {
     this.#source = source;
     this.#isFlat = flat;
-    this.#state = new State((entries) => build(entries, { flat, parse }));
+    this.#state = new State((entries) => build(entries, { flat, parse }), Boolean(flat));
     this.#held = this.#fit(entries);
   }
 

@@ -13,11 +13,16 @@ export interface Entry {
   type: string;
   secret?: boolean;
   labels?: Record<string, string>;
+  from?: string;
+  /** Only in a part of an entry that the merge of layers has made: its place. */
+  names?: string[];
 }
 
 /** All entries at one revision, or the problem that only a change can end. */
 export interface Update {
   entries: Entry[];
+  /** The order in which inherited entries win. */
+  ancestors?: string[];
   revision: string;
   source: Source;
   tag?: string;
@@ -30,7 +35,7 @@ export interface Update {
 /** The members of polls, pages and problems. */
 type Body = Partial<
   Record<"revision" | "tag" | "rollout" | "publishedTag" | "error" | "type" | "detail", string> &
-    Record<"withheld" | "added" | "removed" | "keys", string[]> &
+    Record<"withheld" | "added" | "removed" | "keys" | "ancestors", string[]> &
     Record<"items" | "published", Entry[]> & { pagination: { nextCursor?: string } }
 >;
 
@@ -60,7 +65,8 @@ export async function poll(
   if (seen && body.removed) update.entries = patched([...seen.entries, ...update.entries], body.removed);
   if (body.publishedTag) {
     const entries = patched([...update.entries, ...(body.published ?? [])], body.added ?? []);
-    update.published = { entries, revision: update.revision, source: "cluster", tag: body.publishedTag };
+    const { ancestors, revision } = update;
+    update.published = { entries, ancestors, revision, source: "cluster", tag: body.publishedTag };
   }
   return update;
 }
@@ -109,7 +115,13 @@ function bodyOf({ text }: Response): Body {
 function updateOf(link: Link, selection: Selection, response: Response, body: Body, isAboutEntries: boolean): Update {
   const [{ status, headers }, { items, withheld, type, detail = "" }] = [response, body];
   const revision = body.revision ?? String(headers["x-confman-version"]);
-  const update = (problem?: ConfmanError): Update => ({ entries: items ?? [], revision, source: "cluster", problem });
+  const update = (problem?: ConfmanError): Update => ({
+    entries: items ?? [],
+    ancestors: body.ancestors,
+    revision,
+    source: "cluster",
+    problem,
+  });
   if (status === 200 && Array.isArray(items) && body.revision) {
     if (!withheld?.length) return update();
     const why = body.error ?? `the secret ${withheld[0]} is withheld: the API key needs the right to read it`;

@@ -3,6 +3,7 @@
 import { Cache, type Cached } from "./cache.js";
 import { absolute, Connection } from "./connection.js";
 import { ConfmanError, framesOf, guarded } from "./errors.js";
+import { merged } from "./layers.js";
 import { Nodes, type Read } from "./nodes.js";
 import { checkNames, type Selection, selectionOf, timeoutOf } from "./options.js";
 import { type Entry, isNewer, readList, type Update } from "./protocol.js";
@@ -30,12 +31,16 @@ export class Reader<T> {
 
   readonly build = (entries: Entry[]): Immutable<T> => build(entries, this.#options);
 
+  get isFlat(): boolean {
+    return Boolean(this.#options.flat);
+  }
+
   async load(): Promise<Immutable<T>> {
     // Nothing corrects this value later, so a slow cluster gets more time than with `live`.
     const update = await this.first((link, query) => readList(link, this.selection, query), 1 / 2);
     this.nodes.close();
     if (update.problem) throw update.problem;
-    const value = this.build(update.entries);
+    const value = this.build(merged(update, this.isFlat));
     this.keep(update);
     return value;
   }

@@ -1,6 +1,7 @@
 /** Decides which values a process runs, and what it reports. It does no I/O. */
 
 import { ConfmanError } from "./errors.js";
+import { merged } from "./layers.js";
 import type { Entry, Update } from "./protocol.js";
 import { JOINED } from "./values.js";
 
@@ -8,6 +9,8 @@ const ERROR_CHARS_MAX = 512;
 
 export interface Fitted<T> {
   update: Update;
+  /** Those that make the value. */
+  entries: Entry[];
   value: T;
 }
 
@@ -28,7 +31,10 @@ export class State<T> {
   /** It is repeated after the abort, so that people can see it. */
   #rejectedOverlay: Rejection | undefined;
 
-  constructor(readonly build: (entries: Entry[]) => T) {}
+  constructor(
+    readonly build: (entries: Entry[]) => T,
+    readonly isFlat: boolean,
+  ) {}
 
   receive(update: Update): void {
     const isUnwanted = update.rollout && update.rollout === this.#rejectedOverlay?.rollout;
@@ -68,8 +74,9 @@ export class State<T> {
     this.hasSeenSecrets ||= update.entries.some((entry) => entry.secret);
     try {
       if (update.problem) throw update.problem;
-      const known = [this.held, this.usable].find((it) => it && !changedKeys(it.update, update).length);
-      return { update, value: known ? known.value : this.build(update.entries) };
+      const entries = merged(update, this.isFlat);
+      const known = [this.held, this.usable].find((it) => it && !changedKeys(it.entries, entries).length);
+      return { update, entries, value: known ? known.value : this.build(entries) };
     } catch (error) {
       if (!(error instanceof ConfmanError)) throw error;
       // The text of a misfit can quote a draft, which not every reader of the namespace may see.
@@ -83,13 +90,15 @@ export class State<T> {
     const [before, after] = [this.held?.update, fitted.update];
     // An overlay stays the same one while other entries change.
     if ((before?.rollout ?? before?.tag) !== (after.rollout ?? after.tag)) this.#heldSince = performance.now();
-    if (this.#complaint !== undefined && before && changedKeys(before, after).length) this.#complaint = undefined;
+    if (this.#complaint !== undefined && this.held && changedKeys(this.held.entries, fitted.entries).length) {
+      this.#complaint = undefined;
+    }
     this.held = fitted;
   }
 
   #reject(error: ConfmanError, text: string): void {
     const { tag, rollout, problem } = this.seen;
-    const changed = this.usable && !problem ? changedKeys(this.usable.update, this.seen) : [];
+    const changed = this.usable && !problem ? changedKeys(this.usable.update.entries, this.seen.entries) : [];
     if (changed.length === 1) error.key ??= changed[0];
     const rejection = { tag, rollout, key: error.key, error: text.slice(0, ERROR_CHARS_MAX).toWellFormed() };
     this.error = rollout ? ofCanary(error, rollout, error.key ? [error.key] : changed) : error;
@@ -105,14 +114,16 @@ function ofCanary({ kind, message, key, cause }: ConfmanError, rollout: string, 
 }
 
 /** Compares all that a value depends on. */
-function changedKeys(before: Update, after: Update): string[] {
-  const rest = new Map(before.entries.map((entry) => [entry.key, entry]));
-  const changed = after.entries.filter(({ key, value, type, secret, labels }) => {
-    const old = rest.get(key);
-    rest.delete(key);
+function changedKeys(before: Entry[], after: Entry[]): string[] {
+  const placeOf = ({ key, names }: Entry): string => names?.join("\0") ?? key;
+  const rest = new Map(before.map((entry) => [placeOf(entry), entry]));
+  const changed = after.filter((entry) => {
+    const { value, type, secret, labels } = entry;
+    const old = rest.get(placeOf(entry));
+    rest.delete(placeOf(entry));
     return (
       old?.value !== value || old.type !== type || old.secret !== secret || old.labels?.[JOINED] !== labels?.[JOINED]
     );
   });
-  return [...changed.map((entry) => entry.key), ...rest.keys()];
+  return [...changed, ...rest.values()].map((entry) => entry.key);
 }

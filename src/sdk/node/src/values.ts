@@ -13,7 +13,7 @@ type Divided = Entry & { names: string[] };
 
 /** Throws an error of the kind `misfit`. */
 export function build<T>(entries: Entry[], { flat, parse }: Options<T>): Immutable<T> {
-  const divided = entries.map((entry) => ({ ...entry, names: flat ? [entry.key] : namesOf(entry) }));
+  const divided = entries.map((entry) => ({ ...entry, names: flat ? [entry.key] : (entry.names ?? namesOf(entry)) }));
   const [tree, secrets] = [nest(divided), divided.filter((entry) => entry.secret).map((entry) => entry.names)];
   let value;
   try {
@@ -63,7 +63,7 @@ function nest(divided: Divided[]): Group {
   return tree;
 }
 
-function typed({ key, value, type }: Entry): unknown {
+export function typed({ key, value, type }: Entry): unknown {
   try {
     return ["number", "boolean", "json"].includes(type) ? parseExactly(value) : value;
   } catch {

@@ -38,7 +38,7 @@ export class View<T> implements Live<T> {
 
   constructor(reader: Reader<T>, options: Options<T>) {
     this.#reader = reader;
-    this.#state = new State(reader.build);
+    this.#state = new State(reader.build, reader.isFlat);
     this.#identity = { ...identityOf(options), process: randomUUID() };
   }
 

@@ -42,6 +42,7 @@ class Cache:
                 if content["withheld"]:
                     return f"it lacks the secrets {', '.join(content['withheld'])}"
                 update = Update(content["entries"], content.get("provenance", {}).get("revision", ""), source="cache")
+                update.ancestors = content.get("ancestors", [])
                 return update, max(0, int(time.time() - content["writtenAt"] / 1000))
         return "it is damaged"
 
@@ -54,6 +55,7 @@ class Cache:
             "writtenAt": int(time.time() * 1000),
             "provenance": {"revision": update.revision},
             "entries": [entry for entry in update.entries if entry["key"] not in withheld],
+            "ancestors": update.ancestors,
             "withheld": sorted(withheld),
         }
         text = json.dumps(content, separators=(",", ":")).encode()

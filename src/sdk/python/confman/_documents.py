@@ -57,7 +57,9 @@ def read_file(file: Path, selection: Selection, is_flat: bool) -> list[Entry]:
     elif len(documents) == 1 and isinstance(documents[0], dict):
         entries = entries_of(documents[0], is_flat)
     else:
-        advice = f"`confman render --namespace {selection.namespace} --format json --out FILE` or `confman export`"
+        advice = (
+            f"`confman render --namespace {selection.namespace} --format json --nested --out FILE` or `confman export`"
+        )
         raise ConfmanError("invalid", f"cannot read CONFMAN_FILE {file}: expected the JSON of {advice}")
     return [entry for entry in entries if entry["key"].startswith(selection.prefix)]
 

@@ -23,7 +23,7 @@ class Fixed(Live[T]):
         self, entries: list[Entry], source: Source, is_flat: bool, parse: Callable[[dict[str, Any]], T] | None
     ) -> None:
         self._source, self._is_flat = source, is_flat
-        self._state: State[T] = State(lambda entries: build(entries, is_flat, parse))
+        self._state: State[T] = State(lambda entries: build(entries, is_flat, parse), is_flat)
         self._callbacks: dict[object, Callable[[T], object]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._outcomes = Outcomes()

@@ -32,7 +32,7 @@ class ClusterView(Live[T]):
 
     def __init__(self, reader: Reader, identity: dict[str, object]) -> None:
         self._reader, self._identity = reader, identity
-        self._state: State[T] = State(reader.build)
+        self._state: State[T] = State(reader.build, reader.is_flat)
         self._callbacks = Callbacks(self.get, self._callback_failed)
         self._outage: ConfmanError | None = None
         self._is_connected = self._is_closed = False

@@ -13,12 +13,18 @@ Source = Literal["cluster", "stale-node", "cache", "file", "fixed"]
 PROBLEM_BASE = "https://confman/errors/"
 
 
-class Entry(TypedDict):
+# The name is a keyword.
+Inherited = TypedDict("Inherited", {"from": NotRequired[str]})
+
+
+class Entry(Inherited):
     key: str
     value: str
     type: str
     secret: NotRequired[bool]
     labels: NotRequired[dict[str, str]]
+    names: NotRequired[tuple[str, ...]]
+    """Only in a part of an entry that the merge of layers has made: its place."""
 
 
 @dataclass(repr=False)
@@ -33,6 +39,8 @@ class Update:
     """Of an overlay: the same without it, if that is complete."""
     problem: ConfmanError | None = None
     source: Source = "cluster"
+    ancestors: list[str] = field(default_factory=list)
+    """The order in which inherited entries win."""
 
     def rank(self) -> list[int]:
         """Greater for newer entries."""
@@ -59,7 +67,7 @@ def poll(
         update.entries = patched(seen.entries + update.entries, body["removed"])
     if "publishedTag" in body:
         entries = patched(update.entries + body.get("published", []), body.get("added", []))
-        update.published = Update(entries, update.revision, body["publishedTag"])
+        update.published = Update(entries, update.revision, body["publishedTag"], ancestors=update.ancestors)
     return update
 
 
@@ -79,7 +87,7 @@ def read_list(link: Link, selection: Selection, query: Query, idle_s: float) -> 
             require_master_key(link, selection, withheld[0], idle_s)
         entries += page.entries
         if page.problem or not response.body["pagination"]["hasMore"]:
-            return Update(entries, page.revision, problem=page.problem)
+            return replace(page, entries=entries)
         query = {"cursor": response.body["pagination"]["nextCursor"]}
 
 
@@ -99,7 +107,7 @@ def path(route: str, selection: Selection, query: Query) -> str:
 def update_of(link: Link, selection: Selection, response: Response, is_about_entries: bool) -> Update:
     status, body = response.status, response.body
     if status == 200:
-        update = Update(list(body["items"]), body["revision"])
+        update = Update(list(body["items"]), body["revision"], ancestors=body.get("ancestors", []))
         if keys := body.get("withheld"):
             why = body.get("error") or f"the secret {keys[0]} is withheld: the API key needs the right to read it"
             update.problem = ConfmanError("incomplete", why, keys[0])

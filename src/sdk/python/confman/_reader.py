@@ -7,6 +7,7 @@ from typing import Any
 from ._cache import Cache
 from ._connection import Connection, absolute
 from ._errors import ConfmanError
+from ._layers import merged
 from ._nodes import Nodes, Read
 from ._options import Options, selection_of, timeout_s, warner
 from ._protocol import Update, read_list
@@ -18,7 +19,8 @@ class Reader:
         self.selection = selection_of(namespace, options)
         self.nodes = Nodes(Connection(options))
         self.timeout_s, self.warn = timeout_s(options), warner(namespace, options)
-        self.build = partial(build, is_flat=bool(options.get("flat")), parse=parse)
+        self.is_flat = bool(options.get("flat"))
+        self.build = partial(build, is_flat=self.is_flat, parse=parse)
         file, addresses = absolute(options.get("cache")), self.nodes.connection.addresses
         self._cache = Cache(file, addresses, self.selection, bool(options.get("cache_secrets"))) if file else None
         self._cache_warning = ""
@@ -31,7 +33,7 @@ class Reader:
             self.nodes.close()
         if update.problem:
             raise update.problem
-        value = self.build(update.entries)
+        value = self.build(merged(update, self.is_flat))
         self.keep(update)
         return value
 

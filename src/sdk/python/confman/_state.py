@@ -6,11 +6,12 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ._errors import ConfmanError
+from ._layers import merged
 from ._protocol import Entry, Update
-from ._values import JOINED
+from ._values import JOINED, Names
 
 T = TypeVar("T")
-Content = frozenset[tuple[str, str, str, bool, str | None]]
+Content = frozenset[tuple[str, str, str, bool, Names | str | None]]
 ERROR_CHARS_MAX = 512
 
 
@@ -22,8 +23,9 @@ class Fitted(Generic[T]):
 
 
 class State(Generic[T]):
-    def __init__(self, build: Callable[[list[Entry]], T]) -> None:
+    def __init__(self, build: Callable[[list[Entry]], T], is_flat: bool) -> None:
         self._build = build
+        self._is_flat = is_flat
         self.seen = Update()
         self.held: Fitted[T] | None = None
         self.held_since = time.monotonic()
@@ -79,12 +81,13 @@ class State(Generic[T]):
         if update.problem:
             self._reject(update.problem, str(update.problem))
             return None
-        content = content_of(update)
-        for known in (self.held, self.usable):
-            if known and known.content == content:
-                return Fitted(update, known.content, known.value)
         try:
-            return Fitted(update, content, self._build(update.entries))
+            entries = merged(update, self._is_flat)
+            content = content_of(entries)
+            for known in (self.held, self.usable):
+                if known and known.content == content:
+                    return Fitted(update, known.content, known.value)
+            return Fitted(update, content, self._build(entries))
         except ConfmanError as error:
             if update is self.seen:
                 # The text can quote a draft, which not every reader of the namespace may see.
@@ -103,7 +106,8 @@ class State(Generic[T]):
     def _reject(self, error: ConfmanError, text: str) -> None:
         changed = []
         if self.usable and not self.seen.problem:
-            changed = sorted({key for key, *_ in self.usable.content ^ content_of(self.seen)})
+            difference = content_of(self.usable.update.entries) ^ content_of(self.seen.entries)
+            changed = sorted({key for key, *_ in difference})
         if not error.key and len(changed) == 1:
             error.key = changed[0]
         rejection = {**mark(self.seen), "error": text[:ERROR_CHARS_MAX], **({"key": error.key} if error.key else {})}
@@ -126,9 +130,15 @@ def mark(update: Update) -> dict[str, str]:
     return {"tag": update.tag, **({"rollout": update.rollout} if update.rollout else {})}
 
 
-def content_of(update: Update) -> Content:
+def content_of(entries: list[Entry]) -> Content:
     """All that a value depends on."""
     return frozenset(
-        (it["key"], it["value"], it["type"], it.get("secret", False), it.get("labels", {}).get(JOINED))
-        for it in update.entries
+        (
+            it["key"],
+            it["value"],
+            it["type"],
+            it.get("secret", False),
+            it.get("names") or it.get("labels", {}).get(JOINED),
+        )
+        for it in entries
     )

@@ -59,7 +59,7 @@ def build(entries: list[Entry], is_flat: bool, parse: Callable[[dict[str, Any]],
 
 
 def names_of(entry: Entry) -> Names:
-    return divide(entry["key"], entry.get("labels", {}).get(JOINED))
+    return entry.get("names") or divide(entry["key"], entry.get("labels", {}).get(JOINED))
 
 
 def divide(key: str, label: str | None = None) -> Names:
