@@ -19,7 +19,7 @@ fn files_variables_and_spring_get_the_merged_layers() {
 
     let document = json!({ "l[0]": "c", "probe": null, "resources": { "cpu": 2 }, "tls": { "port": 8443 } });
     assert_eq!(admin.get("config/shop?effective=true&format=json&nested=true"), document);
-    let rendered = admin.run("render -n shop --format json --nested --out -", "").0;
+    let rendered = run(&cluster, "render -n shop --format json --nested --out -");
     assert_eq!(serde_json::from_str::<Value>(&rendered).unwrap(), document);
 
     let properties = "l[0]=c\nprobe=\nresources.cpu=2\ntls.port=8443\n";
