@@ -342,7 +342,7 @@ impl ChangeRequest {
     /// Its operations with their derived labels. A revert restores exactly the labels that its entries had.
     pub(crate) fn ops_to_publish<V: View>(&self, view: &V) -> Result<Cow<'_, [TxnOp]>, V::Error> {
         let ops = self.draft.txn.ops();
-        if self.reverts.is_some() && self.edits == 0 {
+        if self.reverts.is_some() {
             return Ok(Cow::Borrowed(ops));
         }
         super::nesting::derive_all(view, ops)

@@ -71,6 +71,15 @@ pub(crate) fn default_label(key: &str, separator: &str) -> String {
     label_of(&joined(key, separator, None))
 }
 
+/// The label that divides `start` as `of_start` does, and the rest of the key as `of_rest` does.
+pub(crate) fn combined_label(key: &str, separator: &str, start: &str, of_start: &str, of_rest: Option<&str>) -> String {
+    let shared = start.matches(separator).count();
+    let mut numbers = joined(key, separator, Some(of_start));
+    numbers.retain(|number| *number <= shared);
+    numbers.extend(joined(key, separator, of_rest).into_iter().filter(|number| *number > shared));
+    label_of(&numbers)
+}
+
 /// A start of a key that contains a separator, and ends where a name can end. Siblings have a stem in common.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Stem<'a> {

@@ -49,7 +49,7 @@ pub(in crate::api) async fn affected(
     let read = move |view: &StateView| {
         let mut affected = BTreeSet::new();
         let Some(record) = model_view(view).resource(ChangeRequest::KIND.byte, &id)? else { return Ok(affected) };
-        let change = record.body();
+        let change: ChangeRequest = record.body();
         let proposal = proposal_of(&change, LogId::default(), WallTime::default());
         for followed in &selections {
             if read_effects(view, followed, &proposal)?.is_some() {
@@ -154,7 +154,9 @@ fn read_overlay(view: &StateView, followed: &Followed) -> Result<Option<Overlay>
     let picked = attempt.canaries.remove(&followed.namespace).unwrap_or_default().into_keys();
     let canaries = picked.filter(|id| records.get(id).is_none_or(|record| record.retirement.is_none())).collect();
     let rollout = attempt.progress.stage.rollout;
-    let effects = read_effects(view, followed, &proposal_of(&change, rollout, attempt.started_at))?;
+    let ops = change.ops_to_publish(&state)?;
+    let proposal = Proposal { ops: &ops, ..proposal_of(&change, rollout, attempt.started_at) };
+    let effects = read_effects(view, followed, &proposal)?;
     Ok(effects.map(|effects| Overlay { rollout, canaries, effects }))
 }
 

@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use super::{LABEL, NO_LABEL, SEPARATORS, Stem, has_separator, joined, label_of};
+use super::{LABEL, NO_LABEL, SEPARATORS, Stem, combined_label, default_label, has_separator, joined};
 use crate::base::Level;
 use crate::model::latest::{Content, KeyState, TxnOp, View, lineage_in};
 use crate::model::{Key, Labels, Namespace, ValueType};
@@ -138,13 +138,8 @@ impl<'a, V: View> Derivation<'a, V> {
         for stem in Stem::with_separator(key, separator) {
             let Some(sibling) = nearest(lineage, |source| self.sibling(source, stem))? else { continue };
             let Some(label) = sibling.label else { break };
-            // After the stem, the key is divided as without a label.
-            let shared = stem.separator_count();
-            let by_default = joined(key, separator, None);
-            let mut numbers = joined(key, separator, Some(&label));
-            numbers.retain(|number| *number <= shared);
-            numbers.extend(by_default.iter().filter(|number| **number > shared));
-            return Ok((numbers != by_default).then(|| label_of(&numbers)));
+            let label = combined_label(key, separator, stem.text, &label, None);
+            return Ok((label != default_label(key, separator)).then_some(label));
         }
         Ok(None)
     }
