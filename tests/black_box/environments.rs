@@ -7,6 +7,7 @@ mod erasure;
 mod folder;
 mod inheritance;
 mod layers;
+mod nesting;
 mod new_cluster;
 mod plans;
 mod programs;
