@@ -8,6 +8,7 @@ use axum::http::{Method, Request as HttpRequest};
 use bytes::Bytes;
 use serde_json::{Value, json};
 
+use super::layouts::JOINED;
 use super::logs::Logged;
 use super::parse::{content, decoded, translated};
 use super::pattern::brief;
@@ -124,7 +125,12 @@ impl KeyWrite<'_> {
     fn leads_to(&self, change: &Change, old: &Value) -> bool {
         let is_kept = |new: &Value| {
             let form = json!({ "type": new["type"], "labels": new["labels"] });
-            form == self.kept(old) && (old["secret"] != true || new["secret"] == true)
+            let mut kept = self.kept(old);
+            // The replay of the log has derived this label.
+            if kept["labels"][JOINED].is_null() && new["labels"][JOINED].is_string() {
+                kept["labels"][JOINED] = new["labels"][JOINED].clone();
+            }
+            form == kept && (old["secret"] != true || new["secret"] == true)
         };
         self.matches(old) && !self.is_refused_over(old) && change.after.as_deref().is_none_or(is_kept)
     }

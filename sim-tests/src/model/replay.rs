@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman::base::{GroupId, Level, LogId, WallTime};
 use confman::model::Action;
 use serde_json::Value;
 
@@ -174,6 +174,7 @@ impl Model {
                     Does::RaiseLevel(level) => {
                         replay.executions.level_raised.get_or_insert(*at);
                         members.raise(*level);
+                        replay.state.derives_labels |= *level >= Level::EVIDENCE;
                     }
                     Does::Requester { actor, request } => members.request(actor, request),
                     Does::Members(new) if *group == GroupId::MAIN => {

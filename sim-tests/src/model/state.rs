@@ -78,6 +78,8 @@ pub struct State {
     pub by_time: Vec<usize>,
     /// What the policies of its descendants ask of each namespace.
     pub heirs: BTreeMap<String, Heirs>,
+    /// Whether writes get the label of joined names, which they do from format level 5 on.
+    pub derives_labels: bool,
 }
 
 impl fmt::Display for Id {

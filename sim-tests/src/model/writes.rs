@@ -1,5 +1,7 @@
 //! What each write changes, and its response.
 
+pub mod nesting;
+
 use std::collections::BTreeMap;
 
 use confman::base::LogId;
@@ -104,7 +106,9 @@ impl Writing<'_> {
         Ok(match write {
             Write::Set(name, content, condition) => {
                 self.meets(&Id::Entry(name.clone()), condition)?;
-                self.put(name, &self.kept_secret(name, content)?)
+                let set = (name.clone(), Some(self.kept_secret(name, content)?));
+                let (_, content) = self.state.with_nesting(&[set], &self.now()).remove(0);
+                self.put(name, &content.expect("a set has a content"))
             }
             Write::Delete(name, condition) => {
                 self.existing(&Id::Entry(name.clone()))?;
@@ -128,7 +132,8 @@ impl Writing<'_> {
             Write::Erase(name) => self.erase(name)?,
             Write::Txn { compare, ops } => {
                 self.compares(compare)?;
-                let results = self.perform_all(&self.kept_secrets(ops)?);
+                let ops = self.state.with_nesting(&self.kept_secrets(ops)?, &self.now());
+                let results = self.perform_all(&ops);
                 Expected::ok(json!({ "revision": stamp.at.to_string(), "results": results }))
             }
             Write::SetNamespace { path, description, owner, parents, condition } => {

@@ -13,12 +13,11 @@ use super::warnings_of;
 use super::wishes::Decision;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
-use crate::model::layouts::{JOINED, has_duplicate_keys, unquoted};
+use crate::model::layouts::{has_duplicate_keys, unquoted};
 use crate::model::request::Content;
 use crate::model::state::text;
 use crate::model::writes::content_of;
-
-const LABELS_MAX: usize = 16;
+use crate::model::writes::nesting::with_label;
 
 /// A file with its options.
 #[derive(Clone, Debug, PartialEq)]
@@ -116,7 +115,11 @@ impl File {
             _ => self.content(&item.value, effective),
         };
         let secret = self.secrets.iter().any(|it| it == key).then_some(true);
-        Decision::Set(Content { labels: self.labels(item, own, effective), secret, ..content })
+        let content = Content { labels: None, secret, ..content };
+        match self.joined(item) {
+            Some(label) if self.is_nested() => Decision::Set(with_label(&content, own, Some(&label))),
+            _ => Decision::Set(content),
+        }
     }
 
     /// Clients draw nothing that programs read differently. So only a secret key without an entry has such a warning.
@@ -147,15 +150,14 @@ impl File {
         kept.filter(Content::has_its_type).unwrap_or_else(|| with_type(own_type))
     }
 
-    /// A nested file sets or removes the label of joined names. With a flat one, an override copies it.
-    fn labels(&self, item: &Item, own: Option<&Value>, effective: Option<&Value>) -> Option<BTreeMap<String, String>> {
-        let is_nested = self.format == "toml" || self.items.values().any(|item| item.names.len() > 1);
-        let joined =
-            if is_nested { self.joined(item) } else { Some(effective?["labels"][JOINED].as_str()?.to_owned()) };
-        let mut labels = own.and_then(|own| content_of(own).labels).unwrap_or_default();
-        labels.remove(JOINED);
-        labels.extend(joined.map(|joined| (JOINED.to_owned(), joined)));
-        (labels.len() <= LABELS_MAX).then_some(labels)
+    /// Whether it decides the names of its keys.
+    pub fn is_nested(&self) -> bool {
+        self.format == "toml" || self.items.values().any(|item| item.names.len() > 1)
+    }
+
+    /// The keys that get the label of joined names.
+    pub fn joined_keys(&self) -> impl Iterator<Item = &str> {
+        self.items.iter().filter(|(_, item)| self.joined(item).is_some()).map(|(key, _)| key.as_str())
     }
 
     /// The numbers of the separators of a key that are within its names.

@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::wishes::Wish;
+use super::wishes::{Goal, Wish};
 use crate::model::environments::is_secret;
+use crate::model::layouts::JOINED;
 use crate::model::reads::Reading;
 use crate::model::state::{Cut, Id};
 
@@ -28,6 +29,8 @@ pub struct KeyState<'a> {
     pub entries: BTreeMap<&'a str, &'a Value>,
     /// The entry at the moment of a rollback.
     pub then: Option<&'a Value>,
+    /// Whether a write of the key might get the label of joined names from another entry.
+    pub has_joined_sibling: bool,
 }
 
 /// The forms that one entry can have had. `None` is no entry.
@@ -38,6 +41,7 @@ pub struct KeyChoices<'a> {
     family: &'a Family,
     entries: BTreeMap<&'a str, Choices<'a>>,
     then: Choices<'a>,
+    may_have_joined_sibling: bool,
 }
 
 /// All that a plan can have read, for one family.
@@ -49,6 +53,8 @@ pub struct Snapshots<'a> {
     cuts: BTreeMap<&'a str, Vec<Cut>>,
     /// The state at the moment of a rollback.
     then: Option<&'a Cut>,
+    /// The [`stem`] of each key that can have had the label of joined names, or gets it.
+    joined: BTreeSet<String>,
 }
 
 impl<'a> KeyState<'a> {
@@ -108,7 +114,26 @@ impl<'a> Snapshots<'a> {
     pub fn new(reading: &'a Reading<'a>, wish: &'a Wish, family: &'a Family, then: Option<&'a Cut>) -> Snapshots<'a> {
         let namespaces = BTreeSet::from_iter(family.sources.values().flatten().map(String::as_str));
         let cuts = namespaces.into_iter().map(|namespace| (namespace, reading.during(namespace))).collect();
-        Snapshots { reading, wish, family, cuts, then }
+        let mut snapshots = Snapshots { reading, wish, family, cuts, then, joined: BTreeSet::new() };
+        if wish.unjoined_label().is_some() {
+            snapshots.joined = snapshots.joined_stems();
+        }
+        snapshots
+    }
+
+    fn joined_stems(&self) -> BTreeSet<String> {
+        let mut stems = BTreeSet::new();
+        if let Goal::File(file) = &self.wish.goal {
+            stems.extend(file.joined_keys().map(stem));
+        }
+        for (namespace, cuts) in &self.cuts {
+            for cut in cuts.iter().chain(self.then) {
+                let entries = self.reading.state.entries(namespace, cut);
+                let labelled = entries.filter(|(_, entry)| entry["labels"][JOINED].is_string());
+                stems.extend(labelled.map(|((_, key), _)| stem(key)));
+            }
+        }
+        stems
     }
 
     /// Whether the caller may read all of the namespaces.
@@ -169,15 +194,16 @@ impl<'a> Snapshots<'a> {
         }
         then.dedup();
         entries.values_mut().for_each(Vec::dedup);
-        KeyChoices { family: self.family, entries, then }
+        KeyChoices { family: self.family, entries, then, may_have_joined_sibling: self.joined.contains(&stem(key)) }
     }
 }
 
 impl KeyChoices<'_> {
     /// Each combination of the choices.
     pub fn states(&self) -> impl Iterator<Item = KeyState<'_>> {
-        let count = self.entries.values().map(Vec::len).product::<usize>() * self.then.len();
-        (0..count).map(|mut number| {
+        let siblings = 1 + usize::from(self.may_have_joined_sibling);
+        let count = siblings * self.entries.values().map(Vec::len).product::<usize>() * self.then.len();
+        (0..count).map(move |mut number| {
             let mut next = |length: usize| {
                 let index = number % length;
                 number /= length;
@@ -188,9 +214,14 @@ impl KeyChoices<'_> {
             for (namespace, choices) in &self.entries {
                 entries.extend(choices[next(choices.len())].as_deref().map(|entry| (*namespace, entry)));
             }
-            KeyState { family: self.family, entries, then }
+            KeyState { family: self.family, entries, then, has_joined_sibling: next(siblings) == 1 }
         })
     }
+}
+
+/// The first two words of a key.
+fn stem(key: &str) -> String {
+    key.split(['.', '/', '[']).take(2).collect()
 }
 
 fn as_secret(entry: &Value) -> Cow<'_, Value> {

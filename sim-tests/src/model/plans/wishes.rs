@@ -9,11 +9,13 @@ use super::file::File;
 use super::reads::KeyState;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
+use crate::model::layouts::JOINED;
 use crate::model::parse::content;
 use crate::model::request::{Content, Moment};
 use crate::model::state::text;
 use crate::model::versions;
 use crate::model::writes::content_of;
+use crate::model::writes::nesting::{named_label, with_label};
 
 /// The body of a request for a plan.
 #[derive(Clone, Debug, PartialEq)]
@@ -115,7 +117,11 @@ impl Wish {
 
     /// What the plan does with a key in one state.
     pub fn decide(&self, key: &str, state: &KeyState<'_>, caller: &Caller) -> Decision {
-        match (self.wanted(key, state, caller), state.own(&self.namespace)) {
+        let wanted = match self.wanted(key, state, caller) {
+            Decision::Set(new) if named_label(&new).is_none() => Decision::Set(self.labelled(new, state, caller)),
+            other => other,
+        };
+        match (wanted, state.own(&self.namespace)) {
             (Decision::Delete, None) => Decision::Unchanged,
             (Decision::Set(new), Some(old)) if is_secret(old) && new.secret == Some(false) => {
                 Decision::Problem("secret")
@@ -124,6 +130,27 @@ impl Wish {
             (Decision::Set(new), Some(old)) if caller.may_see(old) && has_content(old, &new) => Decision::Unchanged,
             (Decision::Set(new), Some(old)) if is_secret(old) => Decision::Set(Content { secret: Some(true), ..new }),
             (decision, _) => decision,
+        }
+    }
+
+    /// The label with which it refuses a derived one, if it decides the names of its keys.
+    pub fn unjoined_label(&self) -> Option<&'static str> {
+        match &self.goal {
+            Goal::File(file) if file.is_nested() => Some("0"),
+            Goal::Rollback { .. } => Some(""),
+            _ => None,
+        }
+    }
+
+    /// A set without the label of joined names keeps that of the effective entry, or says that it wants none.
+    fn labelled(&self, new: Content, state: &KeyState<'_>, caller: &Caller) -> Content {
+        let own = state.own(&self.namespace);
+        let current = state.effective(&self.namespace).and_then(|entry| entry["labels"][JOINED].as_str());
+        let is_unchanged = own.is_some_and(|old| caller.may_see(old) && has_content(old, &new));
+        match self.unjoined_label() {
+            None => with_label(&new, own, current),
+            label if current.is_some() || (state.has_joined_sibling && !is_unchanged) => with_label(&new, own, label),
+            _ => new,
         }
     }
 

@@ -98,12 +98,11 @@ impl State {
 
     fn overlaid(&self, change: &Value, sources: &[String], prefix: &str, cut: &Cut) -> Entries {
         let (rollout, time) = (&change["attempt"]["progress"]["rollout"], &change["attempt"]["startedAt"]);
+        let ops = self.published(change, changes::ops(change), cut);
         let mut entries = Entries::new();
         for source in sources.iter().rev() {
             let mut own = self.selected(std::slice::from_ref(source), prefix, cut);
-            for (name, content) in
-                changes::ops(change).iter().filter(|(it, _)| it.0 == *source && it.1.starts_with(prefix))
-            {
+            for (name, content) in ops.iter().filter(|(it, _)| it.0 == *source && it.1.starts_with(prefix)) {
                 let before = own.remove(&name.1).unwrap_or_else(|| json!({ "createdAt": time }));
                 let Some(content) = content else { continue };
                 let mut entry = written(name, content, &before, time.clone(), text(&change["author"]));

@@ -131,7 +131,8 @@ impl Writing<'_> {
     /// Whether a change request skips required stages, and restores what the latest writes of its entries have replaced.
     pub(super) fn is_repair(&self, change: &Value) -> bool {
         let skips = change["skipped"] == true && !items(&change["waived"]).is_empty();
-        skips && changes::ops(change).iter().all(|(name, content)| self.restores(name, content.as_ref()))
+        let ops = self.state.published(change, changes::ops(change), &self.now());
+        skips && ops.iter().all(|(name, content)| self.restores(name, content.as_ref()))
     }
 
     fn restores(&self, name: &Name, content: Option<&Content>) -> bool {

@@ -339,7 +339,8 @@ impl Writing<'_> {
         self.must_be_revertible(change)?;
         let first = self.state.changes.len();
         let is_revert = change["reverts"].is_string() || self.is_repair(change);
-        self.write_entries(change, &changes::ops(change), true)?;
+        let ops = self.state.published(change, changes::ops(change), &self.now());
+        self.write_entries(change, &ops, true)?;
         if is_rolling(change) && !self.requiring_stages(changed(change)).is_empty() {
             self.state.credit(first, text(&change["author"]));
         }
