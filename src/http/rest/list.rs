@@ -161,7 +161,8 @@ async fn page_or_file(
     let encoder =
         Arc::new(PageEncoder { namespace, shown, limit, disclosure, withheld, has_items: AtomicBool::new(false) });
     if resolves {
-        return Box::pin(resolved_page(state, headers, reader, request, encoder)).await;
+        let reader = if encoder.shows_values() { reader.clone() } else { reader.without_values() };
+        return Box::pin(resolved_page(state, headers, &reader, request, encoder)).await;
     }
     let first = {
         let encoder = encoder.clone();
@@ -217,6 +218,10 @@ struct PageEncoder {
 }
 
 impl PageEncoder {
+    fn shows_values(&self) -> bool {
+        self.shown.as_ref().is_none_or(|members| members.contains(&"value"))
+    }
+
     fn encode(&self, answer: ListAnswer, is_first: bool) -> Result<Part, ReadError> {
         // `ENTRY_JSON_BYTES` leaves room for the other members, and for the escapes of most values.
         let expected = answer.entries.iter().map(|entry| entry.content.value.len() + ENTRY_JSON_BYTES).sum();
@@ -232,7 +237,7 @@ impl PageEncoder {
         }
         let (members, withheld) =
             (self.shown.as_deref(), || self.withheld.lock().expect("no holder of this lock can panic"));
-        let shows_values = members.is_none_or(|members| members.contains(&"value"));
+        let shows_values = self.shows_values();
         for entry in &answer.entries {
             let plain = if shows_values { Hidden::withheld(self.disclosure.plain(entry))? } else { Some(None) };
             let Some(plain) = plain else {

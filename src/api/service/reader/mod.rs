@@ -93,6 +93,11 @@ impl<'a> Reader<'a> {
         Reader { wanted: Cow::Borrowed(wanted), reveal, ..self }
     }
 
+    /// A reader for a response without values. It decrypts no secret, and needs no right to one.
+    pub fn without_values(&self) -> Reader<'a> {
+        Reader { reveal: false, ..self.clone() }
+    }
+
     /// For a request about one namespace, once the replica of its group is new enough.
     pub fn routed_to(self, replica: Option<&'a ApiHandle>) -> Reader<'a> {
         Reader { replica, ..self }
