@@ -22,10 +22,11 @@ impl<'a> Reading<'a> {
             return Ok(());
         }
         resolved[0].must_succeed()?;
-        let row = self.veiled(&resolved[0].entry);
+        let row = self.veiled_resolved(&resolved[0]);
         let Some(entry) = self.seen(&row, namespace) else {
             return self.check_all(&Expected::problem(403, "forbidden"));
         };
+        let entry = resolved[0].with_secrecy(entry, self.request.is_masked);
         if is_raw && entry["value"].is_null() {
             return self.check_status(400);
         }
@@ -67,13 +68,13 @@ impl<'a> Reading<'a> {
         self.check_page(position, items.into_iter())
     }
 
-    fn withheld(&self) -> &[Value] {
+    pub(super) fn withheld(&self) -> &[Value] {
         self.told.body["withheld"].as_array().map_or(&[], Vec::as_slice)
     }
 
     fn item<'v>(&self, number: usize, resolved: &'v Resolved<'_>, filter: &Filter, fields: Option<&str>) -> Item<'v> {
         let is_masked = self.request.is_masked || fields.is_some_and(|it| !it.contains("value"));
-        let entry = self.veiled(&resolved.entry);
+        let entry = self.veiled_resolved(resolved);
         let is_named = self.withheld().contains(&entry["key"]);
         let lacks_a_source = resolved.may_be_withheld && (is_named || !resolved.may_succeed);
         if lacks_a_source || !is_masked && !self.caller.may_see(&entry) {
@@ -83,6 +84,7 @@ impl<'a> Reading<'a> {
             Cow::Borrowed(entry) => shown(entry, &filter.namespace, is_masked),
             Cow::Owned(entry) => Cow::Owned(shown(&entry, &filter.namespace, is_masked).into_owned()),
         };
+        let entry = resolved.with_secrecy(entry, is_masked);
         match fields {
             Some(fields) => Item::new(number, Cow::Owned(only(&entry, fields))),
             None => Item::new(number, entry),

@@ -28,8 +28,11 @@ impl Reading<'_> {
             return Ok(());
         }
         self.check_not_erased(entries.iter().map(|it| &*it.entry))?;
-        let is_hidden = |entry: &Value| is_secret(entry) && (request.is_masked || !self.caller.may_see(entry));
-        let shown = Vec::from_iter(entries.iter().map(|it| &*it.entry).filter(|it| !is_hidden(&self.veiled(it))));
+        let is_hidden = |resolved: &Resolved<'_>| {
+            let entry = self.veiled_resolved(resolved);
+            if request.is_masked { resolved.uses_secret || is_secret(&entry) } else { !self.caller.may_see(&entry) }
+        };
+        let shown = Vec::from_iter(entries.iter().filter(|it| !is_hidden(it)).map(|it| &*it.entry));
         let layer = |source: &String| Vec::from_iter(shown.iter().copied().filter(|it| it["namespace"] == *source));
         let layers = Vec::from_iter(sources.iter().map(layer).filter(|layer| !layer.is_empty()));
         let Meaning { content, conflicts } = match request.layout.keys(format) {

@@ -2,15 +2,17 @@
 //!
 //! Source: "References" in the guide on environments and secrets.
 
+mod reads;
+pub(super) mod syntax;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::access::Caller;
 use super::environments::is_secret;
 use super::layouts::as_text;
-use super::reads::Reading;
 use super::request::Role;
 use super::state::{Cut, State, text};
 
@@ -25,6 +27,9 @@ pub type Entries<'a> = BTreeMap<&'a str, &'a Value>;
 pub struct Outcome {
     /// `None` if the read cannot succeed.
     pub text: Option<String>,
+    /// The read may succeed without using another secret, or with one.
+    may_use_no_secret: bool,
+    may_use_secret: bool,
     /// The read may fail with 422.
     pub is_broken: bool,
     /// The entry may need a secret that the caller may not read.
@@ -34,6 +39,8 @@ pub struct Outcome {
 /// An entry of a response. It has its resolved value, if there is one.
 pub struct Resolved<'a> {
     pub entry: Cow<'a, Value>,
+    /// It is shown as a secret, but that requires no right on its own namespace.
+    pub uses_secret: bool,
     pub may_succeed: bool,
     pub may_be_broken: bool,
     pub may_be_withheld: bool,
@@ -42,11 +49,13 @@ pub struct Resolved<'a> {
 /// Resolves the entries of one read.
 pub struct Resolver<'a> {
     sources: Entries<'a>,
-    /// `None` reads no secret.
+    /// `None` gets secrets without their values.
     reader: Option<&'a Caller>,
     /// The plain entries that may read as secrets, and the entries that must.
     pub maybe_secret: BTreeSet<&'a str>,
     secret: BTreeSet<&'a str>,
+    /// No successful response has used the values of these keys.
+    erased: BTreeSet<&'a str>,
     /// By the key, and by whether its entry reads as a secret.
     known: BTreeMap<(String, bool), Outcome>,
     /// The keys that references have named so far.
@@ -55,17 +64,29 @@ pub struct Resolver<'a> {
 
 impl Outcome {
     fn of(text: &str) -> Outcome {
-        Outcome { text: Some(text.to_owned()), ..Outcome::default() }
+        Outcome { text: Some(text.to_owned()), may_use_no_secret: true, ..Outcome::default() }
     }
 
     fn broken() -> Outcome {
         Outcome { is_broken: true, ..Outcome::default() }
     }
 
+    /// The same for a text that comes from a secret.
+    fn of_secret(self) -> Outcome {
+        Outcome { may_use_no_secret: false, may_use_secret: self.text.is_some(), ..self }
+    }
+
+    /// Stands for the value of a secret that is not opened.
+    fn masked() -> Outcome {
+        Outcome::of("?").of_secret()
+    }
+
     /// The choices of both.
     fn or(self, other: Outcome) -> Outcome {
         Outcome {
             text: self.text.or(other.text),
+            may_use_no_secret: self.may_use_no_secret || other.may_use_no_secret,
+            may_use_secret: self.may_use_secret || other.may_use_secret,
             is_broken: self.is_broken || other.is_broken,
             is_withheld: self.is_withheld || other.is_withheld,
         }
@@ -77,8 +98,11 @@ impl Outcome {
         let next = next();
         let whole = next.text.map(|end| start + &end);
         let is_too_long = whole.as_ref().is_some_and(|whole| whole.len() > VALUE_BYTES_MAX);
+        let text = whole.filter(|whole| whole.len() <= VALUE_BYTES_MAX);
         Outcome {
-            text: whole.filter(|whole| whole.len() <= VALUE_BYTES_MAX),
+            may_use_no_secret: text.is_some() && self.may_use_no_secret && next.may_use_no_secret,
+            may_use_secret: text.is_some() && (self.may_use_secret || next.may_use_secret),
+            text,
             is_broken: self.is_broken || next.is_broken || is_too_long,
             is_withheld: self.is_withheld || next.is_withheld,
         }
@@ -93,6 +117,7 @@ impl<'a> Resolver<'a> {
             reader,
             maybe_secret: BTreeSet::new(),
             secret,
+            erased: BTreeSet::new(),
             known: BTreeMap::new(),
             named: BTreeSet::new(),
         }
@@ -103,7 +128,7 @@ impl<'a> Resolver<'a> {
         let mut outcome = Outcome::default();
         for is_secret in self.secrecies(entry) {
             outcome = outcome.or(if is_secret && !self.may_open(entry) {
-                Outcome::of(text(&entry["value"]))
+                Outcome { may_use_no_secret: false, ..Outcome::of(text(&entry["value"])) }
             } else {
                 self.text_of(entry, is_secret)
             });
@@ -113,11 +138,17 @@ impl<'a> Resolver<'a> {
 
     /// An entry with its outcome.
     pub fn resolved<'v>(&mut self, stored: &'v Value) -> Resolved<'v> {
+        self.resolved_as(stored, || false)
+    }
+
+    /// `is_shown_as_secret` decides if the entry uses an old value that may read as a secret.
+    fn resolved_as<'v>(&mut self, stored: &'v Value, is_shown_as_secret: impl Fn() -> bool) -> Resolved<'v> {
         let mut resolved = Resolved::stored(stored);
         if stored["type"] != "string" {
             return resolved;
         }
         let outcome = self.resolve(stored);
+        resolved.uses_secret = outcome.may_use_secret && (!outcome.may_use_no_secret || is_shown_as_secret());
         resolved.may_succeed = outcome.text.is_some();
         resolved.may_be_broken = outcome.is_broken;
         resolved.may_be_withheld = outcome.is_withheld;
@@ -138,9 +169,9 @@ impl<'a> Resolver<'a> {
     }
 
     fn text_of(&mut self, entry: &Value, is_secret: bool) -> Outcome {
-        let mut rest = as_text(entry);
-        if entry["type"] != "string" || !rest.contains("${") {
-            return Outcome::of(rest);
+        let stored = as_text(entry);
+        if entry["type"] != "string" || !stored.contains("${") {
+            return Outcome::of(stored);
         }
         let id = (text(&entry["key"]).to_owned(), is_secret);
         if let Some(known) = self.known.get(&id) {
@@ -148,36 +179,72 @@ impl<'a> Resolver<'a> {
         }
         // A reference that leads back to this entry finds this outcome.
         self.known.insert(id.clone(), Outcome::broken());
-        let mut outcome = Outcome::of("");
-        while let Some((before, after)) = rest.split_once("${") {
-            outcome = outcome.and(|| Outcome::of(before));
-            rest = after;
-            if before.ends_with('$') {
-                outcome = outcome.and(|| Outcome::of("{"));
-            } else if let Some((key, after)) = after.split_once('}') {
-                outcome = outcome.and(|| self.follow(key, is_secret));
-                rest = after;
-            } else {
-                outcome = outcome.and(Outcome::broken);
-            }
-        }
-        outcome = outcome.and(|| Outcome::of(rest));
+        let outcome = self.expand(stored, text(&entry["key"]), is_secret);
         self.known.insert(id, outcome.clone());
         outcome
     }
 
-    /// The outcome of one reference. Only a secret can refer to a secret.
-    fn follow(&mut self, key: &str, is_in_secret: bool) -> Outcome {
+    /// The outcome of the value of the entry `own`, or of a default in it.
+    fn expand(&mut self, mut rest: &str, own: &str, is_secret: bool) -> Outcome {
+        let mut outcome = Outcome::of("");
+        while let Some((before, after)) = rest.split_once("${") {
+            outcome = outcome.and(|| Outcome::of(before));
+            if outcome.text.is_none() {
+                break;
+            }
+            rest = after;
+            if before.ends_with('$') {
+                outcome = outcome.and(|| Outcome::of("{"));
+            } else if let Some((key, after)) = after.split_once('}').filter(|(key, _)| self.exists(key)) {
+                outcome = outcome.and(|| self.follow(key));
+                rest = after;
+            } else if !is_secret && let Some(end) = syntax::closing_brace(after) {
+                outcome = outcome.and(|| self.key_or_default(&after[..end], own));
+                rest = &after[end + 1..];
+            } else {
+                outcome = outcome.and(Outcome::broken);
+            }
+        }
+        outcome.and(|| Outcome::of(rest))
+    }
+
+    /// A key that is missing counts as named too, because the outcome changes when it is created.
+    fn exists(&mut self, key: &str) -> bool {
         self.named.insert(key.to_owned());
-        let Some(source) = self.sources.get(key).copied() else { return Outcome::broken() };
+        self.sources.contains_key(key)
+    }
+
+    /// The outcome of a reference whose whole text is no key.
+    fn key_or_default(&mut self, inner: &str, own: &str) -> Outcome {
+        let choices = syntax::choices(inner);
+        let Some(choice) = choices.iter().rfind(|it| it.key != own && self.exists(it.key)) else {
+            return syntax::last_resort(&choices).map_or_else(Outcome::broken, |it| self.expand(it, own, false));
+        };
+        let found = self.follow(choice.key);
+        if !choice.replaces_empty() || found.text.as_deref() != Some("") {
+            return found;
+        }
+        let may_be_masked = found.may_use_secret && self.reader.is_none();
+        let replaced = found.and(|| self.expand(choice.default_text().unwrap_or_default(), own, false));
+        if may_be_masked { replaced.or(Outcome::masked()) } else { replaced }
+    }
+
+    /// The outcome of a reference to a key that exists.
+    fn follow(&mut self, key: &str) -> Outcome {
+        if self.erased.contains(key) {
+            return Outcome::broken();
+        }
+        let source = self.sources[key];
         let mut outcome = Outcome::default();
         for is_secret in self.secrecies(source) {
-            outcome = outcome.or(if is_secret && !is_in_secret {
-                Outcome::broken()
-            } else if is_secret && !self.may_open(source) {
-                Outcome { is_withheld: true, ..Outcome::default() }
+            outcome = outcome.or(if !is_secret {
+                self.text_of(source, false)
+            } else if self.reader.is_none() {
+                Outcome::masked()
+            } else if self.may_open(source) {
+                self.text_of(source, true).of_secret()
             } else {
-                self.text_of(source, is_secret)
+                Outcome { is_withheld: true, ..Outcome::default() }
             });
         }
         outcome
@@ -187,7 +254,24 @@ impl<'a> Resolver<'a> {
 impl<'a> Resolved<'a> {
     /// An entry of a read without `resolve`.
     pub fn stored(entry: &'a Value) -> Resolved<'a> {
-        Resolved { entry: Cow::Borrowed(entry), may_succeed: true, may_be_broken: false, may_be_withheld: false }
+        Resolved {
+            entry: Cow::Borrowed(entry),
+            uses_secret: false,
+            may_succeed: true,
+            may_be_broken: false,
+            may_be_withheld: false,
+        }
+    }
+
+    /// Makes the item of this entry a secret if it uses one.
+    pub fn with_secrecy<'v>(&self, mut item: Cow<'v, Value>, is_masked: bool) -> Cow<'v, Value> {
+        if self.uses_secret {
+            item.to_mut()["secret"] = true.into();
+            if is_masked {
+                item.to_mut()["value"] = Value::Null;
+            }
+        }
+        item
     }
 
     pub fn key(&self) -> &str {
@@ -212,48 +296,10 @@ impl State {
     }
 }
 
-impl Reading<'_> {
-    /// The entries of a response, resolved if the request asks for that.
-    pub(super) fn resolved<'v>(&self, namespace: &str, entries: &[&'v Value], cut: &Cut) -> Vec<Resolved<'v>> {
-        if !self.request.resolves {
-            return entries.iter().map(|entry| Resolved::stored(entry)).collect();
-        }
-        let sources = self.state.effective(namespace, cut);
-        let reader = if self.request.is_masked { None } else { Some(self.caller) };
-        let mut resolver = Resolver::new(sources.clone(), reader);
-        for (key, entry) in sources {
-            if is_secret(&self.veiled_since(entry, self.told.version, || false)) {
-                resolver.secret.insert(key);
-            } else if is_secret(&self.veiled_since(entry, self.told.version, || true)) {
-                resolver.maybe_secret.insert(key);
-            }
-        }
-        // No successful response has an erased value.
-        resolver.sources.retain(|_, source| self.check_not_erased([*source]).is_ok());
-        entries.iter().map(|entry| resolver.resolved(entry)).collect()
-    }
-
-    /// Whether the response is the refusal of a value, and names these keys.
-    pub(super) fn refuses_keys(&self, is_expected: impl Fn(&Value) -> bool) -> bool {
-        self.told.status == 422 && self.told.slug() == "invalid-value" && is_expected(&self.told.body["keys"])
-    }
-
-    /// Whether the response reports that one of these entries cannot be resolved.
-    pub(super) fn reports_broken(&self, entries: &[Resolved<'_>]) -> bool {
-        entries.iter().filter(|it| it.may_be_broken).any(|broken| match self.request.is_head {
-            true => self.told.status == 422,
-            false => self.refuses_keys(|keys| *keys == json!([broken.key()])),
-        })
-    }
-
-    /// The same for a response that cannot leave an entry out, and so also fails for a missing right.
-    pub(super) fn reports_unresolved(&self, entries: &[Resolved<'_>]) -> bool {
-        self.reports_broken(entries) || self.told.status == 403 && entries.iter().any(|it| it.may_be_withheld)
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     fn outcome(value: &str, is_secret: bool) -> Outcome {
@@ -275,12 +321,18 @@ mod tests {
     #[test]
     fn references_resolve_through_strings() {
         assert_eq!(outcome("${url} $${url} ${json}${null}", false), Outcome::of("//h ${url} \"${host}\""));
-        assert_eq!(outcome("${secret}", true), Outcome::of("s"));
+        assert_eq!(outcome("${secret}", false), Outcome::of("s").of_secret());
     }
 
     #[test]
-    fn a_missing_key_a_cycle_and_an_exposed_secret_are_broken() {
-        for value in ["${missing}", "${back}", "${secret}", "${host"] {
+    fn only_plain_entries_have_defaults() {
+        assert_eq!(outcome("${host:${secret}} ${x:${y:a:b}} ${null:-1}${null:2}", false), Outcome::of("h a:b 1"));
+        assert_eq!(outcome("${x:1}", true), Outcome::broken());
+    }
+
+    #[test]
+    fn a_missing_key_and_a_cycle_are_broken() {
+        for value in ["${missing}", "${back}", "${back:1}", "${missing:?why}", "${host"] {
             assert_eq!(outcome(value, false), Outcome::broken(), "{value}");
         }
     }

@@ -87,7 +87,11 @@ impl Draw<'_> {
             (4..8, Some(key)) if self.workload.value_bytes <= DOUBLED_BYTES_MAX => {
                 format!("${{{key}}}/${{{}}}", self.referred_key().unwrap_or_else(|| key.clone()))
             }
-            (10.., Some(key)) => format!("${{{key}}}"),
+            (8, Some(key)) => format!("${{missing:-${{{key}:}}}}"),
+            (9, Some(key)) => format!("${{{key}:-${{missing:{{}}}}}}"),
+            (10 | 11, Some(key)) => format!("${{{key}:http://h:80}}"),
+            (12, Some(key)) => format!("${{{key}:?required}}"),
+            (13.., Some(key)) => format!("${{{key}}}"),
             _ => "$${k0}".to_owned(),
         }
     }

@@ -9,8 +9,8 @@ use super::steps::Outcome;
 use super::wishes::{Decision, Wish};
 use super::{items, warnings_of};
 use crate::model::environments::is_secret;
-use crate::model::layouts::variable;
-use crate::model::references::{Entries, Resolver};
+use crate::model::layouts::{as_text, variable};
+use crate::model::references::{Entries, Resolver, syntax};
 use crate::model::state::text;
 
 /// The number of combinations of outcomes that are tried. Few keys change during one request.
@@ -44,13 +44,18 @@ fn relevant<'a>(family: &Family, of_keys: &'a [Vec<Outcome<'a>>]) -> Vec<Vec<&'a
         variables.entry(variable(outcome.key)).or_default().insert(outcome.key);
         for entry in sides(family, outcome).flatten() {
             let referred = text(&entry["value"]).split("${").skip(1).filter_map(|rest| rest.split('}').next());
-            linked.extend(referred.flat_map(|key| [key, outcome.key]));
+            for name in referred {
+                linked.extend([name, outcome.key]);
+                linked.extend(syntax::choices(name).into_iter().map(|choice| choice.key));
+            }
         }
     }
     linked.extend(variables.into_values().filter(|keys| keys.len() > 1).flatten());
 
     let essence = |outcome: &&'a Outcome<'a>| {
-        let of_entry = |entry: &'a Value| (references_of(entry), is_secret(entry), text(&entry["namespace"]));
+        let of_entry = |entry: &'a Value| {
+            (references_of(entry), as_text(entry).is_empty(), is_secret(entry), text(&entry["namespace"]))
+        };
         Vec::from_iter(sides(family, outcome).map(|entry| entry.map(of_entry)))
     };
     let distinct = |outcomes: &'a Vec<Outcome<'a>>| {

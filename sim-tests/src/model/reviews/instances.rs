@@ -196,7 +196,7 @@ impl Reading<'_> {
         let mut unresolved = Vec::new();
         for (key, stored) in selected {
             let resolved = if self.request.resolves { resolver.resolved(stored) } else { Resolved::stored(stored) };
-            match self.seen(&resolved.entry, namespace) {
+            match self.seen(&resolved.entry, namespace).map(|entry| resolved.with_secrecy(entry, false)) {
                 _ if resolved.may_be_broken => return Err(key.clone()),
                 _ if resolved.may_be_withheld => unresolved.push(key.clone()),
                 Some(entry) => drop(delivered.shown.insert(key.clone(), entry.into_owned())),

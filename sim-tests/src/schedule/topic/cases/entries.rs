@@ -218,6 +218,8 @@ pub(super) const CASES: &[Topic] = &[
              get+cache",
             "delete set+reference get+resolve set+sealed list+past+resolve+ownKey get+past+resolve+ownKey \
              list+past+resolve",
+            "set+reference|^set+reference get+resolve+effective+ownKey list+resolve+effective+ownKey \
+             list+resolve+effective+masked file+resolve+effective+ownKey",
         ],
     ),
     quick(
