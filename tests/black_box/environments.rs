@@ -11,9 +11,11 @@ mod nesting;
 mod new_cluster;
 mod plans;
 mod programs;
+mod references;
 mod replays;
 mod secrets;
 mod teams;
+mod writes;
 
 use std::io::Write;
 use std::process::{Output, Stdio};

@@ -110,6 +110,6 @@ fn references_resolve_in_the_effective_namespace_within_the_rights_of_the_reader
     admin.says("get base url --resolve", 3, "\"host\", which does not exist");
     let (_, told) = admin.run("import -n prod --format json --prune --dry-run", r#"{"other":1}"#);
     assert!(told.contains("its references would not resolve"), "{told}");
-    admin.put("prod/leak", "${password}");
-    assert_eq!(refused(admin.ask("GET config/prod?resolve=true"), 422, "invalid-value")["keys"], json!(["leak"]));
+    admin.put("prod/broken", "${missing}");
+    assert_eq!(refused(admin.ask("GET config/prod?resolve=true"), 422, "invalid-value")["keys"], json!(["broken"]));
 }

@@ -46,6 +46,19 @@ async def a_selection_has_parents_and_no_children(t: Trial) -> None:
 
 
 @scenario()
+async def a_secret_replaces_a_default_and_stays_out_of_the_cache(t: Trial) -> None:
+    t.use_key(ADMIN)
+    await t.set("pool.login", "shop:${password:-guest}")
+    client = await t.start_current(prefix="pool.", resolve=True, cache="cache")
+    assert (await client.has(1))["value"]["pool"]["login"] == "shop:guest"
+    await t.set("password", SECRET, secret=True)
+    await client.warns("cache")
+    await t.resize(2)
+    assert (await client.has(2))["value"]["pool"]["login"] == f"shop:{SECRET}"
+    assert SECRET not in (t.path / "cache").read_text()
+
+
+@scenario()
 async def a_misfit_keeps_the_last_good_value(t: Trial) -> None:
     client = await t.start_current()
     await t.resize(0)
