@@ -136,20 +136,8 @@ pub(super) fn read_exactly(file: &fs::File, offset: u64, len: usize) -> io::Resu
 
 /// The free space for unprivileged processes (`f_bavail`, without the reserve for root).
 pub(super) fn free_bytes(dir: &Path) -> io::Result<u64> {
-    use std::os::unix::ffi::OsStrExt;
-
-    let path = std::ffi::CString::new(dir.as_os_str().as_bytes())?;
-    let mut stats = std::mem::MaybeUninit::<libc::statvfs>::uninit();
-    // SAFETY: `path` ends with a zero byte, and `stats` has room for the struct. statvfs keeps neither pointer.
-    let status = unsafe { libc::statvfs(path.as_ptr(), stats.as_mut_ptr()) };
-    if status != 0 {
-        return Err(io::Error::last_os_error());
-    }
-    // SAFETY: statvfs returned 0, so it has filled the struct.
-    let stats = unsafe { stats.assume_init() };
-    // The widths of these fields differ between platforms.
-    #[allow(clippy::unnecessary_cast)]
-    Ok((stats.f_bavail as u64).saturating_mul(stats.f_frsize as u64))
+    let stats = rustix::fs::statvfs(dir)?;
+    Ok(stats.f_bavail.saturating_mul(stats.f_frsize))
 }
 
 /// Adds the path to an error.

@@ -47,7 +47,7 @@ mod proxy;
 mod read_only;
 #[cfg(feature = "node")]
 mod receivers;
-mod replace;
+pub(crate) mod replace;
 mod resolver;
 mod sockets;
 #[cfg(feature = "node")]
@@ -60,6 +60,8 @@ mod temporary;
 mod tls;
 #[cfg(feature = "node")]
 mod traces;
+#[cfg(feature = "node")]
+pub(crate) mod unix;
 #[cfg(feature = "node")]
 mod workers;
 #[cfg(feature = "node")]

@@ -22,23 +22,19 @@ fn files_for_clients(limit: u64) -> u64 {
     limit.saturating_sub(OWN_FILES).max(limit / 4).max(1)
 }
 
-/// Raises the limit to `wanted`, or as far as allowed. Returns the new limit; `None` if the system does not report it.
+/// Raises the limit to `wanted`, or as far as allowed. Returns the new limit; `None` if there is none.
 #[cfg(unix)]
 fn raise(wanted: u64) -> Option<u64> {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: getrlimit(2) and setrlimit(2) read and write this one struct.
-    if unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit) } != 0 {
-        return None;
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let limit = getrlimit(Resource::Nofile);
+    let current = limit.current?;
+    if current >= wanted {
+        return Some(current);
     }
-    #[allow(clippy::useless_conversion)] // The type differs between systems.
-    let (soft, hard) = (u64::from(limit.rlim_cur), u64::from(limit.rlim_max));
-    if soft >= wanted {
-        return Some(soft);
-    }
-    let raised = libc::rlimit { rlim_cur: wanted.min(hard) as libc::rlim_t, rlim_max: limit.rlim_max };
-    // SAFETY: as above.
-    let done = unsafe { libc::setrlimit(libc::RLIMIT_NOFILE, &raw const raised) } == 0;
-    Some(if done { wanted.min(hard) } else { soft })
+    let raised = wanted.min(limit.maximum.unwrap_or(u64::MAX));
+    let is_raised = setrlimit(Resource::Nofile, Rlimit { current: Some(raised), ..limit }).is_ok();
+    Some(if is_raised { raised } else { current })
 }
 
 #[cfg(not(unix))]

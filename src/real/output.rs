@@ -4,10 +4,16 @@
 //! count failed writes, and its flush prints to the output that is stuck.
 
 use std::collections::VecDeque;
-use std::os::fd::RawFd;
+use std::os::fd::BorrowedFd;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
-use std::{io, mem, ptr, thread};
+use std::{io, mem, thread};
+
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::io::Errno;
+use rustix::process::Signal;
+
+use super::unix::BlockedSignals;
 
 /// The size of the lines that may wait: a few thousand.
 const QUEUE_BYTES_MAX: usize = 1 << 20;
@@ -128,7 +134,7 @@ impl Output {
     }
 
     fn run(&self, mut sink: impl FnMut(&[u8]) -> io::Result<()>, recovered: fn(u64)) {
-        block_signals();
+        let _blocked = block_signals();
         let mut reported = 0;
         loop {
             let written = sink(&self.next_line());
@@ -165,7 +171,7 @@ impl Output {
 }
 
 /// A sink that writes to a file descriptor. It does not take the lock of `io::stdout`, which other threads would wait for.
-pub fn to_descriptor(descriptor: RawFd) -> impl FnMut(&[u8]) -> io::Result<()> + Send {
+pub fn to_descriptor(descriptor: BorrowedFd<'static>) -> impl FnMut(&[u8]) -> io::Result<()> + Send {
     let mut is_torn = false;
     move |mut line| {
         // A full disk can end a line in the middle. The next one must not continue it.
@@ -182,34 +188,22 @@ pub fn to_descriptor(descriptor: RawFd) -> impl FnMut(&[u8]) -> io::Result<()> +
 }
 
 /// Writes at least one byte. It also waits if another process has made the descriptor non-blocking.
-fn write_some(descriptor: RawFd, bytes: &[u8]) -> io::Result<usize> {
+fn write_some(descriptor: BorrowedFd<'static>, bytes: &[u8]) -> io::Result<usize> {
     loop {
-        // SAFETY: write(2) reads only the given bytes.
-        let error = match unsafe { libc::write(descriptor, bytes.as_ptr().cast(), bytes.len()) } {
-            0 => return Err(io::ErrorKind::WriteZero.into()),
-            written @ 1.. => return Ok(written.unsigned_abs()),
-            _ => io::Error::last_os_error(),
-        };
-        if !matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted) {
-            return Err(error);
+        match rustix::io::write(descriptor, bytes) {
+            Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+            Ok(written) => return Ok(written),
+            Err(Errno::AGAIN | Errno::INTR) => {}
+            Err(error) => return Err(error.into()),
         }
-        let mut writable = libc::pollfd { fd: descriptor, events: libc::POLLOUT, revents: 0 };
-        // SAFETY: poll(2) gets one entry, which outlives the call.
-        unsafe { libc::poll(&mut writable, 1, -1) };
+        let _ = poll(&mut [PollFd::from_borrowed_fd(descriptor, PollFlags::OUT)], None);
     }
 }
 
 /// Blocks the signals with which a write of this thread would end or suspend the process: beyond the limit for the size
 /// of files, and to a terminal from the background.
-fn block_signals() {
-    // SAFETY: the set is initialised before it is used, and outlives the calls.
-    unsafe {
-        let mut signals = mem::zeroed();
-        libc::sigemptyset(&mut signals);
-        libc::sigaddset(&mut signals, libc::SIGXFSZ);
-        libc::sigaddset(&mut signals, libc::SIGTTOU);
-        libc::pthread_sigmask(libc::SIG_BLOCK, &signals, ptr::null_mut());
-    }
+fn block_signals() -> BlockedSignals {
+    BlockedSignals::new(&[Signal::XFSZ, Signal::TTOU])
 }
 
 #[cfg(test)]

@@ -24,35 +24,35 @@ impl Priority {
 
 #[cfg(target_os = "linux")]
 mod linux {
-    use std::io;
+    use rustix::io::retry_on_intr;
+    use rustix::process::{DumpableBehavior, Pid, WaitOptions, set_dumpable_behavior, setpriority_process, waitpid};
 
     pub fn lower() {
-        // SAFETY: the call has no memory arguments. On Linux, 0 is the current thread.
-        unsafe { libc::setpriority(libc::PRIO_PROCESS, 0, 5) };
+        // On Linux, `None` is the current thread.
+        let _ = setpriority_process(None, 5);
     }
 
     /// Whether this process survives [`lower`]. A filter of system calls, like `~@resources` of systemd, kills the
     /// process that makes a denied call. It cannot be read, so a child tries the call.
     pub fn may_lower() -> bool {
-        // SAFETY: the child makes only system calls, which are safe after a fork, and does not return. `status`
-        // outlives `waitpid`.
-        unsafe {
+        // SAFETY: the child makes only system calls, which are safe after a fork, and does not return.
+        let child = unsafe {
             if libc::prctl(libc::PR_GET_SECCOMP) == 0 {
                 return true;
             }
             let child = libc::fork();
             if child == 0 {
                 // No core dump.
-                libc::prctl(libc::PR_SET_DUMPABLE, 0 as libc::c_ulong);
+                let _ = set_dumpable_behavior(DumpableBehavior::NotDumpable);
                 lower();
                 libc::_exit(0);
             }
-            let mut status = -1;
-            while child > 0
-                && libc::waitpid(child, &raw mut status, 0) < 0
-                && io::Error::last_os_error().kind() == io::ErrorKind::Interrupted
-            {}
-            status == 0
+            child
+        };
+        if child < 0 {
+            return false;
         }
+        let ended = retry_on_intr(|| waitpid(Pid::from_raw(child), WaitOptions::empty()));
+        matches!(ended, Ok(Some((_, status))) if status.exit_status() == Some(0))
     }
 }

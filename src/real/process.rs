@@ -35,6 +35,7 @@ fn read() -> Option<Usage> {
     // The name before it is in parentheses, and may contain some itself. The first field after it is the third.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
     let field = |number: usize| fields.get(number - 3)?.parse::<f64>().ok();
+    // Before Linux 6.4, `rustix::param` panics in a program with file capabilities, which cannot read /proc/self/auxv.
     // SAFETY: sysconf(3) only returns a number.
     let (ticks_per_s, page_bytes) =
         unsafe { (libc::sysconf(libc::_SC_CLK_TCK) as f64, libc::sysconf(libc::_SC_PAGESIZE) as f64) };

@@ -307,14 +307,13 @@ fn connections_that_have_their_answer_and_stay_keep_nobody_out() {
 
 /// Raises this process's limit of open files as far as allowed. Returns the new limit.
 pub fn open_files_of_this_process(wanted: u64) -> u64 {
-    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
-    // SAFETY: getrlimit(2) and setrlimit(2) only access this struct.
-    unsafe {
-        libc::getrlimit(libc::RLIMIT_NOFILE, &raw mut limit);
-        limit.rlim_cur = limit.rlim_cur.max(wanted.min(limit.rlim_max));
-        libc::setrlimit(libc::RLIMIT_NOFILE, &raw const limit);
-    }
-    limit.rlim_cur
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
+    let limit = getrlimit(Resource::Nofile);
+    let allowed = wanted.min(limit.maximum.unwrap_or(u64::MAX));
+    let current = limit.current.map(|current| current.max(allowed));
+    let _ = setrlimit(Resource::Nofile, Rlimit { current, ..limit });
+    current.unwrap_or(u64::MAX)
 }
 
 #[test]

@@ -2,9 +2,10 @@
 
 use std::fs::File;
 use std::io::{self, PipeReader, Read, Write};
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::process::Command;
 
+use rustix::fs::{OFlags, fcntl_setfl};
 use serde_json::Value;
 
 use crate::app::{App, Running};
@@ -16,11 +17,9 @@ use crate::user::User;
 fn full_pipe() -> (PipeReader, File) {
     let (reader, writer) = io::pipe().expect("a pipe");
     let writer = File::from(OwnedFd::from(writer));
-    // SAFETY: fcntl(2) only changes the flags of an open descriptor.
-    let set_flags = |flags: libc::c_int| unsafe { libc::fcntl(writer.as_raw_fd(), libc::F_SETFL, flags) };
-    set_flags(libc::O_NONBLOCK);
+    fcntl_setfl(&writer, OFlags::NONBLOCK).expect("an open pipe");
     while (&writer).write(&[b'\n'; 512]).is_ok() {}
-    set_flags(0);
+    fcntl_setfl(&writer, OFlags::empty()).expect("an open pipe");
     (reader, writer)
 }
 

@@ -5,6 +5,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::process::Command;
 
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::json;
 
 use crate::environments::{KEY_FILE, give_keys, master_key, with_keys};
@@ -93,10 +94,8 @@ fn a_leader_without_file_descriptors_hands_over() {
     for node in [leader, other] {
         wait_named(&cluster, node, "descriptors-exhausted", &[]);
     }
-    let pid = cluster.node(leader).pid() as libc::pid_t;
-    let none = libc::rlimit { rlim_cur: 3, rlim_max: 3 };
-    // SAFETY: prlimit(2) only reads this struct.
-    assert_eq!(unsafe { libc::prlimit(pid, libc::RLIMIT_NOFILE, &raw const none, std::ptr::null_mut()) }, 0);
+    let pid = Pid::from_raw(cluster.node(leader).pid().cast_signed());
+    prlimit(pid, Resource::Nofile, Rlimit { current: Some(3), maximum: Some(3) }).expect("a lower limit");
     wait_named(&cluster, other, "descriptors-exhausted", &[leader]);
     wait_for("the other node to lead", || cluster.leader_seen_by(other)?.such_that(|seen| *seen == other));
 }

@@ -34,8 +34,8 @@ impl Screen {
         // SAFETY: both calls are async-signal-safe. The terminal is the shell's standard input by then.
         unsafe {
             command.pre_exec(|| {
-                let begun = libc::setsid() >= 0 && libc::ioctl(0, libc::TIOCSCTTY as _, 0) == 0;
-                if begun { Ok(()) } else { Err(std::io::Error::last_os_error()) }
+                rustix::process::setsid()?;
+                Ok(rustix::process::ioctl_tiocsctty(rustix::stdio::stdin())?)
             });
         }
         let shell = command.spawn().expect("a shell");

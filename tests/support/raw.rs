@@ -2,7 +2,6 @@
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpStream};
-use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -69,18 +68,7 @@ impl Raw {
 
     /// Ends the connection with a reset.
     pub fn reset(self) {
-        let now = libc::linger { l_onoff: 1, l_linger: 0 };
-        // SAFETY: setsockopt(2) only reads this struct.
-        unsafe {
-            let length = size_of::<libc::linger>() as libc::socklen_t;
-            libc::setsockopt(
-                self.stream.as_raw_fd(),
-                libc::SOL_SOCKET,
-                libc::SO_LINGER,
-                (&raw const now).cast(),
-                length,
-            );
-        }
+        let _ = socket2::SockRef::from(&self.stream).set_linger(Some(std::time::Duration::ZERO));
     }
 
     /// The next response. `None` if the connection ended before it began. `of_head`: the request was a HEAD.

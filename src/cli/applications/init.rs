@@ -2,15 +2,18 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, ExitStatus};
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
+use rustix::process::{Pid, WaitOptions, waitpid};
+use tokio::process::Child;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::cli::signals::{has_terminal, is_ignored};
+use crate::cli::signals::has_terminal;
+use crate::real::unix::{exited_child, ignore_in, is_ignored};
 
 /// A supervisor may stop a child a moment before it stops confman. That does not count as a failure. Returns how long
 /// confman waits for its own signal after a child has failed.
@@ -63,41 +66,29 @@ impl Forwarded {
 
     /// Lets a command inherit the ignored signals, which the handlers would prevent.
     pub fn prepare(&self, command: &mut Command) {
-        let ignored = self.ignored.clone();
-        // SAFETY: this runs between fork and exec. It allocates nothing, and signal(2) is async-signal-safe.
-        unsafe {
-            command.pre_exec(move || {
-                ignored.iter().for_each(|number| _ = libc::signal(*number, libc::SIG_IGN));
-                Ok(())
-            });
-        }
+        ignore_in(command, self.ignored.clone());
     }
 }
 
+/// A child has an ID until it has been waited for. Until then, the system cannot reuse it.
+pub(super) fn pid_of(child: &Child) -> Option<Pid> {
+    Pid::from_raw(child.id()?.cast_signed())
+}
+
 /// A child whose status another task needs. 0 stands for none.
-static SPARED: AtomicU32 = AtomicU32::new(0);
+static SPARED: AtomicI32 = AtomicI32::new(0);
 
 /// Keeps [`reap_orphans`] from this child.
-pub(super) fn spare(child: Option<u32>) {
-    SPARED.store(child.unwrap_or_default(), Ordering::Relaxed);
+pub(super) fn spare(child: Option<Pid>) {
+    SPARED.store(Pid::as_raw(child), Ordering::Relaxed);
 }
 
 /// Reaps the children that have exited. Stops at `awaited`, whose status the caller needs.
-pub(super) fn reap_orphans(awaited: Option<libc::pid_t>) {
-    loop {
-        // SAFETY: waitid(2) only fills `info`, which is plain data and valid as zeros. waitpid(2) gets no memory.
-        unsafe {
-            let mut info: libc::siginfo_t = std::mem::zeroed();
-            let status = libc::waitid(libc::P_ALL, 0, &mut info, libc::WEXITED | libc::WNOHANG | libc::WNOWAIT);
-            let pid = info.si_pid();
-            if status != 0
-                || pid == 0
-                || Some(pid) == awaited
-                || pid as u32 == SPARED.load(Ordering::Relaxed)
-                || libc::waitpid(pid, std::ptr::null_mut(), libc::WNOHANG) <= 0
-            {
-                return;
-            }
+pub(super) fn reap_orphans(awaited: Option<Pid>) {
+    while let Some(child) = exited_child() {
+        let is_needed = Some(child) == awaited || child.as_raw_pid() == SPARED.load(Ordering::Relaxed);
+        if is_needed || !matches!(waitpid(Some(child), WaitOptions::NOHANG), Ok(Some(_))) {
+            return;
         }
     }
 }

@@ -7,19 +7,21 @@
 
 use std::fs::File;
 use std::io::{self, IsTerminal};
-use std::os::fd::AsRawFd;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
+use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions};
+use rustix::termios::{tcgetpgrp, tcsetpgrp};
 use tokio::process::{Child, Command};
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::signal::unix::{Signal as Handler, SignalKind, signal};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::init::reap_orphans;
+use super::init::{pid_of, reap_orphans};
 use crate::cli::signals;
+use crate::real::unix::{BlockedSignals, own_group, send_by_number};
 
 /// Enough time for the system to stop this process.
 const STOP_DELAY_MAX: Duration = Duration::from_millis(100);
@@ -31,12 +33,12 @@ pub(super) struct Job {
     child: Child,
     /// The ID of the process group, which is the PID of the command. `None` once the group is empty, because the system
     /// may then reuse the ID.
-    group: Option<libc::pid_t>,
+    group: Option<Pid>,
     terminal: Option<Terminal>,
     /// Whether the command gets the terminal. Not in a pipeline: other processes of confman's group may need it.
     takes_terminal: bool,
-    child_changed: Signal,
-    continued: Signal,
+    child_changed: Handler,
+    continued: Handler,
 }
 
 /// What happened while the command was running.
@@ -51,7 +53,7 @@ impl Job {
     /// Must be called on the main thread, inside a tokio runtime.
     pub fn start(mut command: std::process::Command) -> io::Result<Job> {
         let child_changed = signal(SignalKind::child())?;
-        let continued = signal(SignalKind::from_raw(libc::SIGCONT))?;
+        let continued = signal(SignalKind::from_raw(Signal::CONT.as_raw()))?;
         let terminal = Terminal::open();
         let takes_terminal = io::stdin().is_terminal() && io::stdout().is_terminal();
         command.process_group(0);
@@ -59,7 +61,7 @@ impl Job {
             // SAFETY: this runs between fork and exec. It allocates nothing and takes no lock.
             unsafe {
                 command.pre_exec(move || {
-                    terminal.give_to(libc::getpid());
+                    terminal.give_to(process::getpid());
                     Ok(())
                 });
             }
@@ -71,24 +73,24 @@ impl Job {
             && let Some(terminal) =
                 terminal.as_ref().filter(|terminal| takes_terminal && terminal.has_dead_foreground_group())
         {
-            terminal.give_to(own_group());
+            terminal.take_back();
         }
         let child = spawned?;
-        let group = child.id().map(|pid| pid as libc::pid_t);
+        let group = pid_of(&child);
         Ok(Job { child, group, terminal, takes_terminal, child_changed, continued })
     }
 
     /// Sends a signal to all processes of the group.
-    pub fn send(&self, signal: i32) {
+    pub fn send(&self, signal: Signal) {
         if let Some(group) = self.group {
-            kill(-group, signal);
+            let _ = process::kill_process_group(group, signal);
         }
     }
 
     /// Sends a signal to the command alone. Its workers may not handle the signal, and would die of it.
     pub fn send_to_command(&self, signal: i32) {
-        if let Some(pid) = self.child.id() {
-            kill(pid as libc::pid_t, signal);
+        if let Some(pid) = pid_of(&self.child) {
+            send_by_number(pid, signal);
         }
     }
 
@@ -120,15 +122,15 @@ impl Job {
     /// Sends SIGTERM to the remaining processes of the group, and SIGKILL after `timeout`.
     pub async fn stop_remaining(&mut self, timeout: Duration) {
         let deadline = Instant::now() + timeout;
-        self.send(libc::SIGTERM);
+        self.send(Signal::TERM);
         // A stopped process handles SIGTERM only after it is continued.
-        self.send(libc::SIGCONT);
+        self.send(Signal::CONT);
         while let Some(group) = self.group {
             reap_orphans(None);
-            if !kill(-group, 0) {
+            if is_empty(group) {
                 self.group = None;
             } else if Instant::now() >= deadline {
-                self.send(libc::SIGKILL);
+                self.send(Signal::KILL);
                 self.group = None;
             } else {
                 sleep(POLL_INTERVAL).await;
@@ -138,13 +140,13 @@ impl Job {
 
     fn take_terminal_back(&self, status: ExitStatus) {
         let Some(terminal) = &self.terminal else { return };
-        if Some(terminal.foreground()) != self.group {
+        if self.group.is_none() || terminal.foreground() != self.group {
             return;
         }
-        terminal.give_to(own_group());
+        terminal.take_back();
         // Ctrl-C also concerns confman, and the script that started it.
-        if status.signal() == Some(libc::SIGINT) || status.code() == Some(signals::exit_code("SIGINT").into()) {
-            kill(0, libc::SIGINT);
+        if status.signal() == Some(Signal::INT.as_raw()) || status.code() == Some(signals::exit_code("SIGINT").into()) {
+            let _ = process::kill_current_process_group(Signal::INT);
         }
     }
 
@@ -152,19 +154,19 @@ impl Job {
     async fn suspend_with_command(&mut self) {
         let (Some(terminal), Some(group)) = (&self.terminal, self.group) else { return };
         let signal = match stopped_by(group) {
-            Some(signal @ (libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU)) => signal,
+            Some(signal @ (Signal::TSTP | Signal::TTIN | Signal::TTOU)) => signal,
             // Another process has stopped the command, and will continue it.
             _ => return,
         };
         // The command tried to use the terminal: let it.
-        if signal != libc::SIGTSTP && terminal.is_in_foreground() {
+        if signal != Signal::TSTP && terminal.is_in_foreground() {
             terminal.give_to(group);
-            return self.send(libc::SIGCONT);
+            return self.send(Signal::CONT);
         }
-        if terminal.foreground() == group {
-            terminal.give_to(own_group());
+        if terminal.foreground() == Some(group) {
+            terminal.take_back();
         }
-        kill(0, signal);
+        let _ = process::kill_current_process_group(signal);
         // The system does not stop an orphaned process group, because nobody could continue it.
         let _ = timeout(STOP_DELAY_MAX, self.continued.recv()).await;
         self.resume();
@@ -178,13 +180,13 @@ impl Job {
         {
             terminal.give_to(group);
         }
-        self.send(libc::SIGCONT);
+        self.send(Signal::CONT);
     }
 }
 
 impl Drop for Job {
     fn drop(&mut self) {
-        self.send(libc::SIGKILL);
+        self.send(Signal::KILL);
     }
 }
 
@@ -196,10 +198,9 @@ impl Terminal {
         File::open("/dev/tty").ok().map(Terminal)
     }
 
-    /// The foreground process group, which gets Ctrl-C. Negative if there is none.
-    fn foreground(&self) -> libc::pid_t {
-        // SAFETY: this accesses no memory of this process, and the file is open.
-        unsafe { libc::tcgetpgrp(self.0.as_raw_fd()) }
+    /// The foreground process group, which gets Ctrl-C. `None` if there is none in this PID namespace.
+    fn foreground(&self) -> Option<Pid> {
+        tcgetpgrp(&self.0).ok()
     }
 
     fn is_in_foreground(&self) -> bool {
@@ -207,43 +208,30 @@ impl Terminal {
     }
 
     fn has_dead_foreground_group(&self) -> bool {
-        let group = self.foreground();
-        group > 0 && !kill(-group, 0)
+        self.foreground().is_some_and(is_empty)
     }
 
     /// Makes a process group the foreground group. Errors are ignored. Also called between fork and exec.
-    fn give_to(&self, group: libc::pid_t) {
-        // SAFETY: all calls are async-signal-safe. The signal sets are plain data, and are filled before they are used.
-        unsafe {
-            let (mut blocked, mut previous) = (std::mem::zeroed(), std::mem::zeroed());
-            libc::sigemptyset(&mut blocked);
-            // Without this, a background process that calls tcsetpgrp is stopped.
-            libc::sigaddset(&mut blocked, libc::SIGTTOU);
-            libc::pthread_sigmask(libc::SIG_BLOCK, &blocked, &mut previous);
-            libc::tcsetpgrp(self.0.as_raw_fd(), group);
-            libc::pthread_sigmask(libc::SIG_SETMASK, &previous, std::ptr::null_mut());
+    fn give_to(&self, group: Pid) {
+        // Without this, a background process that calls tcsetpgrp is stopped.
+        let _blocked = BlockedSignals::new(&[Signal::TTOU]);
+        let _ = tcsetpgrp(&self.0, group);
+    }
+
+    fn take_back(&self) {
+        if let Some(group) = own_group() {
+            self.give_to(group);
         }
     }
 }
 
-fn own_group() -> libc::pid_t {
-    // SAFETY: this accesses no memory of this process.
-    unsafe { libc::getpgrp() }
+/// Whether no process of the group could receive a signal.
+fn is_empty(group: Pid) -> bool {
+    process::test_kill_process_group(group).is_err()
 }
 
-/// Sends a signal. Returns whether a process could receive it.
-fn kill(target: libc::pid_t, signal: i32) -> bool {
-    // SAFETY: this accesses no memory of this process.
-    unsafe { libc::kill(target, signal) == 0 }
-}
-
-/// The signal that has stopped a child, if it was not reported before.
-fn stopped_by(child: libc::pid_t) -> Option<i32> {
-    // SAFETY: waitid(2) only fills `info`, which is plain data and valid as zeros. Without WEXITED it does not reap the
-    // child.
-    unsafe {
-        let mut info: libc::siginfo_t = std::mem::zeroed();
-        let status = libc::waitid(libc::P_PID, child as libc::id_t, &mut info, libc::WSTOPPED | libc::WNOHANG);
-        (status == 0 && info.si_pid() == child).then(|| info.si_status())
-    }
+/// The signal that has stopped a child, if it was not reported before. The child is not reaped.
+fn stopped_by(child: Pid) -> Option<Signal> {
+    let status = process::waitid(WaitId::Pid(child), WaitIdOptions::STOPPED | WaitIdOptions::NOHANG).ok()??;
+    Signal::from_named_raw(status.stopping_signal()?)
 }

@@ -4,7 +4,10 @@ use std::io;
 use std::path::Path;
 use std::process::Stdio;
 
-use tokio::process::Command;
+use rustix::process::{Signal, kill_process_group};
+use tokio::process::{Child, Command};
+
+use super::init::pid_of;
 
 /// As with system(3), the shell does not depend on `PATH`, which an entry can replace.
 const SHELL: &str = "/bin/sh";
@@ -14,6 +17,13 @@ pub(super) fn command(script: &str) -> Command {
     let mut command = Command::new(if Path::new(SHELL).exists() { SHELL } else { "sh" });
     command.args(["-c", script, "sh"]).stdin(Stdio::null()).process_group(0);
     command
+}
+
+/// Sends a signal to a script and the processes that it has started, unless it has been waited for.
+pub(super) fn signal_group(script: &Child, signal: Signal) {
+    if let Some(group) = pid_of(script) {
+        let _ = kill_process_group(group, signal);
+    }
 }
 
 pub(super) fn not_started(error: &io::Error) -> String {

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
-use tempfile::TempPath;
 use tokio::runtime::Runtime;
 
 use super::offline::{self, Seekable};
@@ -20,6 +19,7 @@ use crate::cli::{Failure, output};
 use crate::client::Staleness;
 use crate::client::problem::cause;
 use crate::inspect::{Report, SnapshotReport};
+use crate::real::replace::{Replacement, folder_of};
 use crate::real::{self, ClientTls};
 
 /// The default timeout for connecting, and for the first response.
@@ -68,8 +68,8 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::failed(format!("cannot start the transfer: {error}")))?;
     let revision = receive(&runtime, &connection, &endpoints, &partial)?;
-    partial.file.sync_all().map_err(|error| partial.failed(error))?;
-    let backup = check(&partial.path)?;
+    partial.file().sync_all().map_err(|error| partial.failed(error))?;
+    let backup = check(partial.path())?;
     if backup.last.to_string() != revision {
         let what = format!("the node announced revision {revision}, but sent revision {}", backup.last);
         return Err(Failure::failed(what).advise("No file was written. Try again"));
@@ -83,7 +83,7 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     let pass_on = || {
         let mut out: Box<dyn Write> =
             if is_stdout { Box::new(io::stdout()) } else { Box::new(OpenOptions::new().write(true).open(&file)?) };
-        io::copy(&mut File::open(&partial.path)?, &mut out)?;
+        io::copy(&mut File::open(partial.path())?, &mut out)?;
         out.flush()
     };
     pass_on()
@@ -241,7 +241,7 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
     if let Some(warning) = response.headers().get("x-confman-warning") {
         output::remark(&format!("warning: {}", String::from_utf8_lossy(warning.as_bytes())));
     }
-    let (mut out, mut bytes, mut progress) = (&partial.file, 0, Progress::of("KiB received", None));
+    let (mut out, mut bytes, mut progress) = (partial.file(), 0, Progress::of("KiB received", None));
     loop {
         match tokio::time::timeout(IDLE_TIMEOUT, response.body_mut().frame()).await {
             Ok(None) => return Ok(Transfer::Complete { revision }),
@@ -279,42 +279,39 @@ async fn refusal(url: &str, response: Response<Incoming>) -> Failure {
 }
 
 /// A temporary file in the folder of the final one, readable only by its owner. It is deleted when this is dropped.
-struct PartialFile {
-    path: TempPath,
-    file: File,
-}
+struct PartialFile(Replacement);
 
 impl PartialFile {
     fn create(target: &Path) -> Result<PartialFile, Failure> {
-        let Some(name) = target.file_name() else {
+        if target.file_name().is_none() {
             return Err(Failure::invalid(format!("{} is not a file name", target.display())));
-        };
-        let (prefix, folder) = (format!(".{}.", name.to_string_lossy()), target.parent().unwrap_or(Path::new(".")));
-        let created =
-            tempfile::Builder::new().prefix(&prefix).suffix(".partial").tempfile_in(folder).map_err(|error| {
-                Failure::invalid(format!("cannot write {}: {error}", target.display()))
-                    .advise("Choose a file in an existing folder that you can write to")
-            })?;
-        let (file, path) = created.into_parts();
-        Ok(PartialFile { path, file })
+        }
+        Replacement::named(target, Replacement::PRIVATE).map(PartialFile).map_err(|error| {
+            Failure::invalid(format!("cannot write {}: {error}", target.display()))
+                .advise("Choose a file in an existing folder that you can write to")
+        })
+    }
+
+    fn file(&self) -> &File {
+        self.0.file()
+    }
+
+    fn path(&self) -> &Path {
+        self.0.hidden_path().expect("it was created with a name")
     }
 
     fn clear(&self) -> Result<(), Failure> {
-        self.file.set_len(0).and_then(|()| (&self.file).rewind()).map_err(|error| self.failed(error))
+        self.file().set_len(0).and_then(|()| self.file().rewind()).map_err(|error| self.failed(error))
     }
 
     fn failed(&self, error: io::Error) -> Failure {
-        not_kept(&self.path, &error)
+        not_kept(self.path(), &error)
     }
 
     /// Renames it to the final file, durably.
     fn keep(self, target: &Path) -> Result<(), Failure> {
-        self.path.persist(target).map_err(|failed| not_kept(target, &failed.error))?;
-        let folder = match target.parent() {
-            Some(folder) if !folder.as_os_str().is_empty() => folder,
-            _ => Path::new("."),
-        };
-        File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| not_kept(target, &error))
+        self.0.commit().map_err(|error| not_kept(target, &error))?;
+        File::open(folder_of(target)).and_then(|folder| folder.sync_all()).map_err(|error| not_kept(target, &error))
     }
 }
 

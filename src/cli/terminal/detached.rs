@@ -14,7 +14,7 @@ const EXIT_PATIENCE: Duration = Duration::from_secs(3);
 
 /// From now on, a thread writes remarks and the messages of panics. `recovered` reports the number of dropped lines.
 pub(in crate::cli) fn start_stderr(recovered: fn(u64)) -> Result<(), Failure> {
-    STDERR.start(to_descriptor(libc::STDERR_FILENO), recovered).map_err(no_thread)?;
+    STDERR.start(to_descriptor(rustix::stdio::stderr()), recovered).map_err(no_thread)?;
     panic::set_hook(Box::new(|panic| {
         let mut text = format!("thread '{}' {panic}", thread::current().name().unwrap_or("<unnamed>"));
         let backtrace = Backtrace::capture();
@@ -27,7 +27,7 @@ pub(in crate::cli) fn start_stderr(recovered: fn(u64)) -> Result<(), Failure> {
 }
 
 pub(in crate::cli) fn start_stdout() -> Result<(), Failure> {
-    STDOUT.start(to_descriptor(libc::STDOUT_FILENO), note_dropped).map_err(no_thread)
+    STDOUT.start(to_descriptor(rustix::stdio::stdout()), note_dropped).map_err(no_thread)
 }
 
 fn no_thread(error: std::io::Error) -> Failure {

@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 
+use rustix::event::{PollFd, PollFlags, poll};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -69,12 +70,9 @@ fn unwritable(error: io::Error) -> Failure {
 pub(in crate::cli) async fn closed() {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     let wait_for_hangup = move || {
-        let mut stdout = libc::pollfd { fd: libc::STDOUT_FILENO, events: 0, revents: 0 };
-        // SAFETY: poll(2) gets one entry, which outlives the call.
-        while unsafe { libc::poll(&mut stdout, 1, -1) } < 0 {
-            if io::Error::last_os_error().kind() != io::ErrorKind::Interrupted {
-                return;
-            }
+        let mut stdout = [PollFd::from_borrowed_fd(rustix::stdio::stdout(), PollFlags::empty())];
+        if rustix::io::retry_on_intr(|| poll(&mut stdout, None)).is_err() {
+            return;
         }
         // Without a receiver, the command has ended already.
         let _ = sender.send(());

@@ -10,6 +10,7 @@ use std::task::Poll;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::cli::Failure;
+use crate::real::unix::is_ignored;
 
 /// Handlers for these signals, installed when this is created.
 pub(in crate::cli) struct Signals {
@@ -103,30 +104,20 @@ pub(in crate::cli) fn has_terminal() -> bool {
     File::open("/dev/tty").is_ok()
 }
 
-pub(in crate::cli) fn is_ignored(signal: i32) -> bool {
-    // SAFETY: without a new action, sigaction(2) only fills `current`, which is plain data and valid as zeros.
-    let (status, current) = unsafe {
-        let mut current: libc::sigaction = std::mem::zeroed();
-        (libc::sigaction(signal, std::ptr::null(), &mut current), current)
-    };
-    status == 0 && current.sa_sigaction == libc::SIG_IGN
-}
-
 /// Makes the kernel send SIGTERM to the child when confman dies. The kernel watches the *thread* that spawns the child:
 /// it must be the main thread.
 #[cfg(target_os = "linux")]
 pub(in crate::cli) fn stop_with_parent(command: &mut std::process::Command) {
-    let parent = std::process::id();
-    let request_signal = move || {
-        // SAFETY: prctl and getppid are async-signal-safe, and access no memory of this process.
-        let (status, current) = unsafe { (libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGTERM), libc::getppid()) };
-        if status != 0 {
-            return Err(io::Error::last_os_error());
-        }
-        // The parent may have died before prctl was called.
-        if current as u32 == parent { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
-    };
     use std::os::unix::process::CommandExt;
+
+    use rustix::process::{self, getpid, getppid};
+
+    let parent = getpid();
+    let request_signal = move || -> io::Result<()> {
+        process::set_parent_process_death_signal(Some(process::Signal::TERM))?;
+        // The parent may have died before that call.
+        if getppid() == Some(parent) { Ok(()) } else { Err(io::ErrorKind::BrokenPipe.into()) }
+    };
     // SAFETY: the closure runs between fork and exec: it allocates nothing and takes no lock.
     unsafe { command.pre_exec(request_signal) };
 }

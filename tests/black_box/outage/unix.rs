@@ -3,6 +3,8 @@
 use std::os::unix::fs::{chown, symlink};
 use std::os::unix::process::CommandExt;
 
+use rustix::process::{getpid, set_child_subreaper};
+
 use super::*;
 
 fn with_entry() -> (Cluster, App) {
@@ -12,7 +14,7 @@ fn with_entry() -> (Cluster, App) {
     (cluster, app)
 }
 
-fn with_input(app: &App, words: &str, input: &str) -> String {
+pub(super) fn with_input(app: &App, words: &str, input: &str) -> String {
     app.write("input", input);
     let mut command = app.command(words);
     command.stdin(fs::File::open(app.folder.path().join("input")).expect("a file"));
@@ -104,12 +106,7 @@ fn orphans_are_reaped_while_the_command_runs() {
     command.arg("echo $(setsid sleep 600 >/dev/null & echo $!) >orphan; exec sleep 600");
     // A subreaper adopts orphans as the first process of a container does, and needs no privileges.
     // SAFETY: prctl(2) is async-signal-safe, and accesses no memory of this process.
-    unsafe {
-        command.pre_exec(|| {
-            libc::prctl(libc::PR_SET_CHILD_SUBREAPER, 1);
-            Ok(())
-        });
-    }
+    unsafe { command.pre_exec(|| Ok(set_child_subreaper(Some(getpid()))?)) };
     let running = Running(command.spawn().expect("it runs"));
     app.wait_until_has("orphan", "\n");
     let orphan = app.read("orphan").trim().parse().expect("a PID");

@@ -4,6 +4,7 @@ use std::env;
 use std::ffi::OsString;
 use std::process::Stdio;
 
+use rustix::process::Signal;
 use tokio::process::Child;
 use tokio::time::timeout;
 
@@ -18,11 +19,7 @@ struct Check(Child);
 
 impl Drop for Check {
     fn drop(&mut self) {
-        // The child has an ID until it has been waited for. Until then, the system cannot reuse it.
-        if let Some(group) = self.0.id() {
-            // SAFETY: kill(2) accesses no memory of this process.
-            unsafe { libc::kill(-(group as libc::pid_t), libc::SIGKILL) };
-        }
+        shell::signal_group(&self.0, Signal::KILL);
         init::spare(None);
     }
 }
@@ -36,7 +33,7 @@ pub(super) async fn check(script: &str, variables: &Variables) -> Result<(), Str
     }
     let spawned = command.spawn();
     let mut check = Check(spawned.map_err(|error| shell::not_started(&error) + ". --health-url needs no shell")?);
-    init::spare(check.0.id());
+    init::spare(init::pid_of(&check.0));
     let ended = timeout(CHECK_TIMEOUT, check.0.wait()).await;
     let status = ended.map_err(|_| format!("it did not end within {} s", CHECK_TIMEOUT.as_secs()))?;
     status.map_err(|error| error.to_string()).and_then(|it| if it.success() { Ok(()) } else { Err(it.to_string()) })

@@ -10,6 +10,8 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use super::folder::{Cluster, DevNode};
 use crate::cli::Failure;
 use crate::config::SETTINGS;
@@ -111,9 +113,8 @@ impl Children {
     pub fn stop(&mut self, stops: &Receiver<&'static str>) {
         for node in self.0.values_mut() {
             if let Ok(None) = node.process.try_wait() {
-                // SAFETY: kill(2) accesses no memory of this process. The child is not reaped yet, so its PID was not
-                // reused.
-                unsafe { libc::kill(node.process.id() as libc::pid_t, libc::SIGTERM) };
+                // The child is not reaped yet, so its PID was not reused.
+                let _ = kill_process(Pid::from_child(&node.process), Signal::TERM);
             }
         }
         let started_at = Instant::now();

@@ -1,0 +1,30 @@
+//! The functions of `linux.rs` with the standard library alone: it has neither ACLs nor files without a name.
+#![cfg_attr(not(unix), allow(dead_code))]
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
+pub fn create_unnamed(_folder: &Path, _mode: u32) -> Option<File> {
+    None
+}
+
+pub fn link(_file: &File, _name: &Path) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub fn acl_of(_path: &Path) -> io::Result<Vec<u8>> {
+    Ok(Vec::new())
+}
+
+pub fn acl_of_open(_file: &File) -> io::Result<Vec<u8>> {
+    Ok(Vec::new())
+}
+
+pub fn set_acl(_file: &File, _acl: &[u8]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+pub fn remove_acl(_file: &File) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
