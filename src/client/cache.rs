@@ -80,8 +80,9 @@ impl CacheWriter {
         let written_at = if provenance.is_stale { current_at } else { Some(client.inner.host.clock.wall()) };
         // A start from the cache has to tell the age of the entries.
         let Some(written_at) = written_at else { return Ok(()) };
+        let needed = update.entries.iter().filter(|entry| selection.needs(&entry.key));
         let (secrets, entries): (Vec<Entry>, Vec<Entry>) =
-            update.entries.iter().cloned().partition(|entry| entry.secret && !self.keeps_secrets);
+            needed.cloned().partition(|entry| entry.secret && !self.keeps_secrets);
         let cached = Cached {
             addresses: client.inner.config.addresses().to_vec(),
             selection: selection.clone(),
@@ -118,7 +119,8 @@ impl Cached {
             return Err(format!("it is of another cluster: {}", cached.addresses.join(", ")));
         }
         if cached.selection != *selection {
-            let Selection { namespace, prefix, own, resolve } = cached.selection;
+            let Selection { namespace, prefix, is_exact, own, resolve } = cached.selection;
+            let kind = if is_exact { "entry" } else { "prefix" };
             let more = if resolve {
                 ", resolved"
             } else if selection.resolve {
@@ -128,7 +130,7 @@ impl Cached {
             };
             let inherited = if own { "without" } else { "with" };
             return Err(format!(
-                "it is of another selection: namespace {namespace}, prefix {prefix:?}, {inherited} inherited entries{more}"
+                "it is of another selection: namespace {namespace}, {kind} {prefix:?}, {inherited} inherited entries{more}"
             ));
         }
         if !cached.withheld.is_empty() {

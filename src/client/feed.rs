@@ -80,16 +80,26 @@ fn refusal(slug: Slug, detail: String) -> LiveError {
 }
 
 /// The entries to follow.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[doc(hidden)]
 pub struct Selection {
     pub namespace: String,
     pub prefix: String,
+    /// Whether the prefix is the one key that is needed. Nodes select only by prefix, so an update may have longer keys.
+    #[serde(default, rename = "exact", skip_serializing_if = "std::ops::Not::not")]
+    pub is_exact: bool,
     /// Whether inherited entries are left out.
     pub own: bool,
     /// Whether references are resolved.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub resolve: bool,
+}
+
+impl Selection {
+    /// Whether a key with the prefix has to be readable, and is cached.
+    pub(super) fn needs(&self, key: &str) -> bool {
+        !self.is_exact || key == self.prefix
+    }
 }
 
 /// All entries at one revision.
@@ -291,6 +301,10 @@ impl Feed {
         }
         let Selection { namespace, prefix, .. } = &self.selection;
         let mut pages = self.client.list(namespace, prefix)?.with_confirmation(confirmation);
+        if self.selection.is_exact {
+            // A key comes before all others that begin with it.
+            pages = pages.with_page_size(1);
+        }
         let began = self.clock().now();
         let mut next = pages.next_page().await?;
         let response_time = self.clock().now().since(began);
@@ -299,10 +313,10 @@ impl Feed {
         while let Some(page) = next {
             entries.extend(page.items);
             // Another node may have a master key that the node of the page lacks.
-            for key in &page.withheld {
+            for key in page.withheld.iter().filter(|key| self.selection.needs(key)) {
                 entries.extend(self.client.get_at(namespace, key, &revision).await?);
             }
-            next = pages.next_page().await?;
+            next = if self.selection.is_exact { None } else { pages.next_page().await? };
         }
         entries.sort_by(|one: &Entry, other| one.key.cmp(&other.key));
         let is_missing = entries.is_empty() && self.client.namespace(namespace).await?.is_none();

@@ -43,7 +43,7 @@ impl Client {
     /// ```
     pub fn live<T: DeserializeOwned>(&self, namespace: &str) -> LiveBuilder<T> {
         let selection =
-            Selection { namespace: namespace.to_owned(), prefix: String::new(), own: false, resolve: self.is_resolved };
+            Selection { namespace: namespace.to_owned(), resolve: self.is_resolved, ..Selection::default() };
         LiveBuilder {
             client: self.clone(),
             selection,

@@ -1,5 +1,6 @@
 //! What follows a namespace, also while the cluster is down: `confman run --cache`, `confman render`, the live view.
 
+mod render;
 mod unix;
 
 use std::collections::BTreeMap;

@@ -270,6 +270,7 @@ impl Program {
         let selection = Selection {
             namespace: namespace.to_owned(),
             prefix: prefix.to_owned(),
+            is_exact: false,
             own: !is_effective,
             resolve: resolves,
         };

@@ -41,9 +41,15 @@ pub(super) struct FeedOptions {
 impl FeedOptions {
     /// Only a feed that follows changes is an instance.
     pub fn feed(&self, client: &Client, follows: bool) -> Result<Feed, Failure> {
+        self.feed_of(client, None, follows)
+    }
+
+    /// With a key, the feed follows that entry instead of `--prefix`.
+    pub fn feed_of(&self, client: &Client, key: Option<&str>, follows: bool) -> Result<Feed, Failure> {
         let selection = Selection {
             namespace: self.namespace.clone(),
-            prefix: self.prefix.clone(),
+            prefix: key.unwrap_or(&self.prefix).to_owned(),
+            is_exact: key.is_some(),
             own: self.own,
             resolve: self.resolve,
         };

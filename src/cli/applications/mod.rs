@@ -6,15 +6,13 @@
 //! | `names.rs` | the names of the variables |
 //! | `init.rs` | forwards signals and reaps orphans |
 //! | `job.rs` | the process group of that command, and its terminal |
-//! | `render.rs`, `template/` | `confman render`: a file with entries, updated when they change |
-//! | `staging.rs`, `access.rs` | how that file is replaced; its owner and permissions |
+//! | `render/`, `template/` | `confman render`: a file with entries, updated when they change |
 //! | `feed.rs` | what `run` and `render` share: the selection and the cache |
 //! | `health/` | whether the application works with its values |
 //! | `shell.rs` | the shell of `--check`, `--exec` and `--health` |
 //! | `instances.rs` | `confman instances` |
 //! | `watch.rs` | `confman watch` |
 
-mod access;
 mod feed;
 mod health;
 mod init;
@@ -25,6 +23,5 @@ pub(super) mod render;
 mod restart;
 pub(super) mod run;
 mod shell;
-mod staging;
 mod template;
 pub(super) mod watch;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use futures_util::future::{Either, join, select};
 use futures_util::stream::{self, LocalBoxStream, StreamExt};
+use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
 use super::feed::Updates;
@@ -156,9 +157,9 @@ impl Running {
     async fn stop_for_restart(&mut self, signals: &mut Signals, forwarded: &mut Forwarded) {
         output::note("configuration changed: restarting the command");
         self.is_restarting = true;
-        self.job.send(libc::SIGTERM);
+        self.job.send(Signal::TERM);
         if timeout(STOP_TIMEOUT, self.wait_unless_stopping(signals, forwarded)).await.is_err() {
-            self.job.send(libc::SIGKILL);
+            self.job.send(Signal::KILL);
         }
     }
 
@@ -206,9 +207,9 @@ impl Running {
         };
         self.job.send(match request {
             // When a terminal is closed, only the session leader gets SIGHUP. That may be confman.
-            Request::Reload | Request::Stop("SIGHUP") => libc::SIGHUP,
-            Request::Stop("SIGINT") => libc::SIGINT,
-            Request::Stop(_) => libc::SIGTERM,
+            Request::Reload | Request::Stop("SIGHUP") => Signal::HUP,
+            Request::Stop("SIGINT") => Signal::INT,
+            Request::Stop(_) => Signal::TERM,
         });
     }
 }
@@ -295,7 +296,7 @@ mod tests {
         let variables = |value: &str| Variables::from([("A".to_owned(), value.to_owned())]);
         let with = |value| Configuration { variables: variables(value), mark: Default::default() };
         let client = Client::new(ClientConfig::new(["http://unused"]).unwrap(), crate::real::client_host().unwrap());
-        let selection = Selection { namespace: "app".to_owned(), prefix: String::new(), own: false, resolve: false };
+        let selection = Selection { namespace: "app".to_owned(), ..Selection::default() };
         let feed = Feed::new(&client, selection, None, false);
         let updates =
             stream::iter([(0, "typo"), (1, "old"), (20, "new"), (5, "newest")]).then(|(pause, value)| async move {

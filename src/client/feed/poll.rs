@@ -37,7 +37,7 @@ pub(super) fn call(
     wait: Duration,
     takes_delta: bool,
 ) -> Result<Call, Error> {
-    let (Selection { namespace, prefix, own, resolve }, time) = (selection, format!("{}ms", wait.as_millis()));
+    let (Selection { namespace, prefix, own, resolve, .. }, time) = (selection, format!("{}ms", wait.as_millis()));
     let flags = [("effective", !own), ("resolve", *resolve), ("required", true), ("delta", takes_delta)].into_iter();
     let mut query = vec![("wait", time.as_str()), ("prefix", prefix)];
     query.extend(flags.filter_map(|(name, is_set)| is_set.then_some((name, "true"))));
@@ -121,7 +121,7 @@ impl Feed {
             }
             Ok(response) => self.listing_of(self.completed(parse(&response, false)?, base.as_deref())).await?,
             Err(Error::Refused(refusal)) if is_unsupported(&refusal) => return Ok(Polled::Unsupported),
-            Err(error) => self.unreadable(error, revision)?,
+            Err(error) => self.unreadable(error, revision).await?,
         };
         Ok(Polled::Changed(Box::new(Listing { staleness, ..listing })))
     }
@@ -140,23 +140,38 @@ impl Feed {
     }
 
     /// A refusal with a tag is about the entries, and the feed waits for their next change.
-    fn unreadable(&self, error: Error, revision: String) -> Result<Listing, Error> {
+    async fn unreadable(&self, error: Error, revision: String) -> Result<Listing, Error> {
         let Error::Refused(Refusal { problem: Some(problem), .. }) = &error else { return Err(error) };
         let Some(tag) = problem.members.get("tag").and_then(|tag| tag.as_str()) else { return Err(error) };
         let key = problem.members.get("keys").and_then(|keys| keys[0].as_str()).map(str::to_owned);
         let mark = Mark { tag: tag.to_owned(), revision, key, ..Mark::default() };
+        if mark.key.as_ref().is_some_and(|broken| !self.selection.needs(broken)) {
+            return self.exact_entry(Mark { key: None, ..mark }).await;
+        }
         let update = Update { mark, ..Update::default() };
         let is_missing = error.slug() == Some(Slug::NotFound);
         let problem = if is_missing { LiveError::NotFound(self.selection.namespace.clone()) } else { error.into() };
         Ok(Listing { update, problem: Some(problem), ..Listing::default() })
     }
 
+    /// Reads the one needed entry, after a broken reference of a longer key has made the node refuse the poll.
+    async fn exact_entry(&self, mark: Mark) -> Result<Listing, Error> {
+        let Selection { namespace, prefix, .. } = &self.selection;
+        let entry = self.client.get_at(namespace, prefix, &mark.revision).await?;
+        let update = Update { entries: Vec::from_iter(entry), mark, ..Update::default() };
+        Ok(Listing { update, ..Listing::default() })
+    }
+
     async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
         let InstanceValues { revision, tag, rollout, withheld, error, items, published, added, published_tag, .. } =
             values;
         let ancestors = values.ancestors;
-        let (key, incomplete) =
-            (withheld.into_iter().next(), |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld")));
+        // With an error, the response has no items at all.
+        let key = withheld.iter().find(|key| error.is_some() || self.selection.needs(key)).cloned();
+        // A withheld secret leaves the published entries without a tag. If nobody needs it, they are still usable.
+        let lacks_only_unneeded = rollout.is_some() && key.is_none() && !withheld.is_empty();
+        let published_tag = published_tag.or(lacks_only_unneeded.then(String::new));
+        let incomplete = |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld"));
         let problem = match &key {
             None => None,
             Some(key) if rollout.is_some() => {

@@ -135,7 +135,7 @@ async fn a_process_that_starts_on_an_overlay_without_effect_says_so_and_rejects_
     for is_upgraded in [false, true] {
         let nodes = Nodes::default();
         *nodes.cluster() = Cluster { is_upgraded, has_overlay: true, ..Cluster::default() };
-        let selection = Selection { namespace: "n".to_owned(), prefix: String::new(), own: false, resolve: false };
+        let selection = Selection { namespace: "n".to_owned(), ..Selection::default() };
         let feed = Feed::new(&nodes.client(&NODES, 0), selection, None, false);
         let mut feed = feed.reporting(InstanceName::default()).unwrap();
         let mark = feed.start().await.unwrap().update.mark_by_effect(|_| true);

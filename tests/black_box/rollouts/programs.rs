@@ -64,6 +64,21 @@ fn render_rejects_what_its_commands_refuse_and_puts_the_file_back() {
 }
 
 #[test]
+fn render_of_one_entry_takes_an_overlay_and_rejects_its_deletion() {
+    let (cluster, app) = with_entry();
+    let admin = User::admin(&cluster);
+    let _running =
+        app.start("render -n app --entry a --out out --watch --exec", "cat out >> reloads; grep -q good out");
+    run(&cluster, ALL_CURRENT);
+    for op in [json!({ "delete": { "namespace": "app", "key": "a" } }), set("app", "a", "-bad-")] {
+        assert!(admin.aborted(&admin.roll_out(&[op])).contains("rejected a"));
+        run(&cluster, ALL_CURRENT);
+    }
+    app.wait_until_has("log", "the entry a does not exist");
+    assert_eq!(app.read("reloads"), "good-bad-good");
+}
+
+#[test]
 fn a_live_view_rejects_a_misfit_and_what_its_application_refuses() {
     let (cluster, app) = with_entry();
     let (admin, runtime) = (User::admin(&cluster), Runtime::new().unwrap());
