@@ -109,7 +109,7 @@ impl Part<'_> {
         let mut members = Vec::new();
         for (name, value) in object {
             let is_bracketed = matches!(target, Target::Spring) && name.starts_with('[');
-            let key = [&self.entry.key, if is_bracketed { "" } else { separator }, &name].concat();
+            let key = [self.entry.key.as_str(), if is_bracketed { "" } else { separator }, &name].concat();
             *bytes_left = bytes_left.checked_sub(MEMBER_BYTES + 3 * key.len() + value.get().len())?;
             let path = match target {
                 Target::Spring => target.path(&key, None),
