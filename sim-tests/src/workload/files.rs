@@ -14,7 +14,7 @@ use crate::schedule::Share;
 
 /// Keys that nest. Some collide in a nested file, in an indexed one, or as variables.
 const NESTED_KEYS: [&str; 9] =
-    ["db", "db.url", "db.url", "db-url", "db.pool", "db.pool.size", "db.pool.size", "db.hosts[0]", "db/k2/id"];
+    ["db", "db.url", "db.url", "db-url", "db.pool", "db.pool.size", "db.pool.idle", "db.hosts[0]", "db/k2/id"];
 /// Larger values have one reference at most, so that a chain does not double them again and again.
 const DOUBLED_BYTES_MAX: u64 = 5_000;
 
@@ -40,7 +40,7 @@ impl Draw<'_> {
             content["value"] = value.into();
         }
         if self.name.1.contains('.') && self.has_option(Share::NestedKey) {
-            content["labels"] = json!({ JOINED: self.pick(&["1", "1", "2", "1,2"]) });
+            content["labels"] = json!({ JOINED: self.pick(&["1", "1", "2", "1,2", "0", ""]) });
         }
         if self.has_option(Share::NeverPromoted) {
             content["labels"] = json!({ "promote": "never" });
