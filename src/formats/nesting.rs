@@ -1,6 +1,6 @@
 //! Gives entries the label that keeps their nesting. `wire::nesting` reads it.
 
-use crate::model::{LABEL_VALUE_CHARS_MAX, LABELS_MAX};
+use crate::model::LABEL_VALUE_CHARS_MAX;
 use crate::wire::Labels;
 pub(crate) use crate::wire::nesting::{LABEL, names};
 
@@ -18,12 +18,4 @@ pub(super) fn label(key: &str, separator: &str, start: usize, ends: &[usize]) ->
     }
     let labels = Labels::from([(LABEL.to_owned(), if joined.is_empty() { "0".to_owned() } else { joined })]);
     Ok((names(key, separator, Some(&labels)) != names(key, separator, None)).then_some(labels))
-}
-
-/// The labels of an entry, with the nesting of others. `None` if that changes nothing, or does not fit.
-pub(crate) fn adopted(own: Option<&Labels>, of: Option<&Labels>) -> Option<Labels> {
-    let (mut labels, wanted) = (own.cloned().unwrap_or_default(), of.and_then(|labels| labels.get(LABEL)));
-    let is_new = labels.remove(LABEL).as_ref() != wanted;
-    labels.extend(wanted.map(|joined| (LABEL.to_owned(), joined.clone())));
-    (is_new && labels.len() <= LABELS_MAX).then_some(labels)
 }

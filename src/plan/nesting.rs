@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
-use crate::model::nesting::{LABEL, NO_LABEL, Stem, default_label};
+use crate::model::nesting::{NO_LABEL, Stem, default_label};
 use crate::wire::nesting::{label_in, with_label};
 
 /// A wish that decides the names of its keys, also by the absence of a label.
