@@ -222,6 +222,12 @@ impl Feed {
         self.position.is_some()
     }
 
+    /// Whether its entries have their references replaced.
+    #[cfg(feature = "program")]
+    pub(crate) fn resolves(&self) -> bool {
+        self.selection.resolve
+    }
+
     /// For a caller that reports stale entries itself. See [`Client::take_staleness`].
     #[cfg(feature = "program")]
     pub fn forget_staleness(&self) {

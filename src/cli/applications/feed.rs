@@ -8,6 +8,7 @@ use futures_util::future::select;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::cli::entries::references;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::{Client, Feed, LiveError, Reporter, Selection, Source, Start, Update};
 use crate::host::InstanceName;
@@ -74,6 +75,9 @@ pub(super) async fn start(feed: &mut Feed) -> Result<Start, Failure> {
             output::note(&format!("{warning}. No current node has responded in time (see --timeout)"));
         }
     }
+    if feed.resolves() {
+        references::note_left(&start.update.entries);
+    }
     Ok(start)
 }
 
@@ -104,6 +108,11 @@ impl Updates {
                 feed.forget_staleness();
                 if feed.is_current() && !was_current {
                     output::note(RECOVERED);
+                }
+                if feed.resolves()
+                    && let Ok(update) = &next
+                {
+                    references::note_left(&update.entries);
                 }
                 next.map_or_else(tell, |update| drop(sender.send_replace(update)));
             }
