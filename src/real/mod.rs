@@ -49,6 +49,8 @@ mod read_only;
 mod receivers;
 pub(crate) mod replace;
 mod resolver;
+#[cfg(feature = "node")]
+pub(crate) mod signal_mask;
 mod sockets;
 #[cfg(feature = "node")]
 mod spawn;
@@ -60,7 +62,7 @@ mod temporary;
 mod tls;
 #[cfg(feature = "node")]
 mod traces;
-#[cfg(feature = "node")]
+#[cfg(feature = "program")]
 pub(crate) mod unix;
 #[cfg(feature = "node")]
 mod workers;

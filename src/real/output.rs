@@ -13,7 +13,7 @@ use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
 use rustix::process::Signal;
 
-use super::unix::BlockedSignals;
+use super::signal_mask::BlockedSignals;
 
 /// The size of the lines that may wait: a few thousand.
 const QUEUE_BYTES_MAX: usize = 1 << 20;

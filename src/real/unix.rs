@@ -1,40 +1,11 @@
-//! The calls about signals and processes for which `rustix` has no safe function. It leaves the actions and masks of
-//! signals to the C library.
-#![cfg_attr(not(feature = "program"), allow(dead_code))]
+//! The calls about signals and processes for which `rustix` has no safe function. It leaves the actions of signals
+//! to the C library.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::{mem, ptr};
 
-use rustix::process::{Pid, Signal};
-
-/// Blocks signals in this thread until it is dropped. It may be used between fork and exec.
-pub struct BlockedSignals {
-    previous: libc::sigset_t,
-}
-
-impl BlockedSignals {
-    pub fn new(signals: &[Signal]) -> BlockedSignals {
-        // SAFETY: the sets are plain data, and are filled before they are used.
-        unsafe {
-            let mut blocked = mem::zeroed();
-            let mut previous = mem::zeroed();
-            libc::sigemptyset(&mut blocked);
-            for signal in signals {
-                libc::sigaddset(&mut blocked, signal.as_raw());
-            }
-            libc::pthread_sigmask(libc::SIG_BLOCK, &blocked, &mut previous);
-            BlockedSignals { previous }
-        }
-    }
-}
-
-impl Drop for BlockedSignals {
-    fn drop(&mut self) {
-        // SAFETY: the call only reads the set.
-        unsafe { libc::pthread_sigmask(libc::SIG_SETMASK, &self.previous, ptr::null_mut()) };
-    }
-}
+use rustix::process::Pid;
 
 pub fn is_ignored(signal: i32) -> bool {
     // SAFETY: without a new action, sigaction(2) only fills `current`, which is plain data and valid as zeros.

@@ -21,7 +21,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::init::{pid_of, reap_orphans};
 use crate::cli::signals;
-use crate::real::unix::{BlockedSignals, own_group, send_by_number};
+use crate::real::signal_mask::BlockedSignals;
+use crate::real::unix::{own_group, send_by_number};
 
 /// Enough time for the system to stop this process.
 const STOP_DELAY_MAX: Duration = Duration::from_millis(100);

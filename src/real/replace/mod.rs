@@ -14,7 +14,6 @@ mod linux;
 #[cfg(not(all(target_os = "linux", feature = "node")))]
 mod portable;
 #[cfg(unix)]
-#[cfg_attr(not(feature = "program"), allow(dead_code))]
 pub(crate) mod rights;
 
 use std::fs::{self, File, OpenOptions};

@@ -54,6 +54,7 @@ impl Rights {
         Ok(Rights::decode(&file.metadata()?, &system::acl_of_open(file)?))
     }
 
+    #[cfg(feature = "program")]
     pub fn mode(&self) -> u32 {
         self.mode
     }
@@ -63,6 +64,7 @@ impl Rights {
     }
 
     /// Like chmod(2), but named users and groups do not get what the old mask has denied them.
+    #[cfg(feature = "program")]
     pub fn set_mode(&mut self, mode: u32) {
         let unmasked = (mode >> 3) & !self.mask() & 0o7;
         for rule in self.acl.iter_mut().filter(|rule| rule.tag != tag::GROUP) {
