@@ -28,6 +28,7 @@ pub struct File {
     prefix: String,
     separator: String,
     prunes: bool,
+    has_comment: bool,
     /// Clients name only whole keys.
     secrets: Vec<String>,
 }
@@ -47,6 +48,7 @@ impl File {
             items: parse(format, &content)?.into_iter().map(with_key).collect(),
             prefix: prefix.to_owned(),
             separator: separator.to_owned(),
+            has_comment: content.starts_with('#'),
             prunes: file["prune"] == true,
             secrets: serde_json::from_value(file["secretKeys"].clone()).unwrap_or_default(),
         })
@@ -89,7 +91,10 @@ impl File {
         let choices = snapshots.choices(key);
         for state in choices.states() {
             let is_object = state.effective(namespace).is_some_and(counts_as_object);
-            if is_object && state.own(namespace).is_none() {
+            let is_inherited = state.own(namespace).is_none();
+            if is_inherited && state.effective(namespace).is_some_and(|entry| self.omits_members(key, entry)) {
+                answers.push(false);
+            } else if is_object && is_inherited {
                 answers.extend(snapshots.lacks_keys(&format!("{key}{}", self.separator)));
             } else {
                 answers.push(is_object);
@@ -100,6 +105,36 @@ impl File {
         answers
     }
 
+    /// Whether an entry is a plain JSON object with a member that the file does not set.
+    fn omits_members(&self, key: &str, entry: &Value) -> bool {
+        let object = serde_json::from_str::<Value>(text(&entry["value"])).unwrap_or_default();
+        entry["type"] == "json" && !is_secret(entry) && has_members(&object) && !self.sets(key, &object)
+    }
+
+    fn sets(&self, key: &str, value: &Value) -> bool {
+        match value.as_object().filter(|members| !members.is_empty()) {
+            Some(members) => members.iter().all(|(name, it)| self.sets(&format!("{key}{}{name}", self.separator), it)),
+            None => self.items.get(key).is_some_and(|item| !has_members(&item.value)),
+        }
+    }
+
+    /// Of what clients draw, only an entry of the type `yaml` can come back changed: an export writes it as a string.
+    pub fn check_way_back(&self, key: &str, stored: Option<&Value>, plan: &Value) -> Result<(), String> {
+        let is_refusal = |note: &Value| !text(&note["message"]).starts_with("as entries");
+        let is_compared = self.prefix.is_empty() && !warnings_of(plan, "layout").any(is_refusal);
+        let changes = |item: &&Item| stored.is_some_and(|it| it["type"] == "yaml" && it["value"] != item.value);
+        let expected = self.items.get(key).filter(|item| is_compared && changes(item)).map(|item| item.line as u64);
+        let start = format!("{key:?}: ");
+        let found = warnings_of(plan, "round-trip").find(|note| text(&note["message"]).starts_with(&start));
+        if found.and_then(|note| note["line"].as_u64()) != expected {
+            return Err(format!(
+                "the line of the warning round-trip for {key} must be {expected:?}: {}",
+                plan["warnings"]
+            ));
+        }
+        Ok(())
+    }
+
     /// What a reading asks for, before that is compared with the entry.
     pub fn wanted(&self, key: &str, own: Option<&Value>, effective: Option<&Value>, caller: &Caller) -> Decision {
         let item = match self.items.get(key) {
@@ -108,6 +143,10 @@ impl File {
             None if own.is_some_and(is_secret) => return Decision::Skipped("secret"),
             None => return Decision::Delete,
         };
+        let is_empty_mapping = item.value.is_object() && !has_members(&item.value);
+        if is_empty_mapping && own.is_none() && effective.is_some_and(|entry| self.omits_members(key, entry)) {
+            return Decision::Unchanged;
+        }
         // A plan does not decrypt an inherited secret.
         let compared = effective.filter(|entry| !is_secret(entry) || own.is_some() && caller.may_see(entry));
         let content = match compared {
@@ -127,6 +166,12 @@ impl File {
         let unused = self.secrets.iter().filter(|key| !self.items.contains_key(*key)).count();
         if warnings_of(plan, "file").count() != unused {
             return Err(format!("it must have {unused} warnings about its file: {}", plan["warnings"]));
+        }
+        let has_way_back = self.prefix.is_empty() && !self.items.is_empty();
+        let stores_something = self.items.values().any(|item| !item.value.is_object());
+        let notes = usize::from(has_way_back && stores_something && self.has_comment)..=usize::from(has_way_back);
+        if !notes.contains(&warnings_of(plan, "layout").count()) {
+            return Err(format!("it must have {notes:?} notes about its layout: {}", plan["warnings"]));
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::items;
 use super::reads::KeyState;
-use super::wishes::{Decision, Wish};
+use super::wishes::{Decision, Goal, Wish};
 use crate::model::environments::{is_secret, shown};
 use crate::model::layouts::as_text;
 use crate::model::parse::content;
@@ -68,6 +68,9 @@ impl<'a> Outcome<'a> {
             "skipped": self.kinds(&plan["skipped"]),
         });
         Variables::default().check(format_args!("of {}", self.key), &expected, &found)?;
+        if let Goal::File(file) = &self.wish.goal {
+            file.check_way_back(self.key, self.stored.as_ref(), plan)?;
+        }
 
         let mut warned = self.kinds(&plan["warnings"]);
         warned.retain(|kind| !OF_NAMESPACES.contains(kind));
