@@ -179,6 +179,11 @@ fn float(digits: &str) -> Option<String> {
     Some(format!("{before}{trimmed}{after}{exponent}"))
 }
 
+/// Whether common readers take a scalar without quotes and tag for a string.
+pub(super) fn is_always_text(text: &str) -> bool {
+    Dialect::Plain.plain(text).0 == ValueType::String && doubt(text).is_none()
+}
+
 /// Says how common readers differ from the plain dialect for a scalar without quotes and tag.
 pub(super) fn doubt(text: &str) -> Option<&'static str> {
     fn pattern(pattern: &str) -> Regex {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
+use super::fingerprint::Fingerprint;
 use super::problems::refuse;
 use super::{Budget, Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, toml};
 use crate::syntax::tree::{Kind, Member, Node};
@@ -71,6 +72,8 @@ pub(super) struct Walk<'a> {
     key: String,
     /// Where the names of that path end.
     ends: Vec<usize>,
+    /// What programs read from that path, and from the value at its end.
+    fingerprint: Fingerprint,
     leaves: Vec<Leaf>,
     is_nested: bool,
     /// Whether the file declares the types of `to.objects`. Then no program has to guess the type of such a scalar.
@@ -90,6 +93,7 @@ impl<'a> Walk<'a> {
             notation,
             key,
             ends: Vec::new(),
+            fingerprint: Fingerprint::default(),
             leaves,
             is_nested: false,
             has_types: false,
@@ -119,8 +123,10 @@ impl<'a> Walk<'a> {
         members.iter().for_each(|member| by_name.entry(&member.name).or_default().push(member));
         by_name.retain(|_, all| all.len() > 1 && all.iter().any(|it| matches!(it.value.kind, Kind::Map(_))));
         let start = self.key.len();
+        let outer = self.fingerprint;
         for member in members {
-            let Member { name, line, value: node } = member;
+            let Member { name, line, value: node, .. } = member;
+            self.fingerprint = outer.within(member);
             let is_repeated = is_repeated || (Rc::strong_count(node) > 1 && !self.shared.insert(Rc::as_ptr(node)));
             self.key.truncate(start);
             self.key.push_str(name);
@@ -143,11 +149,13 @@ impl<'a> Walk<'a> {
                     if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
                         self.doubts(node, &mut doubts);
                     }
+                    self.fingerprint = self.fingerprint.with_value(node);
                     self.add(*line, (self.value)(&self.key, node), doubts, is_repeated, budget)?;
                 }
             }
         }
         self.key.truncate(start);
+        self.fingerprint = outer;
         Ok(())
     }
 
@@ -195,6 +203,7 @@ impl<'a> Walk<'a> {
         doubts.extend(labels.as_ref().err().filter(|_| self.is_nested).map(|why| (line, *why)));
         self.leaves.push(budget.admit(Leaf {
             doubts,
+            fingerprint: self.fingerprint,
             labels: labels.unwrap_or_default(),
             ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value)
         })?);

@@ -70,7 +70,7 @@ pub(super) fn read(text: &str, destination: &Destination<'_>, parsed: &mut Parse
             let key = format!("{}{}", destination.prefix, line.key);
             let is_masked = members.get("masked").is_some_and(|masked| masked.get() == "true");
             let problem = is_masked.then(|| "the file lacks the value of this secret".to_owned());
-            found.push(Item { number, line: Line { namespace, key, ..line }, problem, origin: None });
+            found.push(Item { number, line: Line { namespace, key, ..line }, problem, ..Item::default() });
         }
     }
     parsed.add_items(found, ValueType::check);

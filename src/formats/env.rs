@@ -1,9 +1,12 @@
 //! `.env` files. Quoting works as in a shell, and `\n` in double quotes is a line break. An unquoted value ends at the
 //! end of the line or before a comment. Variables like `$X` are not expanded.
 
+use std::collections::BTreeSet;
 use std::str::Chars;
 
+use super::fingerprint::digest;
 use super::{Leaf, Parsed, Unreadable};
+use crate::wire::FileWriter;
 
 const HASH: &str = "Node and python-dotenv read this # differently: put the value in quotes";
 const BACKTICKS: &str = "the backticks are imported, but Node reads them as quotes: use other quotes";
@@ -18,6 +21,7 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
     let is_from_windows = from.matches('\n').count() == from.matches("\r\n").count();
     let from = if is_from_windows { from.replace("\r\n", "\n") } else { from.to_owned() };
     let (mut rest, mut number, mut leaves) = (from.as_str(), 1, Vec::new());
+    let mut defined = BTreeSet::new();
     while !rest.is_empty() {
         let (line, mut after) = rest.split_once('\n').unwrap_or((rest, ""));
         match line.split_once('=') {
@@ -28,9 +32,12 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                 let exported = name.strip_prefix("export").filter(|name| name.starts_with([' ', '\t']));
                 let name = exported.unwrap_or(name).trim_start();
                 let (text, mut doubt) = (rest[before.len() + 1..].trim_start_matches([' ', '\t']), None);
-                let value = if text.starts_with(['\'', '"']) {
+                let has_quotes = text.starts_with(['\'', '"']);
+                let mut written = "";
+                let value = if has_quotes {
                     let mut chars = text.chars();
                     let value = quoted(&mut chars, &mut doubt);
+                    written = &text[..text.len() - chars.as_str().len()];
                     let same_line;
                     (same_line, after) = chars.as_str().split_once('\n').unwrap_or((chars.as_str(), ""));
                     let is_end = same_line.trim().is_empty() || same_line.trim_start().starts_with('#');
@@ -42,14 +49,48 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                 } else {
                     Ok(unquoted(on_line, &mut doubt))
                 };
+                if !has_quotes {
+                    written = value.as_deref().unwrap_or_default();
+                }
+                let notation = expansions(written, &defined);
+                let is_ambiguous = doubt.is_some() || (!has_quotes && FileWriter::needs_shell_quotes(written));
                 let doubt = doubt.or_else(|| value.as_deref().ok().and_then(doubt_of_value));
-                leaves.push(parsed.budget.admit(Leaf::text(number, name.to_owned(), value).doubted(doubt))?);
+                let mut leaf = Leaf::text(number, name.to_owned(), value).doubted(doubt);
+                leaf.fingerprint.notation = notation;
+                leaf.fingerprint.is_ambiguous = is_ambiguous;
+                leaves.push(parsed.budget.admit(leaf)?);
+                defined.insert(name);
             }
         }
         number += rest[..rest.len() - after.len()].matches('\n').count();
         rest = after;
     }
     Ok(leaves)
+}
+
+/// The digest of what a shell or Docker Compose replaces in a value as it is written, or 0 if that is nothing.
+fn expansions(written: &str, defined: &BTreeSet<&str>) -> u64 {
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let has_quotes = written.starts_with(['\'', '"']);
+    let mut found = u64::from(written.starts_with('~'));
+    let mut quote = None;
+    let mut chars = written.chars();
+    while let Some(c) = chars.next() {
+        let rest = chars.as_str();
+        match c {
+            _ if quote == Some(c) => quote = None,
+            _ if quote == Some('\'') => {}
+            '\'' | '"' if has_quotes && quote.is_none() => quote = Some(c),
+            '\\' => _ = chars.next(),
+            '`' => found = digest(found),
+            '$' if rest.starts_with(|c: char| is_in_name(c) || "{($?!#*@-".contains(c)) => {
+                let name = rest.strip_prefix('{').unwrap_or(rest).split(|c| !is_in_name(c)).next().unwrap_or_default();
+                found = digest((found, name, defined.contains(name)));
+            }
+            _ => {}
+        }
+    }
+    found
 }
 
 fn doubt_of_value(value: &str) -> Option<&'static str> {

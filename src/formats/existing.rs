@@ -1,12 +1,12 @@
 //! Fits the lines of a file to the entries that exist, so that an import of an unchanged export changes nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::dialect::Dialect;
-use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, Line, Source, json};
+use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, KEY_BYTES_MAX, Line, Source, ini_writer, json};
 use crate::model::LABELS_MAX;
 use crate::syntax::tree::{Kind, Node};
-use crate::wire::{Entry, ValueType};
+use crate::wire::{Entry, ValueType, nesting};
 
 /// The sorted keys of the entries whose value is a mapping with members. A mapping at such a key is one entry.
 pub(crate) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<String> {
@@ -18,6 +18,44 @@ pub(crate) fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<Strin
     let mut keys: Vec<String> = entries.filter(is_object).map(|entry| entry.key.clone()).collect();
     keys.sort();
     keys
+}
+
+/// Whether an entry is a plain JSON object with a member that these keys of a file do not set. As one entry, the
+/// mapping of the file would hide that member.
+pub(crate) fn has_other_members(entry: &Entry, keys: &BTreeSet<&str>, separator: &str) -> bool {
+    if entry.value_type != ValueType::Json || entry.secret || !entry.value.trim_start().starts_with('{') {
+        return false;
+    }
+    json::tree(&entry.value).is_ok_and(|tree| !sets_members(&entry.key, &tree.root, keys, separator))
+}
+
+fn sets_members(key: &str, node: &Node, keys: &BTreeSet<&str>, separator: &str) -> bool {
+    let Kind::Map(members) = &node.kind else { return keys.contains(key) };
+    key.len() <= KEY_BYTES_MAX
+        && members.iter().all(|member| {
+            let inner = [key, separator, &member.name].concat();
+            match &member.value.kind {
+                Kind::Map(none) if none.is_empty() => keys.contains(inner.as_str()),
+                _ => sets_members(&inner, &member.value, keys, separator),
+            }
+        })
+}
+
+/// Whether a line is an empty mapping that merges into an inherited object, and so changes nothing.
+pub(crate) fn adds_no_member(line: &Line, inherited: &Entry, source: Source) -> bool {
+    matches!(source, Source::Yaml | Source::Json | Source::Toml)
+        && line.value_type == ValueType::Json
+        && line.value == "{}"
+        && has_other_members(inherited, &BTreeSet::new(), ".")
+}
+
+/// Gives a line of an INI file the nesting of its entry, if both have the same section. The file says no more than that.
+pub(crate) fn fit_section(line: &mut Line, entry: &Entry, separator: &str) {
+    let divide = |labels| ini_writer::divide(&entry.key, separator, labels);
+    if divide(line.labels.as_ref()) == divide(entry.labels.as_ref()) {
+        let label = entry.labels.as_ref().and_then(|labels| labels.get_key_value(nesting::LABEL));
+        line.labels = label.map(|(name, value)| [(name.clone(), value.clone())].into());
+    }
 }
 
 /// Gives a line what its format cannot express: the type of the entry, the notation of its value, and its labels.
@@ -93,7 +131,7 @@ fn is_equal(a: &Node, b: &Node) -> bool {
 }
 
 /// The mantissa and the exponent. A YAML export writes `1e6` as `1.0e+6`.
-fn parts(number: &str) -> (&str, Option<&str>) {
+pub(super) fn parts(number: &str) -> (&str, Option<&str>) {
     match number.split_once(['e', 'E']) {
         Some((digits, exponent)) => {
             (digits.strip_suffix(".0").unwrap_or(digits), Some(exponent.trim_start_matches('+')))

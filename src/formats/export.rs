@@ -8,8 +8,6 @@
 //! | `azure` | `az appconfig kv import --format json --profile appconfig/kvset` |
 //! | `kubernetes` | `kubectl apply`: a ConfigMap |
 
-use std::collections::BTreeMap;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
@@ -41,7 +39,7 @@ impl StoreFormat {
     /// Writes the entries. The error names an entry that the format cannot represent.
     pub fn write(self, namespace: &str, entries: &[Entry]) -> Result<String, String> {
         match self {
-            StoreFormat::Ini => ini(entries),
+            StoreFormat::Ini => super::ini_writer::write(entries, "."),
             StoreFormat::Consul => {
                 let item = |it: &Entry| json!({ "key": it.key, "flags": 0, "value": STANDARD.encode(text(it)) });
                 Ok(pretty(&entries.iter().map(item).collect()))
@@ -72,54 +70,6 @@ fn text(entry: &Entry) -> &str {
 
 fn pretty(value: &Value) -> String {
     serde_json::to_string_pretty(value).expect("plain data with string keys") + "\n"
-}
-
-/// The section is the part of the key before the first dot.
-fn ini(entries: &[Entry]) -> Result<String, String> {
-    let mut sections = BTreeMap::<&str, String>::new();
-    for entry in entries {
-        let (key, value) = (&entry.key, text(entry));
-        let (section, name) = key.split_once('.').filter(|(section, _)| !section.is_empty()).unwrap_or(("", key));
-        if !is_ini_name(name) || section.contains(']') || key.contains(':') || super::is_unusual(key) {
-            return Err(format!("the key {key:?} is not a valid name in an INI file"));
-        }
-        let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));
-        if value.contains(['\n', '\r'])
-            || value.trim() != value
-            || value.starts_with(['"', '\'', '#', ';'])
-            || has_comment
-        {
-            return Err(format!("the value of {key:?} contains a line break, a comment sign, outer spaces or quotes"));
-        }
-        let quote = ini_quote(value)
-            .ok_or_else(|| format!("the value of {key:?} contains an apostrophe and one of \" $ \\"))?;
-        sections.entry(section).or_default().extend([name, " = ", quote, value, quote, "\n"]);
-    }
-    let section = |(name, text): (&str, String)| if name.is_empty() { text } else { format!("[{name}]\n{text}") };
-    Ok(sections.into_iter().map(section).collect::<Vec<_>>().join("\n"))
-}
-
-/// PHP refuses these words as a name, and within a longer value without quotes.
-fn is_php_word(word: &str) -> bool {
-    ["true", "false", "on", "off", "yes", "no", "none", "null"].iter().any(|it| word.eq_ignore_ascii_case(it))
-}
-
-/// PHP accepts brackets only as one index at the end, like `hosts[0]`.
-fn is_ini_name(name: &str) -> bool {
-    let (name, index) = name.strip_suffix(']').and_then(|name| name.split_once('[')).unwrap_or((name, ""));
-    !name.is_empty() && !is_php_word(name) && !name.contains(['[', '~']) && !index.contains(['[', ']'])
-}
-
-/// The quote in which PHP reads a value as it is.
-fn ini_quote(value: &str) -> Option<&'static str> {
-    let has_word = value.contains([' ', '\t']) && value.split([' ', '\t']).any(is_php_word);
-    if !has_word && !value.contains([';', '=', '|', '&', '~', '!', '(', ')', '^', '"', '\'', '$']) {
-        Some("")
-    } else if !value.contains(['"', '$', '\\']) {
-        Some("\"")
-    } else {
-        (!value.contains('\'')).then_some("'")
-    }
 }
 
 fn config_map(namespace: &str, entries: &[Entry]) -> Result<String, String> {

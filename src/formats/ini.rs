@@ -1,14 +1,19 @@
 //! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`.
 
-use super::{KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped};
+use super::fingerprint::digest;
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped, nesting};
+use crate::wire::Labels;
 
 const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
 const COMMENT: &str = "some programs read a comment here, others do not: remove it, or put the value in quotes";
 
-pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
+pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     // The start of the keys. `None` in an invalid section.
     let (mut section, mut leaves) = (Some(String::new()), Vec::<Leaf>::new());
     let mut indent_of_name: Option<usize> = None;
+    // The digest of the header as it is written.
+    let mut names = 0;
+    let mut has_subsection = false;
     for (number, line) in (1..).zip(from.lines()) {
         let indent = line.len() - line.trim_start().len();
         let line = line.trim();
@@ -20,22 +25,43 @@ pub(super) fn leaves(from: &str, separator: &str, parsed: &mut Parsed) -> Result
             continue;
         }
         if let Some(header) = line.strip_prefix('[') {
-            (section, indent_of_name) = (start_of_keys(header, separator, number, parsed), None);
+            (section, indent_of_name) = (start_of_keys(header, to.separator, number, parsed), None);
+            has_subsection = header.split(']').next().is_some_and(|name| name.contains('"'));
+            names = digest(header.split(']').next().map(str::trim));
             continue;
         }
-        let Some((name, value)) = line.split_once(['=', ':']) else {
+        let Some((name, written)) = line.split_once(['=', ':']) else {
             parsed.problems.add(number, "expected [section] or name = value");
             continue;
         };
         indent_of_name = Some(indent);
         let (value, doubt) = match section {
-            Some(_) => value_of(value.trim()),
+            Some(_) => value_of(written.trim()),
             None => (Err("its section is invalid".to_owned()), None),
         };
         let key = format!("{}{}", section.as_deref().unwrap_or("["), name.trim());
-        leaves.push(parsed.budget.admit(Leaf::text(number, key, value).doubted(doubt))?);
+        let has_quotes = value.as_ref().is_ok_and(|value| value != written.trim());
+        let mut leaf = Leaf::text(number, key, value).doubted(doubt);
+        if !has_subsection {
+            leaf.labels = label(&leaf.key, section.as_deref().unwrap_or_default(), to);
+        }
+        leaf.fingerprint.names = names;
+        leaf.fingerprint.notation = has_quotes.into();
+        leaves.push(parsed.budget.admit(leaf)?);
     }
     Ok(leaves)
+}
+
+/// The label that keeps the first name of a key together: a section like `[auth.github]`, or a name before all sections.
+fn label(key: &str, start: &str, to: &Destination<'_>) -> Option<Labels> {
+    if !to.prefix.is_empty() || key.len() > KEY_BYTES_MAX {
+        return None;
+    }
+    let first = start.strip_suffix(to.separator).unwrap_or(key);
+    if !first.contains(to.separator) {
+        return None;
+    }
+    nesting::label(first, to.separator, 0, &[]).ok()?
 }
 
 fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Parsed) -> Option<String> {

@@ -100,7 +100,12 @@ impl Builder<'_> {
             let mut members = Vec::with_capacity(1);
             while !self.json.take('}') {
                 let line = self.lines.number(self.json.0);
-                members.push(Member { name: self.scalar(line)?.0, line, value: self.node(depth + 1)? });
+                members.push(Member {
+                    name: self.scalar(line)?.0,
+                    is_plain: false,
+                    line,
+                    value: self.node(depth + 1)?,
+                });
             }
             Kind::Map(members)
         } else if self.json.take('[') {

@@ -73,7 +73,7 @@ impl Objects<'_> {
         // In a Secret, `stringData` overrides `data`.
         let overriding = get(object, "stringData").filter(|_| is_secret).map_or(&[][..], members);
         let overriding: BTreeSet<&str> = overriding.iter().map(|member| member.name.as_str()).collect();
-        for Member { name: field, line, value: data } in members(object) {
+        for Member { name: field, line, value: data, .. } in members(object) {
             let is_encoded = match field.as_str() {
                 "data" => is_secret,
                 "binaryData" => true,
@@ -84,7 +84,7 @@ impl Objects<'_> {
                 self.parsed.problems.add(*line, format!("{field} must be a mapping"));
             }
             let items = members(data).iter().filter(|it| field != "data" || !overriding.contains(it.name.as_str()));
-            for Member { name, line, value } in items {
+            for Member { name, line, value, .. } in items {
                 let value = string(value).and_then(|text| if is_encoded { decoded(&text) } else { Ok(text) });
                 let leaf = Leaf { origin: origin.clone(), ..Leaf::text(*line, name.clone(), value) };
                 self.leaves.push(self.parsed.budget.admit(leaf)?);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::keys::{self, Group};
 use super::nested::{self, Style};
-use super::{Dialect, json, toml};
+use super::{Dialect, json, ruby, toml};
 use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, nesting};
 
 /// A format, and how the keys appear in it. The nested ones have the separator of the keys.
@@ -71,6 +71,7 @@ impl Layout {
     /// Writes entries that are sorted by key. A text of more than `bytes_max` may be incomplete.
     pub fn write(&self, entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
         let separator = match self {
+            Layout::Flat(FileFormat::DotEnv) => return FileWriter::whole_dotenv(entries),
             Layout::Flat(format) => {
                 let mut file = FileWriter::new(*format);
                 for entry in entries {
@@ -89,7 +90,11 @@ impl Layout {
         let (root, mut text) = (Group::divided(root.collect()), String::new());
         let written = match self {
             Layout::Toml(_) => nested::toml(&mut text, root, ""),
-            Layout::Yaml(_) => nested::yaml(&mut text, root, &Style::QUOTED, 0, bytes_max),
+            Layout::Yaml(_) => {
+                let is_for_ruby = divided.iter().flat_map(|(names, _)| names).any(|name| ruby::is_evidence(name));
+                let style = if is_for_ruby { ruby::STYLE } else { Style::QUOTED };
+                nested::yaml(&mut text, root, &style, 0, bytes_max)
+            }
             _ => {
                 nested::json(&mut text, root, Some(0), bytes_max);
                 return Ok(text + "\n");

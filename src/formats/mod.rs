@@ -18,7 +18,10 @@
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
 //! | `spring.rs` | selects the documents of Spring profiles |
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
-//! | `export.rs` | writes the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
+//! | `export.rs`, `ini_writer.rs` | write the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
+//! | `ruby.rs` | the symbols of Ruby in YAML |
+//! | `way_back.rs`, `fingerprint.rs` | check whether programs read the same from a file and from its export |
+//! | `whole.rs` | a file as one entry |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
 
 mod budget;
@@ -32,7 +35,9 @@ mod env;
 pub(crate) mod existing;
 #[cfg(feature = "program")]
 pub(crate) mod export;
+mod fingerprint;
 mod ini;
+pub(crate) mod ini_writer;
 pub(crate) mod json;
 pub(crate) mod keys;
 mod kubernetes;
@@ -43,11 +48,14 @@ pub(crate) mod nesting;
 mod problems;
 mod properties;
 pub(crate) mod pulled;
+mod ruby;
 mod source;
 mod spring;
 mod stores;
 mod toml;
 mod toml_size;
+pub(crate) mod way_back;
+pub(crate) mod whole;
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,6 +71,7 @@ pub(crate) use self::encoding::decode;
 #[cfg(feature = "program")]
 pub(crate) use self::encoding::unicode;
 pub(crate) use self::entries::Line;
+use self::fingerprint::Fingerprint;
 pub(crate) use self::problems::{Problems, Remedy, Unreadable};
 pub(crate) use self::source::Source;
 use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
@@ -106,6 +115,8 @@ pub(crate) struct Parsed {
     pub lines: Vec<Line>,
     /// The line number of each of `lines`.
     pub numbers: Vec<usize>,
+    /// What programs read from each of `lines`. Empty if they are too many for [`way_back`].
+    fingerprints: Vec<Fingerprint>,
     /// `Some` exactly for a pulled file.
     pub settings: Option<Settings>,
     /// The keys that a pulled file names as secrets, without the prefix of the destination.
@@ -138,15 +149,17 @@ struct Leaf {
     doubts: Vec<(usize, &'static str)>,
     /// Tells it from another item with the same key, like `ConfigMap "orders"`.
     origin: Option<String>,
+    fingerprint: Fingerprint,
 }
 
 impl Leaf {
     fn new(line: usize, key: String, value: Result<(ValueType, String), String>) -> Leaf {
-        Leaf { line, key, value, labels: None, doubts: Vec::new(), origin: None }
+        Leaf { line, key, value, labels: None, doubts: Vec::new(), origin: None, fingerprint: Fingerprint::default() }
     }
 
     fn text(line: usize, key: String, value: Result<String, String>) -> Leaf {
-        Leaf::new(line, key, value.map(|text| (ValueType::String, text)))
+        let fingerprint = Fingerprint::of_text(value.as_deref().unwrap_or_default());
+        Leaf { fingerprint, ..Leaf::new(line, key, value.map(|text| (ValueType::String, text))) }
     }
 
     /// Nearly any text is a valid key, so the rules for keys do not find a mistyped line. It may have a password.
@@ -217,7 +230,7 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
             let documents = documents.map(|leaves| last_of_each(leaves, &mut parsed.warnings)).collect();
             last_of_each(spring::select(documents, name, to, &mut parsed)?, &mut parsed.warnings)
         }
-        Source::Ini => ini::leaves(text, to.separator, &mut parsed)?,
+        Source::Ini => ini::leaves(text, to, &mut parsed)?,
         Source::Yaml | Source::Pulled => {
             let roots = dialect::documents(text)?;
             match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
@@ -247,8 +260,9 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     }
     // A flat file says nothing about the nesting of its keys.
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
+    let keeps_fingerprints = leaves.len() <= way_back::ENTRIES_MAX;
     let mut items = Vec::with_capacity(leaves.len());
-    for Leaf { line: number, key, value, labels, doubts, origin } in
+    for Leaf { line: number, key, value, labels, doubts, origin, fingerprint } in
         leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))
     {
         let key = format!("{}{key}", to.prefix);
@@ -264,7 +278,8 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
         };
         let (value_type, value) = value.unwrap_or_default();
         let line = Line { namespace, key, value_type, value, labels, secret: None };
-        items.push(Item { number, line, problem, origin });
+        let fingerprint = keeps_fingerprints.then(|| Box::new(fingerprint));
+        items.push(Item { number, line, problem, origin, fingerprint });
     }
     // A pulled file has the values as they are stored, and an old one may have a member twice.
     parsed.add_items(items, if parsed.settings.is_some() { ValueType::check } else { ValueType::check_new });
@@ -302,11 +317,13 @@ fn last_of_each(leaves: Vec<Leaf>, warnings: &mut Problems) -> Vec<Leaf> {
 }
 
 /// An entry that has not been checked yet.
+#[derive(Default)]
 struct Item {
     number: usize,
     line: Line,
     problem: Option<String>,
     origin: Option<String>,
+    fingerprint: Option<Box<Fingerprint>>,
 }
 
 impl Parsed {
@@ -336,8 +353,11 @@ impl Parsed {
                 self.problems.add(item.number, why);
             }
         }
-        let valid = items.into_iter().zip(is_valid).filter(|(_, is_valid)| *is_valid);
-        (self.numbers, self.lines) = valid.map(|(item, _)| (item.number, item.line)).unzip();
+        for (item, _) in items.into_iter().zip(is_valid).filter(|(_, is_valid)| *is_valid) {
+            self.numbers.push(item.number);
+            self.lines.push(item.line);
+            self.fingerprints.extend(item.fingerprint.as_deref());
+        }
         self.problems.sort();
         self.warnings.sort();
     }

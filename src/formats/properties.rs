@@ -2,6 +2,8 @@
 
 use super::{Budget, Leaf, Unreadable};
 
+pub(super) const INVALID_ESCAPE: &str = r"invalid \u escape: expected four hexadecimal digits of a character";
+
 /// The items of each document. Spring separates documents with `#---`, which is a comment for Java.
 pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>>, Unreadable> {
     let skipped = [' ', '\t', '\x0c'];
@@ -34,7 +36,7 @@ pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>
         let (key, rest) = logical.split_at(end.unwrap_or(logical.len()));
         let rest = rest.trim_start_matches(skipped);
         let value = rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start_matches(skipped);
-        let invalid = || r"invalid \u escape: expected four hexadecimal digits of a character".to_owned();
+        let invalid = || INVALID_ESCAPE.to_owned();
         let leaf = match unescaped(key) {
             Some(key) if super::is_unusual(&key) && !rest.starts_with(['=', ':']) => {
                 Leaf::text(number, key, Err("a name with such characters requires = after it".to_owned()))

@@ -29,7 +29,7 @@ fn mapping(table: &DeTable<'_>, lines: &Lines<'_>, depth: usize) -> Result<Kind,
     let mut members = Vec::with_capacity(pairs.len());
     for (name, value) in pairs {
         let (line, value) = (lines.at(name.span().start), node(value, lines, depth + 1)?);
-        members.push(Member { name: name.get_ref().to_string(), line, value });
+        members.push(Member { name: name.get_ref().to_string(), is_plain: false, line, value });
     }
     Ok(Kind::Map(members))
 }

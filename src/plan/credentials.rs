@@ -82,6 +82,9 @@ pub(super) fn evidence(key: &str, value_type: ValueType, value: &str) -> Option<
     if value.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).any(is_token) {
         return Some("it has the form of a token");
     }
+    // A whole file is a string.
+    let is_yaml_file = [".yaml", ".yml"].iter().any(|extension| key.ends_with(extension));
+    let value_type = if is_yaml_file { ValueType::Yaml } else { value_type };
     (has_assignment(value_type, value) || has_variable(value)).then_some("a part of it has such a name")
 }
 

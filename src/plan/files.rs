@@ -5,8 +5,10 @@ use std::path::PathBuf;
 
 use super::nesting::Nesting;
 use super::state::State;
+use super::way_back::Check;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
-use crate::formats::{self, Destination, Parsed, Problems, Source, Unreadable, existing, shell_word};
+use crate::formats::way_back::{self, Original};
+use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
 use crate::wire::{Entry, PlanNote};
 
@@ -33,6 +35,8 @@ pub struct FileOptions {
     pub is_tracked: bool,
     /// Leave the entries alone.
     pub settings_only: bool,
+    /// Store the file as one entry with this key, after the prefix.
+    pub(crate) whole_key: Option<String>,
     /// The number of items that a file of any length may have. `None` is the limit of the commands.
     pub(crate) items_max: Option<usize>,
 }
@@ -44,16 +48,25 @@ pub struct File {
     text: Option<String>,
     /// The warnings about its encoding.
     encoding: Problems,
+    /// The parts that no entry holds, like comments.
+    unstored_parts: Vec<&'static str>,
     pub(crate) parsed: Parsed,
 }
 
 impl FileOptions {
-    fn parse(&self, text: &str, format: Option<Source>, objects: &[String]) -> Result<Parsed, Unreadable> {
+    fn separator(&self) -> &str {
+        self.separator.as_deref().unwrap_or(".")
+    }
+
+    fn destination<'a>(&'a self, objects: &'a [String]) -> Destination<'a> {
         let (namespace, prefix, profiles) = (self.namespace.as_deref(), &self.prefix, &self.profiles);
-        let separator = self.separator.as_deref().unwrap_or(".");
+        let separator = self.separator();
         let items_max = self.items_max.unwrap_or(formats::ITEMS_MAX);
-        let destination = Destination { namespace, prefix, separator, profiles, objects, items_max };
-        formats::read(self.name.as_deref(), text, format, &destination)
+        Destination { namespace, prefix, separator, profiles, objects, items_max }
+    }
+
+    fn parse(&self, text: &str, format: Option<Source>, objects: &[String]) -> Result<Parsed, Unreadable> {
+        formats::read(self.name.as_deref(), text, format, &self.destination(objects))
     }
 
     fn makes_secret(&self, key: &str) -> bool {
@@ -63,13 +76,21 @@ impl FileOptions {
 
 impl File {
     pub(crate) fn read(bytes: &[u8], options: FileOptions) -> Result<File, Unreadable> {
+        if let Some(key) = &options.whole_key {
+            let name = options.name.as_deref();
+            let parsed = formats::whole::read(name, key, bytes, options.format, &options.destination(&[]))?;
+            return Ok(File { text: None, options, encoding: Problems::default(), unstored_parts: Vec::new(), parsed });
+        }
         let (text, encoding) = formats::decode(options.name.as_deref(), bytes, options.format)
             .map_err(|error| Unreadable::new(format!("cannot read the file: {error}")))?;
         let parsed = match options.parse(&text, options.format, &[]) {
             Err(_) if options.fallback.is_some() => options.parse(&text, options.fallback, &[])?,
             parsed => parsed?,
         };
-        let mut file = File { text: None, options, encoding, parsed };
+        let mut file = File { text: None, options, encoding, unstored_parts: Vec::new(), parsed };
+        if file.has_way_back() {
+            file.unstored_parts = way_back::unstored_parts(&text, &file.parsed);
+        }
         file.text = file.may_differ().then_some(text);
         Ok(file)
     }
@@ -77,6 +98,45 @@ impl File {
     /// Whether the entries that exist can change its meaning, and so its problems.
     pub fn may_differ(&self) -> bool {
         self.parsed.is_nested || self.has_other_format()
+    }
+
+    /// Whether an export is meant to replace it. A tracked file stays in its repository, and a prefix stays in the keys.
+    fn has_way_back(&self) -> bool {
+        let FileOptions { is_tracked, prefix, whole_key, .. } = &self.options;
+        let is_for_programs = self.parsed.source.is_some_and(way_back::is_for_programs);
+        is_for_programs && !is_tracked && prefix.is_empty() && whole_key.is_none()
+    }
+
+    fn check_of_way_back(&self) -> Option<Check> {
+        if !self.has_way_back() || self.parsed.lines.is_empty() {
+            return None;
+        }
+        Some(Check {
+            namespace: self.options.namespace.clone()?,
+            original: Original::new(&self.parsed, self.parsed.source?, self.options.separator()),
+            unstored_parts: self.unstored_parts.clone(),
+            tells_nesting: self.tells_nesting(),
+        })
+    }
+
+    /// Whether the first name of each key is its section.
+    fn has_sections(&self) -> bool {
+        self.parsed.source == Some(Source::Ini)
+            && self.options.prefix.is_empty()
+            && !self.options.separator().is_empty()
+    }
+
+    fn tells_nesting(&self) -> bool {
+        self.options.whole_key.is_none() && (self.parsed.tells_nesting() || self.has_sections())
+    }
+
+    /// Gives a line what the file cannot say, from the entry that it replaces or overrides.
+    fn fit(&self, line: &mut Line, entry: &Entry, source: Source) {
+        if self.options.whole_key.is_none() {
+            existing::fit(line, entry, source);
+        } else if entry.value_type.check_new(&line.value).is_ok() {
+            line.value_type = entry.value_type;
+        }
     }
 
     fn has_other_format(&self) -> bool {
@@ -152,16 +212,22 @@ impl File {
                 self.parsed = plain;
             }
         }
-        let separator = self.options.separator.as_deref().unwrap_or(".");
+        let separator = self.options.separator();
         // An inherited object counts unless the namespace has its members as entries.
         let is_divided = |key: &str| {
             let (start, own) = (format!("{key}{separator}"), state.stored.get(namespace));
             own.and_then(|own| own.entries.range(start.clone()..).next()).is_some_and(|(it, _)| it.starts_with(&start))
         };
         let all = state.family.lineage(namespace).into_iter().flat_map(|source| state.entries(source));
+        // Keys merge with the other members of an inherited object. Names that are no valid keys cannot.
+        let keys = BTreeSet::from_iter(self.parsed.lines.iter().map(|line| line.key.as_str()));
+        let is_merged =
+            |entry: &Entry| self.parsed.problems.is_empty() && existing::has_other_members(entry, &keys, separator);
         let shown = all.filter(|entry| {
             entry.namespace == *namespace
-                || (state.effective(namespace, &entry.key) == Some(*entry) && !is_divided(&entry.key))
+                || (state.effective(namespace, &entry.key) == Some(*entry)
+                    && !is_divided(&entry.key)
+                    && !is_merged(entry))
         });
         let objects = existing::objects(shown);
         if !objects.is_empty() && self.parsed.is_nested {
@@ -179,19 +245,30 @@ impl File {
     fn want_entries(&mut self, state: &State, wanted: &mut Wanted) {
         let source = self.parsed.source.unwrap_or(Source::Entries);
         let (lines, numbers) = (std::mem::take(&mut self.parsed.lines), std::mem::take(&mut self.parsed.numbers));
-        if self.parsed.tells_nesting()
+        if self.tells_nesting()
             && let Some(namespace) = &self.options.namespace
         {
-            let separator = self.options.separator.as_deref().unwrap_or(".").to_owned();
+            let separator = self.options.separator().to_owned();
             wanted.nesting.insert(namespace.clone(), Nesting::OfFile { separator });
         }
         wanted.steps.reserve(lines.len());
         for (mut line, number) in lines.into_iter().zip(numbers) {
             let old = state.own(&line.namespace, &line.key);
-            match (old, state.effective(&line.namespace, &line.key)) {
-                (Some(own), _) => existing::fit(&mut line, own, source),
+            let effective = state.effective(&line.namespace, &line.key);
+            if let Some(entry) = effective
+                && self.has_sections()
+                && self.tells_nesting()
+            {
+                existing::fit_section(&mut line, entry, self.options.separator());
+            }
+            match (old, effective) {
+                (Some(own), _) => self.fit(&mut line, own, source),
+                (_, Some(inherited)) if existing::adds_no_member(&line, inherited, source) => {
+                    wanted.notes.unchanged += 1;
+                    continue;
+                }
                 // An override does not take the labels of what it overrides.
-                (_, Some(inherited)) => existing::fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
+                (_, Some(inherited)) => self.fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
                 _ => {}
             }
             let (namespace, key, mut new) = line.into_parts();
@@ -266,15 +343,20 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
             continue;
         }
         let (secrets, plain): (Vec<_>, Vec<_>) = file.unlisted(state).into_iter().partition(|entry| entry.secret);
+        let check = file.check_of_way_back();
+        let first_step = wanted.steps.len();
         file.want_entries(state, &mut wanted);
         // An item with a problem is in the file all the same.
         if !options.prune || wanted.notes.problems.len() > before {
             wanted.notes.unlisted += plain.len();
-            continue;
+        } else {
+            wanted.steps.extend(plain.into_iter().map(|entry| Step::new(&entry.namespace, &entry.key, None)));
+            let kept = |it: &Entry| note(kind::SECRET, &it.namespace, Some(&it.key), "a file does not delete a secret");
+            wanted.notes.skipped.extend(secrets.into_iter().map(kept));
         }
-        wanted.steps.extend(plain.into_iter().map(|entry| Step::new(&entry.namespace, &entry.key, None)));
-        let kept = |it: &Entry| note(kind::SECRET, &it.namespace, Some(&it.key), "a file does not delete a secret");
-        wanted.notes.skipped.extend(secrets.into_iter().map(kept));
+        if let Some(check) = check {
+            check.run(state, &wanted.steps[first_step..], &mut wanted.notes);
+        }
     }
     wanted
 }

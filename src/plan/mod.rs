@@ -14,11 +14,17 @@
 //! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
 //! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
+//! | `check.rs`, `excerpt.rs`, `types.rs` | the warnings and the type of single writes, from few entries |
+//! | `way_back.rs` | what an imported file loses on its way back |
 //! | `route.rs` | the order of writes, and their transactions |
 //! | `limits.rs` | the checks of quotas and schemas that a dry run cannot make |
 
+#[cfg(feature = "node")]
+mod check;
 mod credentials;
 mod effects;
+#[cfg(feature = "node")]
+mod excerpt;
 mod family;
 #[cfg(feature = "node")]
 mod files;
@@ -30,12 +36,19 @@ mod route;
 mod state;
 #[cfg(all(test, feature = "node"))]
 pub(crate) mod tests;
+mod types;
 mod warnings;
+#[cfg(feature = "node")]
+mod way_back;
 mod wishes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+#[cfg(feature = "node")]
+pub use self::check::{Secrets, check, unchecked};
 pub use self::effects::{Effect, Seen};
+#[cfg(feature = "node")]
+pub use self::excerpt::Excerpt;
 use self::family::Family;
 pub use self::family::is_within;
 #[cfg(feature = "node")]
@@ -43,6 +56,8 @@ pub use self::files::{File, FileOptions};
 pub use self::make::{Listed, Source, Unplanned, Wish, make};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
+pub use self::types::Typing;
+pub use self::warnings::overrides_own_secret;
 use crate::wire::{Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// The values of [`PlanNote::kind`].
@@ -65,10 +80,38 @@ pub mod kind {
     pub const OLD_VALUES: &str = "old-values";
     pub const UNKNOWN_PARENT: &str = "unknown-parent";
     pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
+    pub const ROUND_TRIP: &str = "round-trip";
+    pub const LAYOUT: &str = "layout";
+    pub const NEW_NAMESPACE: &str = "new-namespace";
+    pub const ASSIGNMENT: &str = "assignment";
+    pub const SECRET_REFERENCE: &str = "secret-reference";
+    pub const UNCHECKED: &str = "unchecked";
+
+    /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value would be wrong.
+    pub const DENIABLE: &[&str] = &[
+        FILE,
+        TYPE_CHANGE,
+        VARIABLE_CLASH,
+        BROKEN_REFERENCE,
+        EMPTY_SECRET,
+        PLACEHOLDER,
+        SOPS,
+        OVERRIDES_SECRET,
+        CREDENTIAL,
+        ROUND_TRIP,
+    ];
+    /// The warnings that refuse nothing.
+    const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE];
+    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, UNCHECKED];
+
+    /// All kinds of warnings.
+    pub fn warnings() -> Vec<&'static str> {
+        [DENIABLE, ADVISORY, INFORMATIVE].concat()
+    }
 
     /// Whether a warning only informs. No correction of a plan avoids it.
     pub fn only_informs(kind: &str) -> bool {
-        matches!(kind, OLD_VALUES | UNKNOWN_PARENT | UNKNOWN_HEIRS)
+        INFORMATIVE.contains(&kind)
     }
 }
 
@@ -119,6 +162,10 @@ pub struct Notes {
     /// The options that would help with the files.
     #[cfg(feature = "node")]
     pub(crate) remedies: BTreeSet<crate::formats::Remedy>,
+    /// How a program gets the last file back.
+    #[cfg(feature = "node")]
+    #[cfg_attr(not(feature = "program"), allow(dead_code, reason = "only the command line names a command"))]
+    pub(crate) way_back: Option<way_back::WayBack>,
 }
 
 /// What a wish wants, before it is compared with what is.

@@ -49,6 +49,9 @@ pub enum Kind {
 #[derive(Clone, Debug)]
 pub struct Member {
     pub name: String,
+    /// Whether YAML derives the type of the name from its text, because it has neither quotes nor the tag of a string.
+    #[cfg_attr(not(feature = "node"), allow(dead_code, reason = "the client reads no files"))]
+    pub is_plain: bool,
     pub line: usize,
     pub value: Rc<Node>,
 }
@@ -170,7 +173,8 @@ impl Builder {
                 return Err(Error::Invalid(key.line, "a key must be a string".to_owned()));
             };
             let is_merge = key.tag.as_ref().map_or(*is_plain && text == "<<", |tag| tag == "!!merge");
-            let member = Member { name: (self.rules.name)(key, text), line: key.line, value: value.clone() };
+            let is_plain = key.tag.as_deref().map_or(*is_plain, |tag| !matches!(tag, "!" | "!!str"));
+            let member = Member { name: (self.rules.name)(key, text), is_plain, line: key.line, value: value.clone() };
             if is_merge { &mut merges } else { &mut members }.push(member);
         }
         if merges.is_empty() {

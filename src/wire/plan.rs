@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::object::{some, some_object, some_objects};
-use super::{DiffChange, Entry, Labels, NewValue, TxnRequest, ValueType};
+use super::{DiffChange, Entry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+#[cfg(feature = "node")]
+use crate::base::limits::TXN_OPS_MAX;
 
 /// With a pattern of its own, a member does not get the schema that all members of its name share.
 #[cfg(feature = "node")]
@@ -11,13 +13,13 @@ const ANY: &str = "^";
 #[cfg(feature = "node")]
 pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 
-/// What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`.
+/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback` and `check`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PlanRequest {
-    /// The namespace to change. Only an export of Confman, which names its namespaces, needs none.
+    /// The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub namespace: Option<String>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
@@ -32,6 +34,10 @@ pub struct PlanRequest {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub rollback: Option<PlanRollback>,
+    /// The operations of a transaction. The plan then has only warnings, and reads only the entries that those depend on.
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = TXN_OPS_MAX), extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
+    pub check: Option<Vec<TxnOp>>,
 }
 
 /// A file, with the options of `confman import`.
@@ -205,7 +211,9 @@ pub struct PlanValue {
 pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
     /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
-    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
+    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`,
+    /// `secret-reference`, `unchecked`, `round-trip`, `layout`.
+    /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
     pub kind: String,

@@ -13,9 +13,9 @@ use crate::cli::entries::{completed, read_all, references, resolving};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::Client;
-use crate::formats::Line;
 use crate::formats::export::StoreFormat;
 use crate::formats::layout::Layout;
+use crate::formats::{Line, ini_writer};
 use crate::wire::Entry;
 
 #[derive(clap::Args)]
@@ -81,22 +81,22 @@ impl Export {
 }
 
 fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
-    let store =
-        StoreFormat::ALL.into_iter().find(|(name, _)| *name == format && arguments.layout == LayoutOptions::default());
+    let store = StoreFormat::ALL.into_iter().find(|(name, store)| *name == format && arguments.layout.suit(*store));
     let layout = if let Some((_, store)) = store { Err(store) } else { Ok(arguments.layout.of(format)?) };
     let text = arguments.connection.run(async |client| {
         let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
         if arguments.resolve {
             references::note_left(&entries);
         }
+        let separator = arguments.layout.separator.as_deref().unwrap_or(".");
         let text = match &layout {
             Ok(layout) => layout.write_whole(&entries),
+            Err(StoreFormat::Ini) => ini_writer::write(&entries, separator),
             Err(store) => store.write(namespace, &entries),
         };
         let text = text.map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
         losses::note_settings(&client, &[client.namespace(namespace).await?].into_iter().flatten().collect::<Vec<_>>())
             .await;
-        let separator = arguments.layout.separator.as_deref().unwrap_or(".");
         losses::notes((format, separator), namespace, &text, &entries).iter().for_each(|note| output::note(note));
         Ok(text)
     })?;

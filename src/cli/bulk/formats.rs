@@ -6,6 +6,7 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::cli::Failure;
+use crate::formats::export::StoreFormat;
 use crate::formats::layout::Layout;
 use crate::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
 use crate::wire::ValueType;
@@ -49,6 +50,12 @@ pub(in crate::cli) struct LayoutOptions {
 }
 
 impl LayoutOptions {
+    /// Whether they suit the format of a store. Only an INI file has a separator.
+    pub fn suit(&self, store: StoreFormat) -> bool {
+        let suits = |separator: &String| store == StoreFormat::Ini && !separator.is_empty();
+        !self.nested && !self.indexed && self.separator.as_ref().is_none_or(suits)
+    }
+
     pub fn of(&self, format: &str) -> Result<Layout, Failure> {
         Layout::new(format, self.nested, self.indexed, self.separator.as_deref())
             .map_err(|why| Failure::invalid(format!("--{why}")))

@@ -1,5 +1,7 @@
 //! `confman import`: sets entries from a file, in transactions.
 
+mod way_back;
+
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
@@ -12,10 +14,9 @@ use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, input};
 use crate::client::plans::{Event, Review};
-use crate::formats::{Parsed, Source, consul_names, shell_word};
-use crate::model::{Key, Namespace};
+use crate::formats::Source;
 use crate::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
-use crate::wire::{PlanNote, PlanValue, TxnOutcome, Variables};
+use crate::wire::{PlanNote, PlanValue, TxnOutcome};
 
 #[derive(clap::Args)]
 #[command(after_help = IMPORT_EXAMPLES)]
@@ -34,6 +35,12 @@ pub(in crate::cli) struct Import {
     /// The separator between the names of a nested document, as in db.url.
     #[arg(long, value_name = "TEXT", default_value = ".")]
     separator: String,
+    /// Store the file as one entry with its name, byte for byte. `confman render --entry` writes it.
+    #[arg(long, requires = "namespace", conflicts_with_all = ["separator", "skip_invalid", "prune", "allow_empty", "spring_profiles"])]
+    whole: bool,
+    /// With --whole, the key of the entry. Required for standard input [default: the name of the file].
+    #[arg(long, value_name = "KEY")]
+    entry: Option<String>,
     /// Skip invalid entries and import the others.
     #[arg(long)]
     skip_invalid: bool,
@@ -44,7 +51,7 @@ pub(in crate::cli) struct Import {
     /// Let --prune accept a file without entries, which deletes all entries of the namespace.
     #[arg(long, requires = "prune")]
     allow_empty: bool,
-    /// Refuse a file that programs read differently, or that is still encrypted with sops.
+    /// Refuse a file that programs read differently, that would come back changed, or that is still encrypted with sops.
     #[arg(long)]
     strict: bool,
     /// Import the documents of this Spring profile, in addition to the general ones. Can be repeated.
@@ -82,6 +89,7 @@ Examples:
   confman import all.ndjson --dry-run
   confman import all.ndjson --prune
   confman import application.yaml --namespace payments --dry-run
+  confman import --whole nginx.conf --namespace proxy
   consul kv export app/ | confman import
   confman export payments | confman import --address http://staging:7400
 
@@ -99,7 +107,8 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
         checked => checked.err(),
     };
     let imported = connection.run_linearizable(async |client| {
-        let (is_partial, way_back) = (file.parsed.is_partial, way_back(&file.parsed, arguments));
+        let is_partial = file.parsed.is_partial;
+        let way_back = way_back::of_file(&file.parsed, arguments);
         let plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
@@ -120,14 +129,34 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             let print = |event| report.print(&event_lines(format, event));
             let made = write::execute(&writer, &plan, plan.direct(false).writes, Purpose::NewValues, print).await?.done;
             output::note(&summary(made, &plan));
-            way_back.iter().for_each(|note| output::note(note));
+        }
+        if let Some(note) = way_back.or_else(|| way_back::of_plan(&plan, arguments)) {
+            let is_written = plan.is_empty() || (!*dry_run && review.propose.is_none());
+            output::note(&if is_written { note } else { format!("once it is written, {note}") });
         }
         report.finish()
     });
     refusal.map_or(imported, Err)
 }
 
+/// The key of a whole file, without the prefix.
+fn whole_key(arguments: &Import) -> Result<Option<String>, Failure> {
+    let name =
+        arguments.file.as_ref().filter(|file| file.as_os_str() != "-").and_then(|file| file.file_name()?.to_str());
+    match (arguments.whole, &arguments.entry) {
+        (false, None) => Ok(None),
+        (false, Some(_)) => Err(Failure::invalid("--entry requires --whole")),
+        (true, entry) => match entry.as_deref().or(name) {
+            Some(key) => Ok(Some(key.to_owned())),
+            None => {
+                Err(Failure::invalid("--whole needs a name for the entry").advise("Give a file, or add --entry KEY"))
+            }
+        },
+    }
+}
+
 fn read(arguments: &Import) -> Result<File, Failure> {
+    let whole_key = whole_key(arguments)?;
     let (name, bytes) = match arguments.file.as_ref().filter(|file| file.as_os_str() != "-") {
         Some(file) => (file.display().to_string(), std::fs::read(file)),
         None => ("standard input".to_owned(), input::stdin_bytes()),
@@ -142,6 +171,7 @@ fn read(arguments: &Import) -> Result<File, Failure> {
         prune: arguments.prune,
         allow_empty: arguments.allow_empty && arguments.namespace.is_some(),
         secret_keys: if arguments.secret { vec!["*".to_owned()] } else { arguments.secret_keys.clone() },
+        whole_key,
         ..FileOptions::default()
     };
     let bytes = bytes.map_err(|error| Failure::invalid(format!("cannot read {name}: {error}")))?;
@@ -168,6 +198,7 @@ fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Fail
     }
     if arguments.strict {
         refuse(of(&notes.warnings, &[kind::FILE, kind::SOPS]), "Correct the file, or omit --strict")?;
+        refuse(of(&notes.warnings, &[kind::ROUND_TRIP]), "Keep the file as it is with --whole, or omit --strict")?;
     }
     refuse(of(&notes.problems, &[kind::EMPTY]), "To delete all entries, use --allow-empty with --namespace")?;
     notes::refuse_problems(notes.problems.iter().filter(|it| it.kind != kind::FILE), &Files::new())
@@ -184,45 +215,11 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
             false => "no pattern of --secret-keys matches these entries. It must match the whole key, in the same case",
         });
     }
+    let has = |kind| plan.notes.warnings.iter().any(|it| it.kind == kind);
+    if has(kind::ROUND_TRIP) && !has(kind::LAYOUT) {
+        output::note("add --whole to keep the file as it is");
+    }
     told
-}
-
-/// Tells how the program of the file gets its settings from now on.
-fn way_back(
-    parsed: &Parsed,
-    Import { namespace, prefix, separator, secret, secret_keys, .. }: &Import,
-) -> Option<String> {
-    let namespace = namespace.as_ref().filter(|_| parsed.settings.is_none() && !parsed.lines.is_empty())?;
-    let format = match parsed.source? {
-        Source::Consul => {
-            let first = &parsed.lines[0];
-            let name = consul_names::name_of(&Namespace::parse(namespace).ok()?, &Key::parse(&first.key).ok()?);
-            return Some(format!(
-                "for clients of Consul, {} is now {name}. Without --namespace, all names stay",
-                first.key
-            ));
-        }
-        _ if !prefix.is_empty() || (separator.is_empty() && parsed.is_nested) => return None,
-        // A file of variables has them in upper case.
-        Source::Env if parsed.lines.iter().any(|line| Variables::name(&line.key).ok().as_ref() != Some(&line.key)) => {
-            return Some(format!(
-                "to give a program these variables: confman run --namespace {namespace} --names keep -- PROGRAM"
-            ));
-        }
-        Source::Env => "dotenv",
-        Source::Json if parsed.is_nested => "json --nested",
-        Source::Yaml if parsed.is_nested => "yaml --nested",
-        source @ (Source::Json | Source::Yaml | Source::Toml | Source::Properties) => source.name(),
-        _ => return None,
-    };
-    let mut line = format!("confman export {namespace} --format {format}");
-    if parsed.tells_nesting() && separator != "." {
-        line += &format!(" --separator={}", shell_word(separator));
-    }
-    if *secret || !secret_keys.is_empty() {
-        line += " --reveal";
-    }
-    Some(format!("to get the file back: {line}"))
 }
 
 fn summary(changes: usize, plan: &Plan) -> String {

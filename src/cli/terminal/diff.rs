@@ -38,6 +38,17 @@ pub(in crate::cli) fn of_long<'a>(old: &'a str, new: &'a str) -> Option<Vec<Line
     (old.len().max(new.len()) > SHORT_LINES).then(|| lines(&old, &new))
 }
 
+/// The difference of two values under a heading, if one has several lines. A cell of a table cannot show that.
+pub(in crate::cli) fn section(heading: &str, old: &str, new: &str) -> String {
+    if old == new || ![old, new].iter().any(|value| value.trim_end().contains('\n')) {
+        return String::new();
+    }
+    let [old, new] = [old, new].map(|value| if value.is_empty() { Vec::new() } else { pieces(value) });
+    let mut text = format!("\n{heading}\n");
+    text.extend(lines(&old, &new).iter().map(|(sign, line)| format!("{sign} {line}\n")));
+    text
+}
+
 /// The first line, the lines that differ, and a few equal ones around those.
 pub(in crate::cli) fn lines<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<Line<'a>> {
     let ops = similar::capture_diff_slices_deadline(Algorithm::Myers, old, new, Some(Instant::now() + SEARCH_TIME));

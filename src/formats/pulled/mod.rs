@@ -187,7 +187,7 @@ impl Reader<'_> {
 
     fn types<'n>(&mut self, node: &'n Node) -> Declared<'n, ValueType> {
         let members = self.members(node);
-        let declared = |Member { name, line, value }: &'n Member| {
+        let declared = |Member { name, line, value, .. }: &'n Member| {
             let given = self.text(value);
             let invalid = || format!("invalid type {given:?}: expected string, number, boolean, json or yaml");
             (name.as_str(), (*line, ValueType::ALL.into_iter().find(|it| it.as_str() == given).ok_or_else(invalid)))
@@ -197,7 +197,7 @@ impl Reader<'_> {
 
     fn labels<'n>(&mut self, node: &'n Node) -> Declared<'n, Labels> {
         let members = self.members(node);
-        let declared = |Member { name, line, value }: &'n Member| {
+        let declared = |Member { name, line, value, .. }: &'n Member| {
             let labels =
                 Labels::from_iter(self.members(value).iter().map(|it| (it.name.clone(), self.text(&it.value))));
             let checked = model::Labels::try_from(labels.clone()).map_err(|error| error.to_string());

@@ -150,16 +150,17 @@ pub(crate) async fn whole(
         first: None,
         has_secrets: false,
         may_replace_list: false,
+        has_linked_lines: false,
     };
     let (checking, sending) = (disclosure.clone(), disclosure.clone());
     let answer = reader.fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
     let (changed, file) = answer.value;
-    let needs_merge = match &file {
-        Ok(file) => file.may_replace_list,
-        // The entry at fault may be an item of a replaced list.
-        Err(refusal) => of.is_effective && refusal.slug == Slug::InvalidValue,
+    let needs_all_entries = match &file {
+        Ok(file) => file.may_replace_list || file.has_linked_lines,
+        // The entry at fault may be an item of a replaced list, or refer to another variable.
+        Err(refusal) => (of.is_effective || format == FileFormat::DotEnv) && refusal.slug == Slug::InvalidValue,
     };
-    if needs_merge && Layout::Flat(format).target().is_some() {
+    if needs_all_entries && Layout::Flat(format).target().is_some() {
         drop(place);
         let merged = in_memory(state, headers, (of, at), (Layout::Flat(format), false), (reader, sending));
         return Box::pin(merged).await;
@@ -187,6 +188,8 @@ struct CheckedFile {
     has_secrets: bool,
     /// Whether it has several layers, and a list that is stored as `hosts[0]`.
     may_replace_list: bool,
+    /// Whether it is a `.env` file in which one value can change other lines.
+    has_linked_lines: bool,
 }
 
 impl CheckedFile {
@@ -194,6 +197,14 @@ impl CheckedFile {
         self.has_secrets |= answer.has_secrets();
         if !answer.ancestors.is_empty() {
             self.may_replace_list |= answer.entries.iter().any(|entry| entry.key.as_str().contains("[0]"));
+        }
+        if self.format == FileFormat::DotEnv {
+            for entry in &answer.entries {
+                // An unreadable secret is reported in its turn.
+                let plain = disclosure.plain(entry).unwrap_or_default();
+                self.has_linked_lines |=
+                    FileWriter::affects_other_lines(plain.as_ref().unwrap_or(&entry.content.value));
+            }
         }
         answer.entries.iter().try_for_each(|entry| add(&mut self.writer, entry, self.format, disclosure))?;
         if self.writer.bytes() >= RESPONSE_PART_BYTES.get() && answer.unread.is_some() {

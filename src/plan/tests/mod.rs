@@ -2,6 +2,7 @@
 
 mod cases;
 mod properties;
+mod way_back;
 
 use std::collections::BTreeMap;
 

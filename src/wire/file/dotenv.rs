@@ -2,22 +2,39 @@
 //!
 //! Neither has escapes that the other knows. Without quotes both take a value to the end of its line or to a comment,
 //! with quotes to the next one, over line breaks. python-dotenv also puts variables in the place of `${X}`, in quotes
-//! too.
+//! too. Other readers need quotes around a space, and single quotes around a `$`.
+
+/// What ends a word of a shell, or quotes a part of it.
+pub(super) const SHELL_SYNTAX: [char; 13] = [' ', '\t', '&', ';', '|', '<', '>', '(', ')', '\'', '"', '`', '\\'];
+
+/// What the rest of a file means for the quotes of a value.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Quoting {
+    /// Whether readers are meant to replace the variables in it.
+    pub expands: bool,
+    /// Whether [`SHELL_SYNTAX`] gets quotes.
+    pub protects_from_shell: bool,
+}
 
 /// Appends a line, or says what it is that they read differently.
-pub(super) fn write(text: &mut String, name: &str, value: &str) -> Result<(), &'static str> {
-    if value.find("${").is_some_and(|at| value[at..].contains('}')) {
+pub(super) fn write(text: &mut String, name: &str, value: &str, quoting: Quoting) -> Result<(), &'static str> {
+    if !quoting.expands && value.find("${").is_some_and(|at| value[at..].contains('}')) {
         return Err("has a ${...}, which python-dotenv replaces");
     }
     if value.contains('\r') {
         return Err("has a carriage return, which Node leaves out");
     }
-    let quote = if is_plain(value) {
+    let wants_quotes = value.contains([' ', '\t'])
+        || (value.contains('$') && !quoting.expands)
+        || (value.contains(SHELL_SYNTAX) && quoting.protects_from_shell);
+    let quote = if is_plain(value) && !wants_quotes {
         ""
-    } else if !value.contains('\'') && !value.contains(r"\\") && !value.ends_with('\\') {
+    } else if !quoting.expands && !value.contains('\'') && !value.contains(r"\\") && !value.ends_with('\\') {
         "'"
     } else if !value.contains(['"', '\\']) {
         "\""
+    } else if is_plain(value) {
+        ""
     } else {
         return Err(
             "has quotes or backslashes that Node and python-dotenv do not read alike beside its # or line breaks",
@@ -59,7 +76,7 @@ mod tests {
         expect![[r##"
             DB_URL=postgres://db-1:5432/pay?ssl=on&x=1
             EMPTY=
-            GREETING=it's $5
+            GREETING="it's $5"
             ISSUE="it's #5"
             THEME='dark#fff'
             UID=1000

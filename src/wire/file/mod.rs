@@ -5,6 +5,8 @@
 //! none, JSON's `null` is empty. What a format cannot say is an error that names the key.
 
 mod dotenv;
+#[cfg(feature = "node")]
+mod dotenv_references;
 mod env;
 mod json;
 mod properties;
@@ -102,7 +104,7 @@ impl FileWriter {
             }
             FileFormat::DotEnv => {
                 let name = self.variables.add(key, value)?;
-                dotenv::write(&mut self.text, &name, value)
+                dotenv::write(&mut self.text, &name, value, dotenv::Quoting::default())
                     .map_err(|why| unsayable(format!("the value of the key {key:?} {why}")))
             }
             FileFormat::Properties => {

@@ -51,6 +51,26 @@ fn the_command_that_an_import_names_gives_the_file_back() {
 }
 
 #[test]
+fn variables_sections_and_whole_files_come_back() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let variables = "HOST=db\nADDRESS=$HOST:80\nPHRASE='pa$word'\n";
+    for (options, file) in [
+        ("-n env --format env --secret", variables),
+        ("-n ini --format ini --separator /", "[a/b]\nc = 1\n"),
+        ("-n one --whole --entry a.yml --prefix etc/", "\u{feff}b: 1\r\n404: ${b}"),
+        ("-n two --whole --entry etc/a.yml", "\u{feff}b: 1\r\n404: 2"),
+    ] {
+        let told = admin.run(&format!("import --strict {options}"), file).1;
+        let way_back = told.split_once("to get the file back: confman ").expect(&told).1.trim();
+        assert_eq!(printed(&admin, way_back), file);
+    }
+    assert_eq!(admin.ask("GET config/env?format=dotenv").body, variables);
+    let lines = admin.run("diff one two", "").1;
+    assert!(lines.contains("\n- 404: ${b}\n+ 404: 2\n"), "{lines}");
+}
+
+#[test]
 fn any_printable_key_passes_through_routes_and_formats() {
     let (cluster, folder) = (with_keys(1), tempfile::tempdir().unwrap());
     let admin = User::admin(&cluster);

@@ -66,7 +66,7 @@ pub(super) fn notes((format, separator): (&str, &str), namespace: &str, text: &s
         retyped.extend((is_split || line.value_type != entry.value_type).then_some(key));
         let has_labels = entry.labels.as_ref().is_some_and(|labels| !labels.is_empty());
         unlabelled.extend((has_labels && line.labels != entry.labels).then_some(key));
-        line.labels.take_if(|_| splits_objects);
+        line.labels.take_if(|_| splits_objects || source == Source::Ini);
         existing::fit(&mut line, entry, source);
         changed.extend((!is_unchanged(entry, &line.into_parts().2)).then_some(key));
     }

@@ -1,0 +1,58 @@
+//! YAML for Ruby, which reads `:name` as a symbol, and `":name"` as text. Other programs read text from both.
+
+use super::keys::Value;
+use super::nested::Style;
+use crate::syntax::write;
+use crate::wire::ValueType;
+
+/// The pseudo-headers of HTTP/2, which proxies have as names.
+const HEADERS: [&str; 6] = [":authority", ":method", ":path", ":protocol", ":scheme", ":status"];
+
+/// A deeper list stays on one line, because indentation would multiply its size.
+const BLOCK_LEVELS_MAX: usize = 8;
+
+/// Like [`Style::QUOTED`], but symbols have no quotes.
+pub(super) const STYLE: Style = Style { name, value };
+
+/// An address like `:8080` is not a symbol.
+pub(super) fn is_symbol(text: &str) -> bool {
+    let Some(name) = text.strip_prefix(':') else { return false };
+    name.starts_with(|c: char| c.is_alphabetic() || c == '_')
+        && name.chars().all(|c| c.is_alphanumeric() || "_-./?!".contains(c))
+}
+
+/// Whether a document that has this name is one for Ruby.
+pub(super) fn is_evidence(name: &str) -> bool {
+    is_symbol(name) && !HEADERS.contains(&name)
+}
+
+fn name(text: &mut String, name: &str) {
+    if is_symbol(name) { text.push_str(name) } else { write::name(text, name) }
+}
+
+fn value(text: &mut String, (value_type, value): Value<'_>, level: usize) -> Result<(), &'static str> {
+    if value_type == ValueType::String {
+        return string(text, value);
+    }
+    let may_be_block = value_type == ValueType::Json && level < BLOCK_LEVELS_MAX;
+    let items: Vec<String> = if may_be_block { serde_json::from_str(value).unwrap_or_default() } else { Vec::new() };
+    if !items.iter().any(|item| is_symbol(item)) {
+        return write::value(text, value, value_type.is_json());
+    }
+    // Some parsers refuse a symbol in brackets.
+    text.truncate(text.trim_end().len());
+    let start = format!("\n{}- ", "  ".repeat(level + 1));
+    for item in items {
+        text.push_str(&start);
+        string(text, &item)?;
+    }
+    Ok(())
+}
+
+fn string(text: &mut String, value: &str) -> Result<(), &'static str> {
+    if !is_symbol(value) {
+        return write::value(text, value, false);
+    }
+    text.push_str(value);
+    Ok(())
+}
