@@ -58,6 +58,7 @@ pub(crate) use service::warnings::{Written, plain_over_secret};
 
 pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Match, Scope, Selection, TREE_BYTES_MAX};
+pub(crate) use crate::keys::{Excerpt, ExcerptKeys};
 pub use crate::peer::PeerError;
 pub use crate::raft::{
     Age, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError, Staleness, Standing,

@@ -102,6 +102,7 @@ struct Inner {
     secrets: Mutex<Rng>,
     new_key_waits: Semaphore,
     plans: Semaphore,
+    checks: Arc<Semaphore>,
 }
 
 impl HttpState {
@@ -135,6 +136,7 @@ impl HttpState {
                 request_ids,
                 secrets,
                 plans: Semaphore::new(rest::plans::PLANS_MAX.get()),
+                checks: Arc::new(Semaphore::new(rest::checks::CHECKS_MAX.get())),
                 new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX.get()),
             }),
             None,
@@ -229,6 +231,10 @@ impl HttpState {
 
     fn plans(&self) -> &Semaphore {
         &self.0.plans
+    }
+
+    fn checks(&self) -> &Arc<Semaphore> {
+        &self.0.checks
     }
 
     fn rates(&self) -> &Rates {

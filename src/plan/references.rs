@@ -1,7 +1,6 @@
 //! Warns of references that resolve before a plan, and not after it. A plan does not know those within secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 
 use super::{Plan, Seen, kind, note};
 use crate::model::references::{Referent, Resolver, Unresolved, has_references};
@@ -15,7 +14,7 @@ impl Plan {
             for source in self.family.lineage(namespace) {
                 keys.extend(referring.entry(source).or_insert_with(|| self.referring_keys(source)).iter().copied());
             }
-            let (mut before, mut after) = (BTreeMap::new(), resolver(|key| self.after(namespace, key)));
+            let (mut before, mut after) = (BTreeMap::new(), self.resolver(|key| self.after(namespace, key)));
             for key in keys {
                 let Some(new) = self.after(namespace, key) else { continue };
                 let Err(Unresolved::Broken(why)) = after.resolve(key, referent(new)) else { continue };
@@ -23,23 +22,39 @@ impl Plan {
                 let step = self.step(new.source, key);
                 let origin = step.and_then(|step| Some(step.origin.as_ref()?.namespace.as_str()));
                 let has_resolved = [*namespace].into_iter().chain(origin).any(|place| {
-                    let resolver = before.entry(place).or_insert_with(|| resolver(move |key| self.before(place, key)));
+                    let resolver =
+                        before.entry(place).or_insert_with(|| self.resolver(move |key| self.before(place, key)));
                     let old =
                         self.before(place, key).map(referent).filter(|old| old.is_string && has_references(&old.text));
                     old.is_some_and(|old| resolver.resolve(key, old).is_ok())
                 });
                 if has_resolved {
-                    let warning = note(
-                        kind::BROKEN_REFERENCE,
-                        namespace,
-                        Some(key),
-                        format!("its references would not resolve: {why}"),
-                    );
-                    found.entry((new.source, key)).or_insert(warning);
+                    found.entry((new.source, key)).or_insert(warning(namespace, key, &why));
                 }
             }
         }
         found.into_values().collect()
+    }
+
+    /// The values that steps set or uncover, if their references do not resolve. What was there before does not matter.
+    #[cfg(feature = "node")]
+    pub(super) fn unresolved_values(&self) -> Vec<PlanNote> {
+        let mut found = Vec::new();
+        for namespace in self.namespaces() {
+            let mut resolver = self.resolver(|key| self.after(namespace, key));
+            for step in self.steps_of(namespace) {
+                if let Some(new) = self.after(namespace, &step.key)
+                    && let Err(Unresolved::Broken(why)) = resolver.resolve(&step.key, referent(new))
+                {
+                    found.push(warning(namespace, &step.key, &why));
+                }
+            }
+        }
+        found
+    }
+
+    fn resolver<'a>(&'a self, find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolver<impl FnMut(&str) -> Found, Unread> {
+        Resolver::new(move |key: &str| if self.state.knows(key) { Ok(find(key).map(referent)) } else { Err(Unread) })
     }
 
     /// Those of a namespace, before or after the plan.
@@ -50,10 +65,14 @@ impl Plan {
     }
 }
 
-type Found = Result<Option<Referent>, Infallible>;
+/// The plan has not read a key, so it cannot tell whether a reference to it resolves.
+#[derive(Clone)]
+struct Unread;
 
-fn resolver<'a>(find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolver<impl FnMut(&str) -> Found, Infallible> {
-    Resolver::new(move |key: &str| Ok(find(key).map(referent)))
+type Found = Result<Option<Referent>, Unread>;
+
+fn warning(namespace: &str, key: &str, why: &str) -> PlanNote {
+    note(kind::BROKEN_REFERENCE, namespace, Some(key), format!("its references would not resolve: {why}"))
 }
 
 fn referent(seen: Seen<'_>) -> Referent {

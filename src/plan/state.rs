@@ -1,6 +1,6 @@
 //! What a cluster has, as far as a plan has read it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::family::Family;
 use super::make::Listed;
@@ -14,6 +14,8 @@ pub(super) struct State {
     pub is_listed: bool,
     pub family: Family,
     pub stored: BTreeMap<String, Stored>,
+    /// The keys that were read, if others may be missing from `stored`.
+    pub limited_to: Option<BTreeSet<String>>,
 }
 
 /// The entries of one namespace. Secrets are masked, except those that were compared or copied.
@@ -36,6 +38,11 @@ impl State {
     pub fn add_namespace(&mut self, namespace: Namespace) {
         self.family.set(&namespace.path, namespace.parents.clone());
         self.namespaces.insert(namespace.path.clone(), namespace);
+    }
+
+    /// Whether a key that `stored` lacks does not exist.
+    pub fn knows(&self, key: &str) -> bool {
+        self.limited_to.as_ref().is_none_or(|keys| keys.contains(key))
     }
 
     /// The parents that the caller may not read.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Effect, Plan, Step, credentials, kind, note};
+use super::{Effect, Plan, Step, credentials, kind, note, types};
 use crate::wire::{PlanNote, Variables};
 
 impl Plan {
@@ -108,8 +108,7 @@ impl Plan {
                     let step = self.step(new.source, key);
                     let is_uncovered = step.is_none() && self.step(old.source, key).is_some();
                     if old.is_secret() && old.source != *namespace && !new.is_secret() && !is_uncovered {
-                        let why =
-                            format!("a plain value overrides the secret that {namespace} inherits from {}", old.source);
+                        let why = overriding(namespace) + old.source;
                         let warning = note(kind::OVERRIDES_SECRET, new.source, Some(key), why);
                         found
                             .entry((new.source, *key))
@@ -165,9 +164,20 @@ impl Plan {
     }
 }
 
+/// The message of [`kind::OVERRIDES_SECRET`], up to the namespace of the secret.
+fn overriding(heir: &str) -> String {
+    format!("a plain value overrides the secret that {heir} inherits from ")
+}
+
+/// Whether it warns of a secret that the written namespace inherits, and not only one of its descendants.
+pub fn overrides_own_secret(warning: &PlanNote) -> bool {
+    warning.namespace.as_ref().is_some_and(|written| warning.message.starts_with(&overriding(written)))
+}
+
 fn type_change(effect: &Effect<'_>) -> Option<PlanNote> {
     let (old, new) = (effect.before?.value_type, effect.after?.value_type);
-    (old != new).then(|| {
+    let was_null = effect.before?.value.is_some_and(|value| types::is_null(old, value));
+    (old != new && !was_null).then(|| {
         let why = format!("the type changes from {} to {}", old.as_str(), new.as_str());
         let line = effect.step.and_then(|step| step.line);
         PlanNote { line, ..note(kind::TYPE_CHANGE, effect.namespace, Some(effect.key), why) }

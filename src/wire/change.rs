@@ -2,7 +2,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::latest::Entry;
 use super::object::{object_or_null, objects};
-use super::{Compare, Edited, Labels, Rollout, RolloutProgress, TxnOp, ValueType};
+use super::{Compare, Edited, Labels, PlanNote, Rollout, RolloutProgress, TxnOp, ValueType};
 #[cfg(feature = "node")]
 use crate::base::limits::TXN_OPS_MAX;
 
@@ -245,6 +245,10 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<Edited>>", extend("examples" = [])))]
     pub edited: Option<Edited>,
+    /// What is probably a mistake, as far as the key may read. Only in the response to the read of one draft.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub warnings: Vec<PlanNote>,
 }
 
 /// The members are sorted by name if the diff has an inherited or erased value, as in all releases.

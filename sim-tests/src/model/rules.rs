@@ -199,7 +199,7 @@ impl Op {
             && match self {
                 _ if let Some((compare, ops)) = self.txn() => !ops.is_empty() && is_set(ops) && is_set(compare),
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
-                Op::Read(Read::Plan(wish)) => wish.origin() != Some(&wish.namespace),
+                Op::Read(Read::Plan(wish)) => wish.is_valid(),
                 Op::Write(Write::Folder { has_value }) => !has_value,
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),

@@ -22,6 +22,9 @@ pub const PLAN_KINDS: &[Kind] = &[
             let file = d.imported_file();
             return Plain::post("/api/v1/plans", Some(json!({ "namespace": d.name.0, "file": file })));
         }
+        if d.one_in(3) {
+            return Plain::post("/api/v1/plans", Some(d.wish_of_warnings()));
+        }
         let mut wish = if d.one_in(4) { d.wish_of_file() } else { d.wish() };
         let keys = d.one_in(4).then(|| d.some_keys());
         if wish["rollback"].is_object() {
@@ -60,6 +63,18 @@ impl Draw<'_> {
         };
         wish["namespace"] = json!(self.name.0);
         wish
+    }
+
+    /// Operations to check, as `confman set` and `confman txn` send them.
+    fn wish_of_warnings(&mut self) -> Value {
+        let mut ops = Vec::new();
+        for key in self.some_keys() {
+            let (verb, mut op) = if self.one_in(3) { ("delete", json!({})) } else { ("set", json!(self.content())) };
+            op["namespace"] = json!(self.name.0);
+            op["key"] = json!(key);
+            ops.push(json!({ verb: op }));
+        }
+        json!({ "check": ops })
     }
 
     /// A file of properties. Entries often have its values already.

@@ -23,6 +23,7 @@ pub(super) mod codec;
 pub(super) mod contacts;
 pub(super) mod disclosure;
 pub(super) mod erasure;
+pub(super) mod excerpts;
 pub(super) mod gateway;
 pub(super) mod inherited;
 pub(super) mod lists;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
+use super::excerpts::ExcerptQuery;
 use super::gateway::Gateway;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
@@ -12,7 +13,8 @@ use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::read::effective;
 use crate::api::{Moment, ReadAnswer, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
-use crate::base::{GroupId, LogId, Monotonic};
+use crate::base::{GroupId, Level, LogId, Monotonic};
+use crate::keys::Excerpt;
 use crate::model::latest::Entry;
 use crate::model::{ContentFilter, Key, Namespace};
 
@@ -90,6 +92,25 @@ impl EntryReads {
                     &any,
                     LineageQuery { namespace: namespace.clone(), at },
                 )
+            })
+            .await
+    }
+
+    /// The entries that decide the warnings of a write.
+    pub(in crate::api) async fn excerpt(&self, query: &ExcerptQuery, wanted: &Wanted) -> Result<Excerpt, ReadError> {
+        let Some(first) = query.written.first() else { return Ok(Excerpt::default()) };
+        self.groups.learn(&wanted.versions, wanted.timeout).await?;
+        self.groups
+            .between_splits(|| async {
+                let group = self.groups.group_of(first);
+                if group != GroupId::MAIN {
+                    self.groups.main().fresh(&wanted.of_main(group, false)).await?;
+                }
+                // An older node does not know the request.
+                if self.groups.local(group).is_none() && !self.groups.main().has_level(Level::EVIDENCE).await? {
+                    return Ok(Excerpt::default());
+                }
+                self.gateway.ask(group, wanted, query.clone()).await
             })
             .await
     }

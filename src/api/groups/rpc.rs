@@ -64,8 +64,9 @@ pub(in crate::api) enum RpcKind {
     Offer,
     Rollout,
     Affected,
-    /// This request needs format level 5.
+    /// This request and the next one need format level 5.
     RecordedRollout,
+    Excerpt,
 }
 
 /// The place where an [`Rpc`] is executed.

@@ -30,6 +30,7 @@ use crate::base::limits::limits;
 use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
 use crate::config::{RequestConfig, Unencrypted};
 use crate::host::{BoxFuture, Host, Traces};
+use crate::keys::ReferrerIndex;
 use crate::metrics::{Durations, WeakChecks};
 use crate::model::latest::{Applied, Write};
 use crate::raft::{ChangeRequest, Changed, Steps};
@@ -86,6 +87,8 @@ pub(in crate::api) struct Shared {
     pub quota_used: AtomicU64,
     /// The schemas of descendants that only warn.
     pub advice: Arc<SchemaChecks>,
+    /// The entries that refer to others, for the warnings of a write.
+    pub referrers: Arc<tokio::sync::Mutex<ReferrerIndex>>,
     /// See [`ApiHandle::publish_timers`].
     pub timers: Mutex<TimerTrouble>,
     /// The checks of the node. Used only in group 0.
@@ -160,6 +163,7 @@ impl ApiHandle {
             open_backup_at: OnceLock::new(),
             quota_used: AtomicU64::new(0),
             advice: Arc::default(),
+            referrers: Arc::default(),
             timers: Mutex::default(),
             checks: OnceLock::new(),
             log_time_ahead: Mutex::default(),

@@ -13,6 +13,7 @@ use super::services::Services;
 use crate::api::groups::audit::{AuditQuery, AuditValues, VerifyChain};
 use crate::api::groups::backup::{Section, SectionAt};
 use crate::api::groups::changes::{AwaitIndex, ChangesAfter};
+use crate::api::groups::excerpts::ExcerptQuery;
 use crate::api::groups::gateway::{Head, LastChange, RemoteWrite};
 use crate::api::groups::inherited::{AncestorsEver, InheritedBy};
 use crate::api::groups::lists::{NamespaceQuery, QuotaQuery};
@@ -104,6 +105,7 @@ requests! {
         Rollout(GetRollout),
         Affected(FindAffected),
         RecordedRollout(GetRecordedRollout),
+        Excerpt(ExcerptQuery),
     }
 }
 
@@ -141,6 +143,7 @@ impl Question {
             Question::Offer(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Excerpt(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -258,6 +261,7 @@ mod pinned {
             pins.check::<<GetRollout as Rpc>::Response>("Response.Rollout");
             pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
             pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
+            pins.check::<<ExcerptQuery as Rpc>::Response>("Response.Excerpt");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

@@ -75,7 +75,7 @@ pub(in crate::cli) struct Rollback {
     /// The namespace.
     namespace: String,
     /// The key.
-    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run", "deny_warnings"])]
+    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run", "deny_warnings", "allow_warning"])]
     key: Option<String>,
     /// A revision of the entry, like 5:42.
     revision: Option<String>,

@@ -1,9 +1,12 @@
 //! `confman txn`.
 
+use super::warnings::Warnings;
 use crate::cli::connection::{Format, WriteOptions};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::{Failure, input, output};
+use crate::client::Client;
+use crate::plan::kind;
 use crate::wire::{self, TxnOutcome, TxnRequest};
 
 #[derive(clap::Args)]
@@ -41,20 +44,29 @@ pub(in crate::cli) fn read(file: &str) -> Result<TxnRequest, Failure> {
     })
 }
 
+async fn check(client: &Client, txn: &TxnRequest) -> Warnings {
+    super::warn_of_new_secrets(client, txn).await;
+    Warnings::of(client, &txn.ops).await.without(kind::OLD_VALUES)
+}
+
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { file, review, options } = arguments;
     let format = options.format()?;
     let txn = read(file)?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async move |client| {
-            super::warn_of_new_secrets(&client, &txn).await;
-            change::propose(&client, review, reason, txn).await
+            let warnings = check(&client, &txn).await;
+            let draft = change::propose(&client, review, reason, txn).await?;
+            warnings.print();
+            Ok(draft)
         })?;
         return change::print_created(format, &draft);
     }
     let response = options.run(async |client| {
-        super::warn_of_new_secrets(&client, &txn).await;
-        Ok(staged::unless_required(review.writer(client).txn(&txn).await)?)
+        let warnings = check(&client, &txn).await;
+        let response = staged::unless_required(review.writer(client).txn(&txn).await)?;
+        warnings.print();
+        Ok(response)
     })?;
     let response = match response {
         Some(response) => response,

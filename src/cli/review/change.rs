@@ -16,8 +16,10 @@ use super::staged;
 use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::cli::Failure;
+use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
+use crate::cli::entries::warnings::Warnings;
 use crate::cli::output::{self, Listing, plain};
 use crate::client::{ChangeAction, Client};
 use crate::wire::latest::{ChangeRequest, DraftRequest};
@@ -227,6 +229,11 @@ pub(in crate::cli) struct ReviewOptions {
 }
 
 impl ReviewOptions {
+    /// The request for a draft of a transaction, with the given stages.
+    pub fn draft(&self, reason: &str, txn: TxnRequest) -> Result<DraftRequest, Failure> {
+        self.stages.add_to(draft(reason, txn), None)
+    }
+
     /// The client for a direct write.
     pub fn writer(&self, client: Client) -> Client {
         match &self.override_reason {
@@ -268,10 +275,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             })?;
             output::print_result(format, &change, &text::describe(&change, &canaries))
         }
-        Command::Approve(decision @ Decision { id, options, .. }) => {
-            let digest = decision.digest("Approve", || options.run(async |client| fetch(&client, id).await), &[])?;
-            step(options, id, ChangeAction::Approve { digest })
-        }
+        Command::Approve(decision) => approve(decision),
         Command::Publish(arguments) => rollout::publish(arguments),
         Command::Follow { id, connection } => rollout::follow(connection, id),
         Command::Advance { stage, override_reason, step: Step { id, options } } => {
@@ -288,6 +292,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         ),
         Command::Comment { id, text, options } => step(options, id, ChangeAction::Comment { text: text.clone() }),
     }
+}
+
+fn approve(decision: &Decision) -> Result<(), Failure> {
+    let Decision { id, options, .. } = decision;
+    let change = options.run(async |client| fetch(&client, id).await);
+    let digest = decision.digest("Approve", change, &[])?;
+    step(options, id, ChangeAction::Approve { digest })
 }
 
 fn row(change: ChangeRequest) -> Vec<output::Cell> {
@@ -316,7 +327,7 @@ pub(in crate::cli) async fn propose(
     txn: TxnRequest,
 ) -> Result<ChangeRequest, Failure> {
     check_size(&txn)?;
-    Ok(client.create_change(review.stages.add_to(draft(reason, txn), None)?).await.map(summary)?)
+    Ok(client.create_change(review.draft(reason, txn)?).await.map(summary)?)
 }
 
 /// Creates a draft of one operation.
@@ -410,7 +421,12 @@ fn new(arguments: &New) -> Result<(), Failure> {
     };
     let submit = |Edited { txn, .. }| {
         let draft = content.draft(reason, txn, None)?;
-        options.run(async |client| Ok(client.create_change(draft).await.map(summary)?))
+        options.run(async |client| {
+            let warnings = Warnings::of(&client, &draft.ops).await;
+            let created = client.create_change(draft).await?;
+            warnings.print();
+            Ok(summary(created))
+        })
     };
     print_created(format, &compose(content, read, submit)?)
 }
@@ -445,7 +461,14 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
         let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
         let edit = EditRequest { keep, ..draft.into() };
-        options.run(async |client| client.update_change(id, edit, revision).await.map_err(Failure::of_resource))
+        options.run(async |client| {
+            let edited = client.update_change(id, edit, revision).await.map_err(Failure::of_resource)?;
+            // Only the node has the operations that were kept.
+            if let Ok(draft) = fetch(&client, id).await {
+                Warnings::from(draft.warnings).print();
+            }
+            Ok(edited)
+        })
     };
     let change = match keep {
         true => read().and_then(|sheet| sheet.edited(sheet.text()).map_err(Failure::invalid)).and_then(submit)?,
@@ -455,21 +478,24 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
 }
 
 impl Decision {
-    /// The given digest, or else that of the change that `read` returns. `forecast` says what the step will do.
+    /// The given digest, or else that of the change. Prints its warnings first. `forecast` says what the step will do.
     fn digest(
         &self,
         verb: &str,
-        read: impl FnOnce() -> Result<ChangeRequest, Failure>,
+        change: Result<ChangeRequest, Failure>,
         forecast: &[String],
     ) -> Result<String, Failure> {
         let tell = || forecast.iter().for_each(|text| output::note(text));
         if let Some(digest) = &self.digest {
+            notes::warn(change.iter().flat_map(|change| &change.warnings), &Files::new());
             tell();
             return Ok(digest.clone());
         }
-        let change = read()?;
+        let change = change?;
         if io::stdin().is_terminal() && io::stderr().is_terminal() {
             output::remark(&text::describe(&change, &[]));
+        } else {
+            notes::warn(&change.warnings, &Files::new());
         }
         tell();
         output::confirm(&format!("{verb} this change?"))?;

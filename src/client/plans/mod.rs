@@ -3,9 +3,12 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client as the source of a plan, and the requests of its writes |
+//! | `check.rs` | the warnings of a single write |
 //! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
 
+#[cfg(feature = "program")]
+mod check;
 mod execution;
 mod rehearsal;
 

@@ -92,6 +92,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
         progress,
         last_progress,
         edited: change.last_edits.map(edited),
+        warnings: Vec::new(),
     }
 }
 

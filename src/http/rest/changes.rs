@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::change_details::details;
 use super::resources::{self, Served};
-use super::{rollouts, txn};
+use super::{checks, rollouts, txn};
 use crate::api::latest::Found;
 use crate::api::{Keys, ResourceFilter, plain_over_secret};
 use crate::base::{Level, WallTime};
@@ -93,12 +93,12 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getChange",
         summary: "Get a change",
-        description: "A stale change also shows the current entries.",
+        description: "A draft has its warnings. A stale change also shows the current entries.",
         parameters: &[ID],
         answers: &[answer(200, "The change.", &[json::<wire::latest::ChangeRequest>()]).with(&[shape::ETAG])],
         problems: &[Slug::NotFound],
         spans_groups: true,
-        ..reads(CHANGE, Access::Somewhere(Role::Reader), |s, c| Box::pin(resources::get::<ChangeRequest>(s, c)))
+        ..reads(CHANGE, Access::Somewhere(Role::Reader), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
         method: "PUT",
@@ -172,6 +172,20 @@ impl Served for ChangeRequest {
     fn show(_: &HttpState, _: &Keys, grants: &Grants, found: Found) -> Option<wire::latest::ChangeRequest> {
         if let Found::Change(_, change) = found { Some(details(*change, grants)) } else { None }
     }
+}
+
+async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let (version, found) = resources::find::<ChangeRequest>(&state, &mut call).await?;
+    let Found::Change(_, change) = found else { return Err(resources::absent::<ChangeRequest>(version)) };
+    let revision = change.revision;
+    let mut shown = details(*change, &call.caller().grants);
+    // Clients poll a change in its other states, and nobody reviews it then.
+    if shown.state == wire::ChangeState::Draft {
+        let reader = call.reader(&state);
+        shown.warnings = checks::of_draft(&state, &reader, &shown).await;
+        reader.confirm_after_read()?;
+    }
+    Ok(resources::tagged(resources::respond(&state, StatusCode::OK, version, shown).await, revision))
 }
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {

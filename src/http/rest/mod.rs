@@ -5,6 +5,7 @@ pub(super) mod audit;
 pub(super) mod backup;
 mod change_details;
 pub(super) mod changes;
+pub(super) mod checks;
 pub(super) mod cluster;
 pub(super) mod config;
 mod current;

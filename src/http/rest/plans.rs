@@ -7,9 +7,10 @@ use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
+use super::checks;
 use super::past::parse_moment;
 use crate::api::{EntryQuery, Moment, PageRequest, ReadOptions, Reader};
-use crate::base::limits::{PAGE_ITEMS_MAX, limits};
+use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
 use crate::formats::{self, Unreadable};
 use crate::host::Work;
 use crate::http::HttpState;
@@ -19,8 +20,8 @@ use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Key, Labels, Namespace, Role};
-use crate::plan::{self, File, FileOptions, Listed, Pace, Source, Unplanned, Wish, kind};
-use crate::wire::{self, PlanFile, PlanNote, PlanRequest, Slug};
+use crate::plan::{self, File, FileOptions, Listed, Pace, Secrets, Source, Unplanned, Wish, kind};
+use crate::wire::{self, PlanFile, PlanNote, PlanRequest, Slug, TxnOp};
 
 limits! {
     /// The number of plans that a node makes at the same time. Each has all its entries in memory.
@@ -66,9 +67,13 @@ const EXAMPLE: &str = r#"{"namespace":"a","edits":[{"key":"k","set":{"value":"..
 
 async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let host = state.host();
-    let request: PlanRequest =
+    let mut request: PlanRequest =
         body::json_within(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE, BODY_NODES_MAX.get()).await?;
     let reader = call.reader(&state).linearizable().await?;
+    if let Some(ops) = take_check(&mut request)? {
+        let warnings = checks::warnings(&state, &reader, ops, Secrets::Given).await?;
+        return Ok(shape::json(StatusCode::OK, None, &wire::Plan { warnings, ..wire::Plan::default() }));
+    }
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
     }
@@ -88,6 +93,18 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     Ok(shape::json_bytes(StatusCode::OK, None, json))
 }
 
+/// The operations of a request that asks only for warnings.
+fn take_check(request: &mut PlanRequest) -> Result<Option<Vec<TxnOp>>, Problem> {
+    let Some(ops) = request.check.take() else { return Ok(None) };
+    if *request != PlanRequest::default() || !(1..=TXN_OPS_MAX).contains(&ops.len()) {
+        return Err(Problem::invalid(format!("`check` has 1 to {TXN_OPS_MAX} operations, and is the only member")));
+    }
+    for labels in ops.iter().filter_map(|op| op.clone().into_new_value().2?.labels) {
+        Labels::try_from(labels).map_err(|error| Problem::invalid(error.to_string()))?;
+    }
+    Ok(Some(ops))
+}
+
 fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
     let max = RESPONSE_BYTES_MAX.get();
     let bytes = plan.json_bytes(max).ok_or_else(|| {
@@ -102,7 +119,7 @@ fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
 }
 
 fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
-    let PlanRequest { namespace, file, edits, promote, rollback } = request;
+    let PlanRequest { namespace, file, edits, promote, rollback, check: _ } = request;
     let target = || namespace.clone().ok_or_else(|| Problem::invalid("invalid body: missing field `namespace`"));
     Ok(Ok(match (file, edits, promote, rollback) {
         (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
@@ -120,7 +137,11 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
         (None, None, Some(promotion), None) => Wish::Promotion(target()?, promotion),
         (None, None, None, Some(rollback)) if rollback.to.is_empty() => return Err(Problem::invalid("`to` is empty")),
         (None, None, None, Some(rollback)) => Wish::Rollback(target()?, rollback),
-        _ => return Err(Problem::invalid(format!("send one of file, edits, promote and rollback, like {EXAMPLE}"))),
+        _ => {
+            return Err(Problem::invalid(format!(
+                "send one of file, edits, promote, rollback and check, like {EXAMPLE}"
+            )));
+        }
     }))
 }
 

@@ -8,8 +8,10 @@
 //! | `items.rs`, `file.rs` | the items of a file, and the entries that they become |
 //! | `reads.rs` | the states that a plan can have read |
 //! | `steps.rs` | what a plan says about one key |
+//! | `checks.rs` | the warnings of a transaction or a draft |
 //! | `warnings.rs` | the warnings that concern several keys |
 
+mod checks;
 mod file;
 mod items;
 mod reads;
@@ -42,6 +44,10 @@ fn warnings_of<'a>(plan: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a V
 
 impl Reading<'_> {
     pub(super) fn check_plan(&self, wish: &Wish) -> Result<(), String> {
+        if let Goal::Check(ops) = &wish.goal {
+            self.check_status(200)?;
+            return self.check_warnings(ops, &self.during(&wish.namespace), false);
+        }
         let group = self.logs.owner(&wish.namespace);
         let index = wish.moment().map(|moment| self.index_of(group, moment));
         let index = index.map(|it| it.ok_or("it must be refused, because it names a revision of another group"));

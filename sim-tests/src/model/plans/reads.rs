@@ -74,7 +74,12 @@ impl Reading<'_> {
     }
 
     /// The descendants that a plan finds. It follows only the namespaces that it knows.
-    fn known_descendants(&self, ancestor: &str, cut: &Cut, knows: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
+    pub(super) fn known_descendants(
+        &self,
+        ancestor: &str,
+        cut: &Cut,
+        knows: &dyn Fn(&str) -> bool,
+    ) -> BTreeSet<String> {
         let mut all = BTreeSet::new();
         for child in self.state.namespaces().filter(|it| knows(it) && self.state.parents(it, cut).contains(&ancestor)) {
             all.insert(child.to_owned());

@@ -137,7 +137,7 @@ impl<'a> Outcome<'a> {
     fn warnings(&self, namespace: &str) -> Vec<&'static str> {
         let before = self.before.effective(namespace);
         let after = self.after(namespace);
-        let changes_type = before.zip(after).is_some_and(|(before, after)| before["type"] != after["type"]);
+        let changes_type = before.zip(after).is_some_and(|(before, after)| changes_type(before, after));
         let new = self.stored.as_ref().filter(|_| self.has_step());
         let old = self.before.own(&self.wish.namespace);
         let inherits_secret = before.is_some_and(|entry| is_secret(entry) && entry["namespace"] != namespace);
@@ -149,6 +149,12 @@ impl<'a> Outcome<'a> {
         ];
         all.into_iter().filter_map(|(kind, applies)| applies.then_some(kind)).collect()
     }
+}
+
+/// A null has no type to lose.
+pub fn changes_type(before: &Value, after: &Value) -> bool {
+    let was_null = !is_secret(before) && before["type"] == "json" && text(&before["value"]).trim() == "null";
+    before["type"] != after["type"] && !was_null
 }
 
 /// The entry that a set makes of an old one.

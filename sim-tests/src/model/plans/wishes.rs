@@ -11,7 +11,8 @@ use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
 use crate::model::parse::content;
-use crate::model::request::{Content, Moment};
+use crate::model::request::{Content, Moment, Ops};
+use crate::model::reviews::changes::name;
 use crate::model::state::text;
 use crate::model::versions;
 use crate::model::writes::content_of;
@@ -29,6 +30,8 @@ pub enum Goal {
     /// An edit without a content deletes its entry.
     Edits(BTreeMap<String, Option<Content>>),
     File(File),
+    /// Only the warnings of these operations. Clients draw them in one namespace.
+    Check(Ops),
     /// Without `keys`, it is about all keys. So is a rollback.
     Promotion {
         from: String,
@@ -58,6 +61,12 @@ pub enum Decision {
 
 impl Wish {
     pub fn parse(body: &Value) -> Option<Wish> {
+        if let Some(ops) = body["check"].as_array() {
+            let op = |op: &Value| (name(op.get("set").unwrap_or(&op["delete"])), op.get("set").map(content));
+            let ops = Ops::from_iter(ops.iter().map(op));
+            let ((namespace, _), _) = ops.first()?.clone();
+            return Some(Wish { namespace, goal: Goal::Check(ops) });
+        }
         let texts = |list: &Value| serde_json::from_value::<Vec<String>>(list.clone()).unwrap_or_default();
         let goal = if let Some(edits) = body["edits"].as_array() {
             Goal::Edits(edits.iter().map(|it| (text(&it["key"]).to_owned(), it.get("set").map(content))).collect())
@@ -82,6 +91,14 @@ impl Wish {
         Some(Wish { namespace: body["namespace"].as_str()?.to_owned(), goal })
     }
 
+    /// In a check, an invalid key is an error of the request. In edits, it is a problem of the plan.
+    pub fn is_valid(&self) -> bool {
+        match &self.goal {
+            Goal::Check(ops) => ops.iter().all(|((_, key), _)| key.len() <= 512),
+            _ => self.origin() != Some(&self.namespace),
+        }
+    }
+
     /// The namespace from which it promotes.
     pub fn origin(&self) -> Option<&str> {
         if let Goal::Promotion { from, .. } = &self.goal { Some(from) } else { None }
@@ -98,7 +115,11 @@ impl Wish {
 
     /// The values of its edits.
     pub fn contents(&self) -> Vec<&Content> {
-        if let Goal::Edits(edits) = &self.goal { edits.values().flatten().collect() } else { Vec::new() }
+        match &self.goal {
+            Goal::Edits(edits) => edits.values().flatten().collect(),
+            Goal::Check(ops) => ops.iter().flat_map(|(_, content)| content).collect(),
+            _ => Vec::new(),
+        }
     }
 
     /// The keys that it names.
@@ -106,6 +127,7 @@ impl Wish {
         match &self.goal {
             Goal::Edits(edits) => edits.keys().map(String::as_str).collect(),
             Goal::File(file) => file.keys(),
+            Goal::Check(ops) => ops.iter().map(|((_, key), _)| key.as_str()).collect(),
             Goal::Promotion { keys, .. } | Goal::Rollback { keys, .. } => keys.iter().map(String::as_str).collect(),
         }
     }
@@ -166,6 +188,7 @@ impl Wish {
                 Some(Some(new)) if !new.has_its_type() || new.has_duplicate_keys() => Decision::Problem("invalid"),
                 Some(Some(new)) => Decision::Set(new.clone()),
             },
+            Goal::Check(_) => Decision::Nothing,
             Goal::File(file) => file.wanted(key, own, effective, caller),
             Goal::Promotion { from, keys, secrets, prunes } => {
                 let origin = state.own(from);

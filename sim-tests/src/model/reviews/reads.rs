@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{changes, hooks};
 use crate::model::access::Caller;
-use crate::model::pattern::some_text;
+use crate::model::pattern::{any, some_text};
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
 use crate::model::state::{Cut, Id, State, text};
@@ -77,7 +77,15 @@ impl Reading<'_> {
     pub(in crate::model) fn check_resource(&mut self, id: &Id, version: LogId) -> Result<(), String> {
         let Some(cut) = self.check_found(id, version)? else { return Ok(()) };
         let row = self.state.row(id, &cut).expect("it was found");
-        self.check_all(&Expected::ok(self.show(id, row, &cut)))
+        let expected = Expected::ok(self.show(id, row, &cut));
+        if !matches!(id, Id::Change(_)) || row["state"] != "draft" || self.request.is_head {
+            return self.check_all(&expected);
+        }
+        self.check_all(&expected.with("warnings", any()))?;
+        // The node computes the warnings of the operations that it shows, in that state or a later one.
+        let group = group_of(self.state, self.logs, id);
+        let cuts = self.state.states(self.logs, group, cut.index(group), self.exchange.ended());
+        self.check_warnings(&changes::ops(&self.told.body), &cuts, true)
     }
 
     pub(in crate::model) fn check_resources(&mut self, read: &Read, version: LogId) -> Result<(), String> {

@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Reader, Refusal};
+use crate::api::groups::excerpts::ExcerptQuery;
 use crate::api::latest::{DiffAnswer, EntryPage, Feed, Found, ResourcePage, Tree};
 use crate::api::{
     AuditAnswer, Backup, Detail, EntryQuery, EventFilter, Filter, Match, Moment, PageRequest, ReadAnswer,
     ResourceQuery, Scope,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
+use crate::keys::{Excerpt, ExcerptKeys};
 use crate::model::latest::{Entry, Policy};
 use crate::model::{
     ChangeState, Grants, Key, Namespace, Protection, QuotaState, Record, Resource, Role, SchemaSet, Violation,
@@ -62,6 +64,13 @@ impl Reader<'_> {
     pub async fn entries(&self, query: &EntryQuery) -> Result<EntryPage, Refusal> {
         self.require(&query.namespace)?;
         self.confirmed(self.services.entries.entries(query, &self.wanted).await)
+    }
+
+    /// The entries that decide the warnings of a write to these namespaces.
+    pub async fn excerpt(&self, written: BTreeSet<Namespace>, keys: ExcerptKeys) -> Result<Excerpt, Refusal> {
+        written.iter().try_for_each(|namespace| self.require(namespace))?;
+        let query = ExcerptQuery { written, keys, grants: self.grants().clone() };
+        self.confirmed(self.services.entries.excerpt(&query, &self.wanted).await)
     }
 
     /// A namespace and its ancestors at a revision, in the order in which their entries win.

@@ -1,6 +1,8 @@
 //! The warnings and problems of a plan as text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::builder::PossibleValuesParser;
 
 use crate::cli::Failure;
 use crate::cli::output::{self, count};
@@ -18,6 +20,9 @@ pub(in crate::cli) struct WarningOptions {
     /// Write nothing if there is a warning, like a type that changes, or a password that is not a secret.
     #[arg(long)]
     deny_warnings: bool,
+    /// Let --deny-warnings pass the warnings of this kind. They are still printed. Can be repeated.
+    #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(kind::warnings()))]
+    allow_warning: Vec<String>,
 }
 
 fn line(note: &PlanNote, files: &Files) -> String {
@@ -65,27 +70,40 @@ pub(in crate::cli) fn refuse_problems<'a>(
     refuse_any(problems.iter().map(|problem| line(problem, files)).collect(), failure)
 }
 
+/// Prints warnings on standard error.
+pub(in crate::cli) fn warn<'a>(warnings: impl IntoIterator<Item = &'a PlanNote>, files: &Files) {
+    let (facts, warnings): (Vec<_>, Vec<_>) = warnings.into_iter().partition(|note| kind::only_informs(&note.kind));
+    lines(facts, files).iter().for_each(|line| output::note(line));
+    for line in lines_by_kind(warnings, files) {
+        output::note(&format!("warning: {line}"));
+    }
+}
+
+/// Like [`lines`], but many warnings of one kind do not hide those of another.
+pub(in crate::cli) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
+    let mut by_kind = BTreeMap::<&str, Vec<&PlanNote>>::new();
+    notes.into_iter().for_each(|note| by_kind.entry(&note.kind).or_default().push(note));
+    by_kind.into_values().flat_map(|notes| lines(notes, files)).collect()
+}
+
 impl WarningOptions {
     /// Prints what a plan skips, and its warnings. Fails if those are denied.
     pub fn tell(&self, plan: &Plan, files: &Files) -> Result<(), Failure> {
-        let (mut warnings, mut facts) = (Vec::new(), Vec::new());
-        for note in &plan.notes.warnings {
-            if kind::only_informs(&note.kind) { facts.push(note) } else { warnings.push(note) }
-        }
         lines(&plan.notes.skipped, files).iter().for_each(|line| output::note(&format!("skipped {line}")));
-        lines(facts, files).iter().for_each(|line| output::note(line));
-        // Many warnings of one kind must not hide those of another.
-        let mut by_kind = BTreeMap::<&str, Vec<&PlanNote>>::new();
-        warnings.iter().for_each(|note| by_kind.entry(&note.kind).or_default().push(note));
-        for line in by_kind.into_values().flat_map(|notes| lines(notes, files)) {
-            output::note(&format!("warning: {line}"));
+        warn(&plan.notes.warnings, files);
+        let denied = plan.notes.warnings.iter().filter(|note| self.denies(note));
+        let kinds = Vec::from_iter(denied.map(|note| &note.kind));
+        if kinds.is_empty() {
+            return Ok(());
         }
-        if self.deny_warnings && !warnings.is_empty() {
-            let what = format!("the plan has {}", count(warnings.len(), "warning", "warnings"));
-            return Err(
-                Failure::refused(what).advise("Nothing was written. Correct the causes, or omit --deny-warnings")
-            );
-        }
-        Ok(())
+        let what = format!("the plan has {}", count(kinds.len(), "warning", "warnings"));
+        let options =
+            String::from_iter(BTreeSet::from_iter(kinds).iter().map(|kind| format!(" --allow-warning {kind}")));
+        let advice = format!("Nothing was written. Correct the causes, omit --deny-warnings, or add{options}");
+        Err(Failure::refused(what).advise(advice))
+    }
+
+    fn denies(&self, note: &PlanNote) -> bool {
+        self.deny_warnings && kind::DENIABLE.contains(&note.kind.as_str()) && !self.allow_warning.contains(&note.kind)
     }
 }

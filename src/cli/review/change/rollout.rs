@@ -36,7 +36,7 @@ pub(super) fn publish(
     })?;
     // Older nodes refuse the member.
     let skips = *no_rollout && !old.as_ref().is_ok_and(|old| old.state == ChangeState::Draft && old.rollout.is_none());
-    let digest = decision.digest("Publish", || old, &forecast)?;
+    let digest = decision.digest("Publish", old, &forecast)?;
     let change = options.run(async |client| {
         if skips {
             skip(&client, id, ChangeAction::PublishWithoutRollout { digest }, override_reason.as_deref()).await

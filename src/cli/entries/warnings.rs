@@ -1,0 +1,36 @@
+//! The warnings of `set`, `delete`, `txn` and a draft. They are found before the write, and printed if it is accepted.
+
+use crate::cli::bulk::plan::notes::{self, Files};
+use crate::client::Client;
+use crate::plan::{self, kind};
+use crate::wire::{PlanNote, TxnOp};
+
+pub(in crate::cli) struct Warnings(Vec<PlanNote>);
+
+impl From<Vec<PlanNote>> for Warnings {
+    fn from(mut all: Vec<PlanNote>) -> Warnings {
+        // The response to the write has this one in X-Confman-Warning.
+        all.retain(|warning| !plan::overrides_own_secret(warning));
+        Warnings(all)
+    }
+}
+
+impl Warnings {
+    pub async fn of(client: &Client, ops: &[TxnOp]) -> Warnings {
+        Warnings::from(client.check_write(ops).await)
+    }
+
+    /// For a command that says this itself, because it must not depend on a check that may time out.
+    pub fn without(mut self, kind: &str) -> Warnings {
+        self.0.retain(|warning| warning.kind != kind);
+        self
+    }
+
+    pub fn has_credential(&self) -> bool {
+        self.0.iter().any(|warning| warning.kind == kind::CREDENTIAL)
+    }
+
+    pub fn print(&self) {
+        notes::warn(&self.0, &Files::new());
+    }
+}

@@ -1,0 +1,73 @@
+//! What a [check](super::check()) knows of a cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::family::Family;
+use super::state::State;
+use crate::model::Key;
+use crate::model::mentions::mentioned_keys;
+use crate::wire::{Entry, Namespace, TxnOp};
+
+/// The part of a cluster that decides the warnings of some operations.
+#[derive(Default)]
+pub struct Excerpt {
+    /// The written namespaces that exist, their descendants, and the ancestors of both.
+    pub namespaces: Vec<Namespace>,
+    /// Their entries, with masked secrets. If a parent is not in the excerpt, its child also has the inherited ones.
+    pub entries: Vec<Entry>,
+    /// The keys that were read, if a limit has left out others that matter.
+    pub limited_to: Option<BTreeSet<String>>,
+}
+
+impl Excerpt {
+    /// Selects the namespaces of an excerpt from all that exist.
+    pub fn of_family(mut namespaces: Vec<Namespace>, written: &BTreeSet<&str>) -> Excerpt {
+        let mut family = Family::default();
+        namespaces.iter().for_each(|namespace| family.set(&namespace.path, namespace.parents.clone()));
+        let affected = written.iter().flat_map(|path| family.heirs(path)).chain(written.iter().copied());
+        let needed = BTreeSet::from_iter(affected.flat_map(|path| family.lineage(path)));
+        namespaces.retain(|namespace| needed.contains(namespace.path.as_str()));
+        Excerpt { namespaces, ..Excerpt::default() }
+    }
+
+    /// A key that is written or referred to, and that was not read yet. It is never a part of a secret.
+    pub fn next_key(&self, ops: &[&TxnOp], read: &BTreeSet<String>) -> Option<String> {
+        let plain = ops.iter().filter(|op| !self.sets_secret(op));
+        let new = plain.filter_map(|op| op.value()).map(|(value, _)| value);
+        let texts = new.chain(self.entries.iter().map(|entry| entry.value.as_str()));
+        // The written keys come first, because their entries tell which values are secrets.
+        let mut keys = ops.iter().map(|op| op.name().1).chain(texts.flat_map(mentioned_keys));
+        keys.find(|key| !read.contains(*key) && Key::parse(key).is_ok()).map(str::to_owned)
+    }
+
+    fn sets_secret(&self, op: &TxnOp) -> bool {
+        matches!(op, TxnOp::SetSecret { secret: true, .. })
+            || self.entries.iter().any(|entry| entry.secret && entry.key == op.name().1)
+    }
+}
+
+impl From<Excerpt> for State {
+    fn from(Excerpt { namespaces, entries, limited_to }: Excerpt) -> State {
+        let mut state = State { is_listed: true, limited_to, ..State::default() };
+        let mut inherited = BTreeMap::<String, Vec<Entry>>::new();
+        for namespace in namespaces {
+            inherited.insert(namespace.path.clone(), Vec::new());
+            state.stored.entry(namespace.path.clone()).or_default();
+            state.add_namespace(namespace);
+        }
+        for entry in entries {
+            if !state.knows(&entry.key) {
+                continue;
+            }
+            if entry.from.is_some() {
+                inherited.entry(entry.namespace.clone()).or_default().push(entry);
+            } else {
+                state.stored.entry(entry.namespace.clone()).or_default().entries.insert(entry.key.clone(), entry);
+            }
+        }
+        for (namespace, entries) in inherited {
+            state.add_hidden(&namespace, entries);
+        }
+        state
+    }
+}

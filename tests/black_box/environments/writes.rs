@@ -1,0 +1,104 @@
+//! Single writes and drafts get the type and the warnings of a plan.
+
+use serde_json::{Value, json};
+
+use super::with_keys;
+use crate::user::{User, draft, set, text};
+
+/// The kinds and names of the warnings in a response.
+fn warnings(body: &Value) -> Vec<String> {
+    let line = |note: &Value| ["kind", "namespace", "key"].map(|member| note[member].as_str().unwrap_or("-")).join(" ");
+    body["warnings"].as_array().into_iter().flatten().map(line).collect()
+}
+
+fn delete(namespace: &str, key: &str) -> Value {
+    json!({ "delete": { "namespace": namespace, "key": key } })
+}
+
+#[test]
+fn set_keeps_an_inherited_type_and_still_replays() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    for key in ["a", "b", "c"] {
+        admin.send(&format!("PUT config/base/{key}"), json!({ "value": "true", "type": "boolean" })).expect(201);
+    }
+    admin.inherit("prod", &["base"]).expect(201);
+    let narrow = User::with(&cluster, json!({ "name": "narrow", "grants": [{ "role": "writer", "prefix": "prod" }] }));
+    for _ in 0..2 {
+        narrow.says("set prod a false --idempotency-key one", 0, "created prod/a: version 1");
+    }
+    assert_eq!(admin.get("config/prod/a")["type"], "boolean");
+    narrow.says("set prod a false", 0, "version 2");
+    assert_eq!(narrow.says("set prod b maybe", 0, "from boolean to string").matches("the type").count(), 1);
+
+    // The first command sends what version 0.4.0 sent.
+    let first = narrow.says("set prod c false --type string --propose why --idempotency-key two", 0, "type changes");
+    narrow.says("set prod c false --propose why --idempotency-key two", 0, first.lines().next().unwrap());
+}
+
+#[test]
+fn single_writes_warn_once_of_each_mistake() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.says("set base db.host h", 0, "the namespace base is new");
+    admin.put_secret("base/token", "t");
+    admin.inherit("prod", &["base"]).expect(201);
+    for (words, input, expected) in [
+        ("set prod url ${db.host}", "", ""),
+        ("set prod typo ${db.hsot}", "", "\"db.hsot\", which does not exist"),
+        ("set prod password hunter2", "", "looks like a credential"),
+        ("set prod token hunter2", "", "overrides a secret"),
+        ("set prod DB_HOST h", "", "the variable DB_HOST"),
+        ("set prod PORT=8080 HOST=x", "", "`confman set prod PORT 8080`"),
+        ("set prod key --secret", "a${hunter2", "the secret contains ${"),
+        ("txn -", r#"{"ops":[{"set":{"namespace":"prdo","key":"k","value":"v"}}]}"#, "prdo is new"),
+        ("delete base db.host", "", "prod/url: its references would not resolve"),
+    ] {
+        let (code, printed) = admin.run(words, input);
+        assert!(code == 0 && printed.contains(expected) && !printed.contains("hunter2"), "{words}: {printed}");
+        assert_eq!(printed.matches("warning:").count(), usize::from(!expected.is_empty()), "{words}: {printed}");
+    }
+
+    let import = |options: &str| admin.run(&format!("import -n new --format env --deny-warnings {options}"), "token=t");
+    assert!(matches!(import("--allow-warning sops"), (3, said) if said.contains("--allow-warning credential")));
+    assert!(matches!(import("--allow-warning typo"), (2, said) if said.contains("type-change")));
+    assert_eq!(import("--allow-warning sops --allow-warning credential").0, 0);
+}
+
+#[test]
+fn a_check_follows_references_as_they_change_and_names_its_limit() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let mut ops = Vec::from_iter((0..400).map(|n| set("app", &format!("db.h{n}"), "${hub}")));
+    ops.extend([set("app", "hub", "h"), set("app", "db.host", "h"), set("app", "old", "${db.host}")]);
+    admin.send("POST txn", json!({ "ops": ops })).expect(200);
+    let check = |op: Value| warnings(&admin.send("POST plans", json!({ "check": [op] })).expect(200).json());
+    assert_eq!(check(delete("app", "db.host")), ["broken-reference app old"]);
+    admin.put("app/old", "${db.host:localhost}");
+    admin.put("app/new", "${db.host}");
+    admin.put("app/outer", "${hub}/${new}");
+    assert_eq!(check(delete("app", "db.host")), ["broken-reference app new", "broken-reference app outer"]);
+    assert_eq!(check(set("app", "DB-H399", "x")), ["variable-clash app DB-H399"]);
+    assert_eq!(check(delete("app", "hub")).last().unwrap(), "unchecked - -");
+}
+
+#[test]
+fn a_reviewer_sees_the_warnings_that_the_grants_allow() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("base/host", "h");
+    admin.put("base/url", "${host}");
+    admin.put_secret("base/key", "k");
+    admin.inherit("hidden", &["base"]).expect(201);
+    admin.put("hidden/link", "${host}");
+    let change = admin.propose(draft(&[delete("base", "host"), set("base", "key", "${hunter2}")]));
+    assert_eq!(warnings(&admin.show(&change)), ["broken-reference base url", "broken-reference hidden link"]);
+
+    let reviewer = User::with(&cluster, json!({ "name": "r", "grants": [{ "role": "publisher", "prefix": "base" }] }));
+    assert_eq!(warnings(&reviewer.show(&change)), ["broken-reference base url"]);
+    let with_digest = format!("approve --digest {}", text(&change["digest"]));
+    for words in ["show", "show -o json", "approve", &with_digest, "publish"] {
+        reviewer.says(&format!("change {words} {}", text(&change["id"])), 0, "would not resolve");
+    }
+    assert!(warnings(&admin.show(&change)).is_empty());
+}
