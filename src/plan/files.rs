@@ -249,7 +249,9 @@ impl File {
             && let Some(namespace) = &self.options.namespace
         {
             let separator = self.options.separator().to_owned();
-            wanted.nesting.insert(namespace.clone(), Nesting::OfFile { separator });
+            wanted
+                .nesting
+                .insert(namespace.clone(), Nesting::OfFile { separator, prefix: self.options.prefix.clone() });
         }
         wanted.steps.reserve(lines.len());
         for (mut line, number) in lines.into_iter().zip(numbers) {

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
-use crate::model::nesting::{NO_LABEL, Stem, default_label};
-use crate::wire::nesting::{label_in, with_label};
+use crate::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
+use crate::wire::nesting::{label_in, names, with_label};
 
 /// A wish that decides the names of its keys, also by the absence of a label.
 pub(super) enum Nesting {
     /// A nested file. It has no other labels, so the entries keep theirs.
     #[cfg_attr(not(feature = "node"), expect(dead_code, reason = "the client reads no files"))]
-    OfFile { separator: String },
+    OfFile { separator: String, prefix: String },
     /// A rollback.
     Restored,
 }
@@ -55,6 +55,17 @@ impl JoinedNames {
 
 /// Gives the steps their labels.
 pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
+    for (namespace, nesting) in &wanted.nesting {
+        if let Nesting::OfFile { separator, prefix } = nesting
+            && let Some(of_prefix) = label_of_prefix(state, namespace, prefix, separator)
+        {
+            for step in wanted.steps.iter_mut().filter(|step| step.namespace == *namespace) {
+                let Some(new) = &mut step.new else { continue };
+                let label = combined_label(&step.key, separator, prefix, of_prefix, label_in(new.labels.as_ref()));
+                new.labels = Some(with_label(None, &label));
+            }
+        }
+    }
     let mut joined = BTreeMap::new();
     for namespace in wanted.nesting.keys() {
         joined.insert(namespace, JoinedNames::around(namespace, state, &wanted));
@@ -66,6 +77,20 @@ pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
         }
     }
     wanted
+}
+
+/// A file says nothing about the names in its prefix. Returns the label of an entry in which they are joined.
+fn label_of_prefix<'a>(state: &'a State, namespace: &str, prefix: &str, separator: &str) -> Option<&'a str> {
+    let lineage = state.family.lineage(namespace);
+    let entries = lineage.iter().flat_map(|source| state.entries(source));
+    for entry in entries.filter(|entry| entry.labels.is_some() && entry.key.starts_with(prefix)) {
+        if let [outer @ .., ""] = &names(prefix, separator, entry.labels.as_ref())[..]
+            && outer.iter().any(|name| name.contains(separator))
+        {
+            return label_in(entry.labels.as_ref());
+        }
+    }
+    None
 }
 
 fn keep_names(state: &State, step: &mut Step) {
@@ -92,7 +117,7 @@ fn state_names(state: &State, nesting: &Nesting, joined: &JoinedNames, step: &mu
     }
     new.labels = match nesting {
         Nesting::Restored => Some(with_label(new.labels.as_ref(), given.unwrap_or(NO_LABEL))),
-        Nesting::OfFile { separator } => {
+        Nesting::OfFile { separator, .. } => {
             let label = given.map_or_else(|| default_label(&step.key, separator), str::to_owned);
             Some(with_label(old_labels, &label)).filter(|labels| Some(labels) != old_labels)
         }

@@ -100,6 +100,14 @@ fn each_write_is_nested_like_the_entries_around_it() {
     admin.put(&format!("prod/{key}"), "v");
     admin.says(&format!("rollback prod --to {}", text(&bare["revision"])), 0, "");
     assert_eq!(label(&admin, key), Value::Null);
+
+    // A dry run and a canary see what would be stored.
+    let tried = admin.send("PUT config/prod/grafana.ini.new?dryRun=true", json!({ "value": "v" })).json();
+    assert_eq!(tried["labels"][JOINED], "1");
+    let followed = "prod?prefix=grafana.ini.new";
+    admin.apply(followed);
+    admin.roll_out(&[set("prod", "grafana.ini.new", "v")]);
+    assert_eq!(admin.overlay(followed)["items"][0]["labels"][JOINED], "1");
 }
 
 #[test]
