@@ -3,6 +3,7 @@
 mod batching;
 mod groups;
 mod install;
+mod nesting;
 mod past;
 mod recovery;
 mod scrub;
