@@ -225,6 +225,9 @@ impl Plan {
                 _ => notes.unchanged += 1,
             }
         }
+        if pace == Pace::Atomic {
+            nesting::order(&mut steps);
+        }
         steps.append(&mut deletes);
 
         let mut by_key = BTreeMap::<String, Vec<usize>>::new();

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
+use crate::base::limits::TXN_OPS_MAX;
 use crate::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
 use crate::wire::nesting::{label_in, names, with_label};
 
@@ -77,6 +78,13 @@ pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
         }
     }
     wanted
+}
+
+/// If the sets are too many for one transaction, those with the label come first. The others may derive it from them.
+pub(super) fn order(sets: &mut [Step]) {
+    if sets.len() > TXN_OPS_MAX {
+        sets.sort_by_key(|step| step.new.as_ref().is_none_or(|new| label_in(new.labels.as_ref()).is_none()));
+    }
 }
 
 /// A file says nothing about the names in its prefix. Returns the label of an entry in which they are joined.

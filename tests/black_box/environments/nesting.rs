@@ -17,16 +17,10 @@ levels: {com.shop: x}
 ldap.toml: {}
 ";
 
-/// Returns what the command prints.
-fn import(user: &User<'_>, options: &str, content: &str) -> String {
+fn import(user: &User<'_>, options: &str, content: &str) {
     let folder = Folder::new();
     folder.write("values.yaml", content);
-    user.says(&format!("{}/values.yaml", folder.with(&format!("import {options}"))), 0, "")
-}
-
-fn with_defaults(user: &User<'_>) {
-    import(user, "-n base", DEFAULTS);
-    user.inherit("prod", &["base"]).expect(201);
+    user.says(&format!("{}/values.yaml", folder.with(&format!("import {options}"))), 0, "");
 }
 
 fn entry(user: &User<'_>, key: &str) -> Value {
@@ -45,7 +39,8 @@ fn put_labels(user: &User<'_>, key: &str, labels: Value) -> Value {
 fn each_write_is_nested_like_the_entries_around_it() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    with_defaults(&admin);
+    import(&admin, "-n base", DEFAULTS);
+    admin.inherit("prod", &["base"]).expect(201);
     import(&admin, "-n base --separator :", "hosts: {'a.b:80': {timeout: 1}}");
     import(&admin, "-n base --separator __", "css: {card__title: {size: 1}}");
     for (key, expected) in [
@@ -114,11 +109,13 @@ fn each_write_is_nested_like_the_entries_around_it() {
 fn plans_converge_with_derived_labels() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    with_defaults(&admin);
     let folder = Folder::new();
+    // The parent comes after its child, and fills a transaction.
+    let many = String::from_iter((0..512).map(|n| format!("a{n}: x\n")));
+    folder.write("shared.yaml", &(many + DEFAULTS));
     let entries = "entries:\n  grafana.ini.server.domain: p\n  grafana.ini.auth.mode: p\n";
-    folder.write("prod.yaml", &format!("confman: namespace/v1\nparents: [base]\n{entries}"));
-    admin.says(&folder.with("apply --prune"), 0, "applied 2 changes");
+    folder.write("prod.yaml", &format!("confman: namespace/v1\nparents: [shared]\n{entries}"));
+    admin.says(&folder.with("apply --prune"), 0, "applied");
     admin.says(&folder.with("apply --check --prune"), 0, "nothing to change");
 
     admin.put("dev/grafana.ini.smtp.host", "d");
