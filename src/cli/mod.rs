@@ -78,7 +78,7 @@ enum Command {
     Get(entries::Get),
     /// Set an entry.
     #[command(alias = "put")]
-    Set(entries::Set),
+    Set(entries::set::Set),
     /// Delete an entry.
     #[command(visible_alias = "rm")]
     Delete(entries::Delete),
@@ -185,7 +185,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     let _flush = detached::FlushAtEnd;
     let outcome = match arguments.command {
         Command::Get(arguments) => entries::get(&arguments),
-        Command::Set(arguments) => entries::set(&arguments),
+        Command::Set(arguments) => entries::set::run(&arguments),
         Command::Delete(arguments) => entries::delete(&arguments),
         Command::List(arguments) => entries::list(&arguments),
         Command::Txn(arguments) => txn::run(&arguments),

@@ -25,6 +25,8 @@ mod hook;
 mod inheritance;
 mod keyring;
 mod membership;
+#[cfg(feature = "node")]
+pub(crate) mod mentions;
 mod name;
 mod namespace;
 pub(crate) mod nesting;

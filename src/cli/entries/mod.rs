@@ -1,27 +1,27 @@
-//! Entries on the command line: `confman get`, `set`, `delete` and `list`.
+//! Entries on the command line: `confman get`, `delete` and `list`.
 
 pub(super) mod erase;
 pub(super) mod history;
+mod nesting;
 pub(super) mod references;
 pub(super) mod search;
+pub(super) mod set;
 pub(super) mod txn;
-
-use std::io::{self, IsTerminal};
-use std::path::PathBuf;
+pub(super) mod warnings;
 
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use serde_json::json;
 
+use self::warnings::Warnings;
 use crate::cli::connection::{Format, ReadOptions, WriteOptions};
 use crate::cli::output::{self, Listing, Screen, plain};
 use crate::cli::progress::Progress;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
-use crate::cli::{Failure, input, namespaces};
+use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Deleted, Page};
-use crate::formats::nesting;
-use crate::wire::{Entry, InvalidValue, Labels, TxnOp, TxnRequest, ValueType, latest};
+use crate::wire::{Entry, TxnOp, TxnRequest, ValueType, latest};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -55,53 +55,6 @@ Examples:
   confman get payments db.url --consistency linearizable
 
 Exit codes: 0 success, 1 not found, 2 usage, 3 refused, 4 unavailable, 6 the requested history is no longer kept.";
-
-#[derive(clap::Args)]
-#[command(after_help = SET_EXAMPLES)]
-pub(super) struct Set {
-    /// The namespace. It is created if it does not exist.
-    namespace: String,
-    /// The key.
-    key: String,
-    /// The value, or - to read it from standard input. Put -- before a value that looks like an option.
-    #[arg(allow_negative_numbers = true, required_unless_present_any = ["secret", "file"])]
-    value: Option<String>,
-    /// Read the value from this file.
-    #[arg(long, value_name = "FILE", conflicts_with = "value")]
-    file: Option<PathBuf>,
-    /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. An entry that is a secret
-    /// remains one without this option.
-    #[arg(long)]
-    secret: bool,
-    /// The type of the value. A value that does not parse as its type is refused [default: the type of the entry if the
-    /// value parses as it, otherwise string].
-    #[arg(long = "type", value_name = "TYPE", value_enum)]
-    value_type: Option<ValueType>,
-    /// Set a label. Can be repeated. The entry then has only these labels; without this option it keeps those it has.
-    #[arg(long = "label", value_name = "NAME:VALUE")]
-    labels: Vec<String>,
-    /// Remove all labels.
-    #[arg(long, conflicts_with = "labels")]
-    no_labels: bool,
-    #[command(flatten)]
-    review: ReviewOptions,
-    #[command(flatten)]
-    options: WriteOptions,
-}
-
-const SET_EXAMPLES: &str = "\
-Where a policy requires stages, the command rolls the value out, and ends when it is published.
-
-Examples:
-  confman set payments db.url postgres://db-1/payments
-  confman set payments limits '{\"perDay\":100}' --type json
-  confman set payments ca.pem - < ca.pem
-  confman set payments db.password --secret
-  confman set payments jvm.options -- -Xmx2g
-  confman set payments db.url postgres://db-1/payments --label env:prod --label team:payments
-
-Exit codes: 0 success, 1 rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was written), 5 outcome unknown
-(read the entry before you set it again).";
 
 #[derive(clap::Args)]
 #[command(after_help = DELETE_EXAMPLES)]
@@ -235,11 +188,6 @@ pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
     }
 }
 
-async fn was_deleted_as_plain(client: &Client, namespace: &str, key: &str) -> Option<bool> {
-    let newest = client.masked().revisions(namespace, key).ok()?.next_page().await.ok()??;
-    Some(newest.items.iter().find(|item| !item.deleted)?.secret.is_none())
-}
-
 /// Warns that an entry has become a secret.
 pub(super) fn warn_of_old_values(name: &str) {
     output::note(&format!(
@@ -270,153 +218,30 @@ pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
     Failure::not_found(format!("entry not found: {namespace}/{key}"))
 }
 
-impl Set {
-    /// The value, and whether it comes from another program.
-    fn value(&self) -> Result<(String, bool), Failure> {
-        let cannot = |what: &str, error: io::Error| Failure::invalid(format!("cannot read {what}: {error}"));
-        match (self.value.as_deref(), &self.file) {
-            (_, Some(file)) => {
-                Ok((input::file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
-            }
-            (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
-                Ok((rpassword::prompt_password("Secret value: ").map_err(|error| cannot("the secret", error))?, false))
-            }
-            (None | Some("-"), _) => Ok((input::stdin_of_request()?, true)),
-            (Some(_), _) if self.secret => {
-                let what =
-                    "a secret on the command line is visible to other processes, and is kept in the shell's history";
-                Err(Failure::invalid(what).advise("Omit the value for a prompt, or use --file or standard input"))
-            }
-            (Some(value), _) => Ok((value.to_owned(), false)),
-        }
-    }
-}
-
-pub(super) fn set(arguments: &Set) -> Result<(), Failure> {
-    let Set { namespace, key, secret, value_type, labels, no_labels, review, options, .. } = arguments;
-    let (format, (value, is_piped)) = (options.format()?, arguments.value()?);
-    if *secret && value.is_empty() {
-        return Err(Failure::invalid("the secret is empty: nothing was written"));
-    }
-    if *secret && value.ends_with('\n') && value.lines().count() == 1 {
-        output::note(
-            "the secret ends with a line break, which is stored too: use printf instead of echo to avoid that",
-        );
-    }
-    let typed = |value_type| match value_type {
-        // The output of another command ends with a line break.
-        ValueType::Number | ValueType::Boolean if is_piped => value.trim(),
-        _ => &value,
-    };
-    let labels = labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
-    let labels = (*no_labels || !labels.is_empty()).then_some(labels);
-    // The content to set, the type that the entry loses, and whether it was plain.
-    let prepare = async |client: &Client| -> Result<(latest::NewValue, Option<ValueType>, bool), Failure> {
-        let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_']);
-        let mut old = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
-        // An override, and an entry with other labels, stay at their place in a nested file.
-        let loses_place = |old: &&Entry| match &labels {
-            Some(labels) => !labels.is_empty() && !labels.contains_key(nesting::LABEL),
-            None => old.from.is_some(),
-        };
-        let with_place =
-            old.as_ref().filter(loses_place).and_then(|old| nesting::adopted(labels.as_ref(), old.labels.as_ref()));
-        old.take_if(|old| old.from.is_some());
-        let (value_type, lost_type) = match (value_type, old.as_ref().map(|old| old.value_type).unwrap_or_default()) {
-            (Some(given), _) => (*given, None),
-            (None, current) if current.check_new(typed(current)).is_ok() => (current, None),
-            (None, current) => (ValueType::String, Some(current)),
-        };
-        let new = latest::NewValue {
-            value: typed(value_type).to_owned(),
-            value_type,
-            labels: with_place.or_else(|| labels.clone()),
-            secret: secret.then_some(true),
-        };
-        let was_plain = match old {
-            Some(old) => !old.secret,
-            None => *secret && was_deleted_as_plain(client, namespace, key).await == Some(true),
-        };
-        Ok((new, lost_type, was_plain))
-    };
-    let warn = |lost_type: Option<ValueType>, was_plain: bool| {
-        if let Some(lost) = lost_type.map(ValueType::as_str) {
-            let change = if review.propose.is_some() {
-                "the draft changes the type".to_owned()
-            } else {
-                format!("the type changed from {lost}")
-            };
-            output::note(&format!("{change} to string, because the value does not parse as {lost}"));
-        }
-        if *secret && was_plain {
-            warn_of_old_values(&format!("{namespace}/{key}"));
-        }
-    };
-    if let Some(reason) = &review.propose {
-        let (draft, lost_type, was_plain) = options.run(async |client| {
-            let (new, lost_type, was_plain) = prepare(&client).await?;
-            // A draft may have old values with duplicate keys, but this value is new.
-            let why = |error: InvalidValue| {
-                if *secret { "the secret does not parse as its type".to_owned() } else { error.to_string() }
-            };
-            new.value_type.check_new(&new.value).map_err(|error| Failure::refused(why(error)))?;
-            let op = TxnOp::set(namespace.clone(), key.clone(), new.into());
-            Ok((change::propose_op(&client, review, reason, op).await?, lost_type, was_plain))
-        })?;
-        warn(lost_type, was_plain);
-        return change::print_created(format, &draft);
-    }
-    let (written, new, lost_type, was_plain) = options.run(async |client| {
-        let (new, lost_type, was_plain) = prepare(&client).await?;
-        let written = staged::unless_required(review.writer(client).put_entry(namespace, key, &new).await)?;
-        Ok((written, new, lost_type, was_plain))
-    })?;
-    let verb = |is_new| if is_new { "created" } else { "updated" };
-    let (did, mut entry) = match written {
-        Some(written) => (verb(written.created), written.now),
-        None => {
-            let written = staged::run_op(options, TxnOp::set(namespace.clone(), key.clone(), new.into()))?;
-            let entry = written.entry(options).ok_or_else(|| not_found(namespace, key))?;
-            (if written.is_unchanged() { "unchanged" } else { verb(entry.version == 1) }, entry)
-        }
-    };
-    warn(lost_type, was_plain);
-    if entry.secret == Some(true) {
-        entry.value = None;
-    }
-    let latest::Entry { version, revision, .. } = &entry;
-    output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
-}
-
-fn parse_label(text: &str) -> Result<(String, String), Failure> {
-    let (name, value) = text
-        .split_once(':')
-        .ok_or_else(|| Failure::invalid(format!("invalid label {text:?}: use name:value, like env:prod")))?;
-    Ok((name.to_owned(), value.to_owned()))
-}
-
 pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
     let Delete { namespace, key, review, options } = arguments;
     let format = options.format()?;
+    let op = || TxnOp::Delete { namespace: namespace.clone(), key: key.clone() };
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
-            change::propose_op(
-                &client,
-                review,
-                reason,
-                TxnOp::Delete { namespace: namespace.clone(), key: key.clone() },
-            )
-            .await
+            let warnings = Warnings::of(&client, &[op()]).await;
+            let draft = change::propose_op(&client, review, reason, op()).await?;
+            warnings.print();
+            Ok(draft)
         })?;
         return change::print_created(format, &draft);
     }
-    let deleted =
-        options.run(async |client| Ok(staged::unless_required(review.writer(client).delete(namespace, key).await)?))?;
+    let deleted = options.run(async |client| {
+        let warnings = Warnings::of(&client, &[op()]).await;
+        let deleted = staged::unless_required(review.writer(client).delete(namespace, key).await)?;
+        warnings.print();
+        Ok(deleted)
+    })?;
     let deleted = match deleted {
         Some(deleted) => deleted,
         None => {
-            let written = staged::run_op(options, TxnOp::Delete { namespace: namespace.clone(), key: key.clone() })?;
+            let written = staged::run_op(options, op())?;
             (!written.is_unchanged()).then(|| Deleted { revision: written.revision() })
         }
     };

@@ -1,6 +1,7 @@
 //! A change as text for people.
 
 use super::follow;
+use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::output::count;
 use crate::cli::review::stages;
 use crate::cli::terminal::diff;
@@ -108,6 +109,11 @@ pub(super) fn describe(change: &ChangeRequest, canaries: &[Instance]) -> String 
         text += &field("edited", &format!("by {} at {}{names}", edited.by, edited.timestamp));
     }
     text.extend(change.diff.iter().map(difference));
+    // They come last, so that a long diff does not push them off the screen.
+    if !change.warnings.is_empty() {
+        text += "\n";
+    }
+    text.extend(notes::lines_by_kind(&change.warnings, &Files::new()).iter().map(|line| field("warning", line)));
     text
 }
 
