@@ -222,10 +222,10 @@ impl Feed {
         self.position.is_some()
     }
 
-    /// Whether its entries have their references replaced.
+    /// The needed entries of an update, if this feed replaces references.
     #[cfg(feature = "program")]
-    pub(crate) fn resolves(&self) -> bool {
-        self.selection.resolve
+    pub(crate) fn resolved<'a>(&'a self, update: &'a Update) -> impl Iterator<Item = &'a Entry> {
+        update.entries.iter().filter(|entry| self.selection.resolve && self.selection.needs(&entry.key))
     }
 
     /// For a caller that reports stale entries itself. See [`Client::take_staleness`].
@@ -305,6 +305,10 @@ impl Feed {
         if let Some(listing) = self.poll_at_once(confirmation).await? {
             return Ok(listing);
         }
+        self.read_list(confirmation).await
+    }
+
+    async fn read_list(&self, confirmation: Confirmation) -> Result<Listing, Error> {
         let Selection { namespace, prefix, .. } = &self.selection;
         let mut pages = self.client.list(namespace, prefix)?.with_confirmation(confirmation);
         if self.selection.is_exact {

@@ -75,9 +75,7 @@ pub(super) async fn start(feed: &mut Feed) -> Result<Start, Failure> {
             output::note(&format!("{warning}. No current node has responded in time (see --timeout)"));
         }
     }
-    if feed.resolves() {
-        references::note_left(&start.update.entries);
-    }
+    references::note_left(feed.resolved(&start.update));
     Ok(start)
 }
 
@@ -109,10 +107,8 @@ impl Updates {
                 if feed.is_current() && !was_current {
                     output::note(RECOVERED);
                 }
-                if feed.resolves()
-                    && let Ok(update) = &next
-                {
-                    references::note_left(&update.entries);
+                if let Ok(update) = &next {
+                    references::note_left(feed.resolved(update));
                 }
                 next.map_or_else(tell, |update| drop(sender.send_replace(update)));
             }

@@ -14,8 +14,8 @@ const NAMED_MAX: usize = 10;
 static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Names the references in the `json` and `yaml` values of resolved entries.
-pub(in crate::cli) fn note_left(entries: &[Entry]) {
-    for note in entries.iter().filter_map(note_of) {
+pub(in crate::cli) fn note_left<'a>(entries: impl IntoIterator<Item = &'a Entry>) {
+    for note in entries.into_iter().filter_map(note_of) {
         let is_new = PRINTED.lock().expect("no holder of this lock can panic").insert(note.clone());
         if is_new {
             output::note(&note);

@@ -146,7 +146,7 @@ impl Feed {
         let key = problem.members.get("keys").and_then(|keys| keys[0].as_str()).map(str::to_owned);
         let mark = Mark { tag: tag.to_owned(), revision, key, ..Mark::default() };
         if mark.key.as_ref().is_some_and(|broken| !self.selection.needs(broken)) {
-            return self.exact_entry(Mark { key: None, ..mark }).await;
+            return self.exact_entry(mark.tag).await;
         }
         let update = Update { mark, ..Update::default() };
         let is_missing = error.slug() == Some(Slug::NotFound);
@@ -155,11 +155,15 @@ impl Feed {
     }
 
     /// Reads the one needed entry, after a broken reference of a longer key has made the node refuse the poll.
-    async fn exact_entry(&self, mark: Mark) -> Result<Listing, Error> {
-        let Selection { namespace, prefix, .. } = &self.selection;
-        let entry = self.client.get_at(namespace, prefix, &mark.revision).await?;
-        let update = Update { entries: Vec::from_iter(entry), mark, ..Update::default() };
-        Ok(Listing { update, ..Listing::default() })
+    async fn exact_entry(&self, tag: String) -> Result<Listing, Error> {
+        // The refusal names no revision. A confirmed read is at least as new as its tag.
+        let mut listing = match self.read_list(Confirmation::Required).await {
+            Ok(listing) => listing,
+            Err(error) if error.is_outage() => return Err(error),
+            Err(error) => Listing { problem: Some(error.into()), ..Listing::default() },
+        };
+        listing.update.mark.tag = tag;
+        Ok(listing)
     }
 
     async fn listing_of(&self, values: InstanceValues) -> Result<Listing, Error> {
