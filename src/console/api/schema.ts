@@ -380,6 +380,8 @@ export interface components {
             stale: boolean;
             state: components["schemas"]["ChangeState"];
             updatedAt: components["schemas"]["Time"];
+            /** @description What is probably a mistake, as far as the key may read. Only in the response to the read of one draft. */
+            warnings?: components["schemas"]["PlanNote"][];
         };
         /** @description A page of policies, changes or hooks. */
         ChangeRequestList: {
@@ -724,6 +726,8 @@ export interface components {
         };
         /** @description A page of entries, keys in byte order. */
         EntryList: {
+            /** @description The namespaces that an effective list inherits from, the strongest first. Absent unless there are several. */
+            ancestors?: string[];
             items: components["schemas"]["ListedEntry"][];
             pagination: components["schemas"]["Pagination"];
             /** @description The revision that all pages of one cursor show. Absent before the first write. */
@@ -1060,6 +1064,8 @@ export interface components {
         InstanceValues: {
             /** @description With an overlay: the keys that only it has. */
             added?: string[];
+            /** @description The namespaces that the entries are inherited from, the strongest first. Absent unless there are several. */
+            ancestors?: string[];
             /** @description Why the references of the overlay cannot be resolved. */
             error?: string;
             /** @description In the byte order of their keys. */
@@ -1345,7 +1351,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `unchecked`, `round-trip`, `layout`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
@@ -1375,12 +1381,14 @@ export interface components {
             /** @description The secrets to include. Other secrets are skipped, also those in `keys`. */
             secrets?: string[];
         };
-        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote` and `rollback`. */
+        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback` and `check`. */
         PlanRequest: {
+            /** @description The operations of a transaction. The plan then has only warnings, and reads only the entries that those depend on. */
+            check?: components["schemas"]["TxnOp"][];
             /** @description Entries to set or delete. Each key at most once. */
             edits?: components["schemas"]["PlanEdit"][];
             file?: components["schemas"]["PlanFile"];
-            /** @description The namespace to change. Only an export of Confman, which names its namespaces, needs none. */
+            /** @description The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none. */
             namespace?: components["schemas"]["NamespacePath"];
             promote?: components["schemas"]["PlanPromotion"];
             rollback?: components["schemas"]["PlanRollback"];

@@ -5,6 +5,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { Button } from "../ui/controls";
 import { Badge, count } from "../ui/layout";
+import { FILE_LINES_MIN, lineCount } from "../ui/lines";
 import { type Content, labelsText } from "./edit";
 import "./style.css";
 
@@ -80,6 +81,8 @@ interface Line {
   text: string;
   /** The line that replaces it, or that it replaces. */
   partner?: string;
+  /** Its number in the new text, or in the old one if it is removed. */
+  number?: number;
 }
 
 const SIGNS = { removed: "−", added: "+", same: "", skipped: "" };
@@ -88,10 +91,11 @@ const SIGNS = { removed: "−", added: "+", same: "", skipped: "" };
 export function TextDiff({ before, after }: { before?: string; after?: string }): VNode {
   const lines = useMemo(() => linesOf(before, after), [before, after]);
   const [shown, setShown] = useState(LINES_SHOWN);
+  const isFile = Math.max(lineCount(before), lineCount(after)) >= FILE_LINES_MIN;
   return (
     <div class="diff-lines mono">
       {lines.slice(0, shown).map((line) => (
-        <div class={line.kind}>
+        <div class={line.kind} data-line={isFile ? (line.number ?? "") : undefined}>
           <span class="sign">{SIGNS[line.kind]}</span>
           <span>{line.text === "" ? <i>empty</i> : marked(line)}</span>
         </div>
@@ -112,6 +116,7 @@ function linesOf(before?: string, after?: string): Line[] {
   const blocks = parts?.map(({ added, removed, value }) =>
     as(added ? "added" : removed ? "removed" : "same", value),
   ) ?? [as("removed", before), as("added", after)];
+  numberLines(blocks.flat());
   return blocks.flatMap((block, at): Line[] => {
     const kind = block[0]?.kind;
     if (kind !== "same") {
@@ -125,6 +130,16 @@ function linesOf(before?: string, after?: string): Line[] {
     const gap: Line = { kind: "skipped", text: count(skipped, "unchanged line") };
     return [...block.slice(0, head), gap, ...block.slice(block.length - tail)];
   });
+}
+
+function numberLines(lines: Line[]): void {
+  let inOld = 0;
+  let inNew = 0;
+  for (const line of lines) {
+    if (line.kind !== "added") inOld += 1;
+    if (line.kind !== "removed") inNew += 1;
+    line.number = line.kind === "removed" ? inOld : inNew;
+  }
 }
 
 /** Marks the part that differs from the partner. A line end shows only there. */

@@ -32,15 +32,6 @@ export function own(entry?: Entry): Entry | undefined {
   return entry?.from === undefined ? entry : undefined;
 }
 
-/** Names the dots of a key that do not divide it in a nested file. */
-const JOINED = "nested.joined";
-
-/** An override keeps the place of the inherited entry in nested files. `current` is the effective entry. */
-export function keepingPlace(content: Content, current?: Entry): Content {
-  const joined = current?.from === undefined ? undefined : current.labels?.[JOINED];
-  return joined === undefined ? content : { ...content, labels: { [JOINED]: joined, ...content.labels } };
-}
-
 export function labelsText(content?: Content): string {
   const labels = Object.entries(content?.labels ?? {}).map(([name, value]) => `${name}:${value}`);
   return labels.sort().join(", ");

@@ -21,6 +21,8 @@ export interface Plan extends Readonly<Schemas["Plan"]> {
 
 /** The warnings that storing the value as a secret resolves. */
 const OFFERS = ["overrides-secret", "credential"];
+/** The warnings that only the plan of a file has. */
+const OF_FILES = ["file", "round-trip", "layout"];
 
 /** Without a choice, the override of a secret becomes one, and so does a credential that a file adds. */
 function isSecretByDefault({ before }: Step, { file }: Wanted): boolean {
@@ -51,7 +53,7 @@ export async function planOf(
     const lines = new Map<string | undefined, number | undefined>(plan.steps.map(({ key, line }) => [key, line]));
     const placed = <T extends Step | Note>(items: T[]): T[] => items.map((it) => ({ ...it, line: lines.get(it.key) }));
     const isOfFile = ({ kind, key }: Note): boolean =>
-      kind === "file" ||
+      OF_FILES.includes(kind) ||
       (kind === "credential" && !offers.get(key ?? "") && !warnings.some((it) => it.kind === kind && it.key === key));
     plan = {
       ...plan,

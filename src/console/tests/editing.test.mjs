@@ -382,3 +382,47 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   await click(page, "Delete");
   await shows(page, "Deleted end/empty.");
 });
+
+test("a whole file is shown by lines, and an edit of one line keeps all other bytes", async () => {
+  const lines = Array.from({ length: 300 }, (_, at) => `  name${at + 1}:\t"${at}" `);
+  const file = `\ufeff# settings\r\n${lines.slice(1).join("\r\n")}`;
+  const edited = file.replace('"298" ', '"298" # new');
+  await cluster.set("whole/dev", { "app.yml": file });
+  const { revision } = await cluster.set("whole/prod", { "app.yml": file });
+  const page = await cluster.open("entries?ns=whole/prod");
+  const showsOneLine = async () => {
+    await shows(page.locator('.diff-lines .added[data-line="299"]'), "# new");
+    await shows(page, "296 unchanged lines");
+    assert.equal(await page.locator(".diff-lines > div").count(), 6);
+  };
+  await shows(cell(page, "app.yml"), "300 lines");
+  await cell(page, "app.yml").click();
+  await focused(page, ".cm-content");
+  for (const key of ["ControlOrMeta+End", "ArrowUp", "End"]) await page.keyboard.press(key);
+  await page.keyboard.insertText("# new");
+  await click(page, "Apply", "Edit as text");
+  await shows(page.locator(".cm-line"), /^\s*\\ {2}name2:\S+ \\r\\n\\$/);
+  await shows(page.getByRole("dialog"), "1 unchanged");
+  await page.keyboard.press("Escape");
+  await closed(page);
+  await click(page, "Review");
+  await showsOneLine();
+  await inspect(page);
+  await click(page, "Save");
+  await closed(page);
+  assert.deepEqual(await stored("whole/prod"), { "app.yml": edited });
+
+  await show(page, `history?ns=whole/prod&view=compare&at=${revision}`);
+  await showsOneLine();
+  await show(page, "compare?ns=whole/dev");
+  await click(page, "Add whole/prod");
+  await shows(page.locator(".compare-cell"), "# new");
+  await page.getByRole("link", { name: "app.yml" }).click();
+  await showsOneLine();
+  assert.equal(await page.locator("dialog pre:visible").count(), 0);
+  const ops = [{ set: { namespace: "whole/dev", key: "app.yml", value: edited } }];
+  const { id } = await cluster.api("POST changes", { reason: "One line", ops });
+  await show(page, `changes?id=${id}`);
+  await shows(page, "One line");
+  await showsOneLine();
+});

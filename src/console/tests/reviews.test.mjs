@@ -261,3 +261,17 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
   await page.getByRole("link", { name: "Older" }).click();
   await page.getByRole("link", { name: "Tune" }).waitFor();
 });
+
+test("a reviewer sees the warnings of a change before the button that approves it", async () => {
+  await cluster.set("pay/warned", { port: { value: "80", type: "number" } });
+  await cluster.api("PUT policies/pay%2Fwarned", { approvals: 1 });
+  const { id } = await cluster.api("POST changes", draft("A mistake", "pay/warned", "port", "${nowhere}"), alice);
+  const page = await cluster.open(`changes?id=${id}`, { key: bob });
+  const warnings = page.getByRole("status", { name: "Warnings" });
+  await see(warnings, /^port: .*number/);
+  await see(warnings, "nowhere");
+  assert.ok((await warnings.boundingBox()).y < (await button(page, "Approve").boundingBox()).y);
+  await button(page, "Approve").click();
+  await refuses(page, "Approve", /approved/);
+  assert.ok(await warnings.isVisible());
+});

@@ -13,6 +13,12 @@ export function contentAfter(proposed?: Schemas["Proposed"], before?: Entry): Co
   return proposed && replacing({ labels: before?.labels, ...proposed }, before);
 }
 
+/** The node derives `nested.joined` when it publishes a change. A diff must not show that label as removed. */
+function withDerivedLabel(after?: Content, before?: Content): Content | undefined {
+  const joined = before?.labels?.["nested.joined"];
+  return after && joined ? { ...after, labels: { "nested.joined": joined, ...after.labels } } : after;
+}
+
 export function Entries({ change }: { change: Change }): VNode {
   const items = change.diff.map((item) => {
     const { namespace, key, base, live, stale, proposed, inherited, erased, reaches = [], reachesOthers } = item;
@@ -43,7 +49,9 @@ export function Entries({ change }: { change: Change }): VNode {
         {heirs.length > 0 && <span>Reaches {heirs.join(", ")}.</span>}
       </>
     );
-    return { namespace, key, before: before ?? inherited, after: contentAfter(proposed, before) ?? inherited, note };
+    const written = contentAfter(proposed, before);
+    const after = change.reverts ? written : withDerivedLabel(written, before ?? inherited);
+    return { namespace, key, before: before ?? inherited, after: after ?? inherited, note };
   });
   const since = change.diff.filter(({ stale }) => stale);
   return (

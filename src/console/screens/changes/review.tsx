@@ -11,6 +11,7 @@ import { Entries } from "./entries";
 import { Status } from "./status";
 import { type Change, namespacesOf, policiesFor } from "./steps";
 import { useTitle } from "./title";
+import { Warnings } from "./warnings";
 
 const POLL_MS = 1500;
 /** The header does not scroll, so a longer title would fill a phone. */
@@ -32,8 +33,9 @@ export function Review({ id }: { id: string }): VNode {
     (newest.current = newest.current && newest.current.updatedAt > change.updatedAt ? newest.current : change);
   const onDone = (result: Change): void => {
     if (result.id !== id) return go(link("changes", { id: result.id }));
-    // Only reads have `edited`.
-    keepNewest(result.state === "draft" ? { edited: newest.current?.edited, ...result } : result);
+    // Only reads have these.
+    const { edited, warnings } = newest.current ?? {};
+    keepNewest(result.state === "draft" ? { edited, warnings, ...result } : result);
     load.reload();
   };
   const shown = load.data && keepNewest(load.data.change);
@@ -67,6 +69,7 @@ export function Review({ id }: { id: string }): VNode {
                     ]}
                   </p>
                 </div>
+                <Warnings change={change} />
                 <Actions change={change} policies={policies} onDone={onDone} />
                 <Edited change={change} />
                 <Entries change={change} />

@@ -5,7 +5,8 @@ import { TextDiff } from "../../save/diff";
 import { labelsText } from "../../save/edit";
 import { Dialog } from "../../ui/dialog";
 import { Icon } from "../../ui/icon";
-import { Age, Badge } from "../../ui/layout";
+import { Age, Badge, count } from "../../ui/layout";
+import { FILE_LINES_MIN, lineCount } from "../../ui/lines";
 import { link } from "../../ui/route";
 import { difference, type Row } from "./rows";
 
@@ -14,6 +15,19 @@ export function Secret(): VNode {
     <span class="muted">
       <Icon name="lock" /> secret
     </span>
+  );
+}
+
+/** A file is folded, so that its differences are in view. */
+function Text({ value }: { value: string }): VNode {
+  const lines = lineCount(value);
+  const text = <pre class="text">{value}</pre>;
+  if (lines < FILE_LINES_MIN) return text;
+  return (
+    <details>
+      <summary>{count(lines, "line")}</summary>
+      {text}
+    </details>
   );
 }
 
@@ -39,7 +53,7 @@ export function Values({ row, names, onClose }: { row: Row; names: string[]; onC
               )}
             </div>
             {entry?.value ? (
-              <pre class="text">{entry.value}</pre>
+              <Text value={entry.value} />
             ) : entry?.secret ? (
               <Secret />
             ) : (

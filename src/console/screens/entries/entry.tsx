@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
 import { Editor, focusEditor } from "../../editor/editor";
-import { type Content, keepingPlace, own } from "../../save/edit";
+import { type Content, own } from "../../save/edit";
 import { merge } from "../../save/merge";
 import { straysIn } from "../../save/strays";
 import { Button, Checkbox, Field, useForm } from "../../ui/controls";
@@ -69,7 +69,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
   const whyNot = whyNotWrite ?? (row ? undefined : nameProblem) ?? labelProblem ?? problem;
   const apply = (): void => {
     if (whyNot) return;
-    drafts.put([{ key, before, after: row ? after : keepingPlace(after, current) }]);
+    drafts.put([{ key, before, after }]);
     if (!row) onAdded?.(key);
     onClose();
   };

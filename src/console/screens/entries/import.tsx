@@ -3,7 +3,7 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { replacing } from "../../api/secrets";
-import { keepingPlace, own } from "../../save/edit";
+import { own } from "../../save/edit";
 import { contentsOf } from "../../save/plan";
 import { hasInvisible } from "../../save/strays";
 import { Button } from "../../ui/controls";
@@ -81,11 +81,9 @@ export function TextEdit({ rows, drafts, ...props }: Props): VNode {
     const edits = [...contentsOf(entries ? typedPart(plan, entries) : plan)].map(([key, content]) => {
       const row = opened.get(key);
       const after = content && replacing({ ...content, secret: content.secret ?? choices.get(key) }, row?.draft?.after);
-      // For an import, the node has decided on the place.
-      const isTypedAnew = after && entries?.has(key) === false;
       // A file has its own syntax for white space. No diff shows that of a secret.
       const isExact = !after?.secret && !hasInvisible(after?.value ?? "");
-      return { key, isExact, before: baseOf(row), after: isTypedAnew ? keepingPlace(after, row?.entry) : after };
+      return { key, isExact, before: baseOf(row), after };
     });
     // A draft without a step was undone in the text.
     const planned = new Set(plan.steps.map(({ key }) => key));

@@ -7,6 +7,8 @@ import { readSecret, whyNotReveal } from "../../api/secrets";
 import { loadEditor } from "../../editor/load";
 import { Button, CopyButton } from "../../ui/controls";
 import { Excerpt } from "../../ui/excerpt";
+import { count } from "../../ui/layout";
+import { FILE_LINES_MIN, lineCount } from "../../ui/lines";
 import { messageOf, useAction } from "../../ui/load";
 import { toast } from "../../ui/toast";
 import { baseOf, type Drafts, type Row, stateOf } from "./drafts";
@@ -23,7 +25,24 @@ function fitsInPlace({ content }: Row): boolean {
 
 type Others = (string | undefined)[];
 
+/** The first line that tells a file from another version of it, or else its first line. */
+function firstDifferentLine(text: string, others: Others): string {
+  const other = others.find((it) => it !== undefined && it !== text) ?? "";
+  let at = 0;
+  while (at < text.length && text[at] === other[at]) at += 1;
+  const start = text.slice(0, at).lastIndexOf("\n") + 1;
+  return /\S.*/.exec(text.slice(start, start + SHOWN_MAX))?.[0] ?? "";
+}
+
 export function Preview({ value = "", others = [] }: { value?: string; others?: Others }): VNode {
+  const lines = lineCount(value);
+  if (lines >= FILE_LINES_MIN) {
+    return (
+      <>
+        <span class="muted">{count(lines, "line")}</span> {firstDifferentLine(value, others)}
+      </>
+    );
+  }
   return value === "" ? <i class="muted">empty</i> : <Excerpt text={value} others={others} />;
 }
 

@@ -10,6 +10,7 @@ import { Badge, Code, count, Empty } from "../../ui/layout";
 import { useLoad } from "../../ui/load";
 import { link, linkWith } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
+import { Preview } from "../entries/value";
 import { momentText, Past } from "./moment";
 
 /** What to read or restore. The empty key stands for all. */
@@ -81,7 +82,14 @@ export function Snapshot({ target, onRestore }: Props): VNode {
     },
     {
       title: "Value",
-      cell: ({ secret, value }) => (secret ? <Badge>secret</Badge> : <code>{value?.slice(0, 200)}</code>),
+      cell: ({ secret, value }) =>
+        secret ? (
+          <Badge>secret</Badge>
+        ) : (
+          <code>
+            <Preview value={value} />
+          </code>
+        ),
     },
     { title: "Type", width: "72px", optional: true, cell: ({ type }) => <span class="muted">{type}</span> },
     ...(load.data?.some(labelsText) ? [{ title: "Labels", width: "14%", optional: true, cell: labelsText }] : []),

@@ -2,6 +2,7 @@
 
 import { type Content, isSame } from "../../../save/edit";
 import type { Plan } from "../../../save/plan";
+import { FILE_LINES_MIN, lineCount } from "../../../ui/lines";
 
 /** In Base64, it fills a request. */
 const FILE_BYTES_MAX = (6 << 20) - 4096;
@@ -53,14 +54,24 @@ export function writeNamespace(entries: Map<string, Content>): Source {
 
 function block(text: string): string {
   const isBlock = /^\S.*\n/.test(text) && !/ \n| $|\n\n$/.test(text) && text.search(INVISIBLE) < 0;
-  if (!isBlock) return inline(text);
+  if (!isBlock) return lineCount(text) >= FILE_LINES_MIN ? quotedLines(text) : inline(text);
   return `|${text.endsWith("\n") ? "" : "-"}\n${text.replace(/\n$/, "").replace(/^(?=.)/gm, "    ")}`;
+}
+
+/** One line for each line of a text that a block cannot hold, like a file with CRLF. A backslash joins them. */
+function quotedLines(text: string): string {
+  const lines = text.split(/(?<=\n)/).map((line) => quoted(line).slice(1, -1).replace(/^ /, "\\ "));
+  return `"\\\n    ${lines.join("\\\n    ")}"`;
 }
 
 function inline(text: string): string {
   const isWord = /^(true|false|null|yes|no|on|off|y|n)$/i.test(text);
   if (/^[\p{L}/$][\p{L}\p{N} -~]*$/u.test(text) && !/: | #|[: ]$/.test(text) && !isWord) return text;
   if (/["\\]/.test(text) && !/[\p{C}\u2028\u2029]/u.test(text)) return `'${text.replaceAll("'", "''")}'`;
+  return quoted(text);
+}
+
+function quoted(text: string): string {
   const escape = (char: string): string => {
     const digits = (char.codePointAt(0) ?? 0).toString(16);
     return digits.length > 4 ? `\\U${digits.padStart(8, "0")}` : `\\u${digits.padStart(4, "0")}`;
