@@ -164,8 +164,7 @@ pub struct Notes {
     pub(crate) remedies: BTreeSet<crate::formats::Remedy>,
     /// How a program gets the last file back.
     #[cfg(feature = "node")]
-    #[cfg_attr(not(feature = "program"), allow(dead_code, reason = "only the command line names a command"))]
-    pub(crate) way_back: Option<way_back::WayBack>,
+    pub way_back: Option<way_back::WayBack>,
 }
 
 /// What a wish wants, before it is compared with what is.

@@ -43,6 +43,8 @@ impl Plan {
             found.push(PlanNote { kind: kind::UNKNOWN_HEIRS.to_owned(), message, ..PlanNote::default() });
         }
         self.notes.warnings.append(&mut found);
+        // Most files have this note, so it comes after what needs attention.
+        self.notes.warnings.sort_by_key(|note| note.kind == kind::LAYOUT);
         self
     }
 

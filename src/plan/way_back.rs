@@ -8,10 +8,9 @@ use crate::formats::way_back::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writ
 use crate::wire::{Entry, PlanNote};
 
 /// A way that has been tried.
-#[derive(Debug)]
-#[cfg_attr(not(feature = "program"), allow(dead_code, reason = "only the command line names a command"))]
-pub(crate) struct WayBack {
-    pub writer: Writer,
+#[derive(Debug, PartialEq, Eq)]
+pub struct WayBack {
+    pub(crate) writer: Writer,
     /// Whether an entry of the file is a secret.
     pub has_secrets: bool,
 }

@@ -50,7 +50,7 @@ pub enum Kind {
 pub struct Member {
     pub name: String,
     /// Whether YAML derives the type of the name from its text, because it has neither quotes nor the tag of a string.
-    #[cfg_attr(not(feature = "node"), allow(dead_code, reason = "the client reads no files"))]
+    #[cfg(feature = "node")]
     pub is_plain: bool,
     pub line: usize,
     pub value: Rc<Node>,
@@ -173,8 +173,13 @@ impl Builder {
                 return Err(Error::Invalid(key.line, "a key must be a string".to_owned()));
             };
             let is_merge = key.tag.as_ref().map_or(*is_plain && text == "<<", |tag| tag == "!!merge");
-            let is_plain = key.tag.as_deref().map_or(*is_plain, |tag| !matches!(tag, "!" | "!!str"));
-            let member = Member { name: (self.rules.name)(key, text), is_plain, line: key.line, value: value.clone() };
+            let member = Member {
+                name: (self.rules.name)(key, text),
+                #[cfg(feature = "node")]
+                is_plain: key.tag.as_deref().map_or(*is_plain, |tag| !matches!(tag, "!" | "!!str")),
+                line: key.line,
+                value: value.clone(),
+            };
             if is_merge { &mut merges } else { &mut members }.push(member);
         }
         if merges.is_empty() {

@@ -1,13 +1,16 @@
 //! `confman history`, `diff` and `rollback`.
 
+use std::cell::RefCell;
+
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::{self, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, WriteOptions};
-use crate::cli::output::{self, Cell, Listing, plain};
+use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::{self, Purpose};
+use crate::cli::terminal::diff::section;
 use crate::client::{Client, Deleted, Error, RolledBack, Written};
 use crate::plan::{Pace, Wish};
 use crate::wire::latest::HistoryItem;
@@ -111,7 +114,12 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     let History { namespace, key, limit, connection } = arguments;
     let format = connection.format()?;
     let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
+    let changes = RefCell::new(LineChanges::default());
+    let is_terminal = Screen::stdout().is_terminal();
     let row = |item: HistoryItem| {
+        if is_terminal {
+            changes.borrow_mut().add_earlier(&item);
+        }
         let action = if item.deleted { "deleted" } else { item.erased.map_or("set", |_| "erased") };
         let kind = if item.secret.is_some() && item.erased.is_none() {
             "secret"
@@ -127,7 +135,28 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
         let refused = |error| or_not_found(error, || not_found(namespace, key));
         listing.print_pages(for_output(client, format).revisions(namespace, key)?, *limit, row, refused).await
     })?;
-    listing.end()
+    listing.end()?;
+    output::print(&changes.into_inner().text)
+}
+
+/// The lines that each revision of an entry has changed, newest first.
+#[derive(Default)]
+struct LineChanges {
+    text: String,
+    later_revision: String,
+    /// `None` if that revision has no value to show.
+    later_value: Option<String>,
+}
+
+impl LineChanges {
+    fn add_earlier(&mut self, item: &HistoryItem) {
+        let value = if item.secret.is_some() { None } else { item.value.clone() };
+        if let (Some(old), Some(new)) = (&value, &self.later_value) {
+            self.text += &section(&format!("revision {}", self.later_revision), old, new);
+        }
+        self.later_revision.clone_from(&item.revision);
+        self.later_value = value;
+    }
 }
 
 const DIFF_COLUMNS: &[&str] = &["CHANGE", "KEY", "BEFORE", "AFTER"];
@@ -167,13 +196,21 @@ pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
     let (format, from, to) =
         (connection.format()?, from.as_deref().unwrap_or_default(), to.as_deref().unwrap_or_default());
     let mut listing = Listing::new(format, DIFF_COLUMNS);
+    let sections = RefCell::new(String::new());
+    let row = |item: DiffItem| {
+        if !item.before.iter().chain(&item.after).any(|entry| entry.secret) {
+            let [old, new] = [&item.before, &item.after].map(|side| side.as_ref().map_or("", |entry| &entry.value));
+            sections.borrow_mut().push_str(&section(&item.key, old, new));
+        }
+        compared_row(item)
+    };
     connection.run(async |client| {
         let client = for_output(inheriting(client, !effective), format);
         let pages = match other {
             Some(other) => client.compare((namespace, from), (other, to))?,
             None => client.diff(namespace, from, to)?,
         };
-        listing.print_pages(pages, None, compared_row, Failure::from).await?;
+        listing.print_pages(pages, None, row, Failure::from).await?;
         for name in other.iter().flat_map(|other| [namespace, other]) {
             if client.namespace(name).await?.is_none() {
                 output::note(&format!("namespace not found: {name}"));
@@ -181,7 +218,16 @@ pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
         }
         Ok(())
     })?;
-    listing.end()
+    listing.end()?;
+    let sections = sections.into_inner();
+    if Screen::stdout().is_terminal() {
+        return output::print(&sections);
+    }
+    // Programs get only the rows.
+    if !sections.is_empty() {
+        output::remark(sections.trim_end());
+    }
+    Ok(())
 }
 
 /// Rolls a whole namespace back.

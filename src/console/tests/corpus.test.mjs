@@ -53,7 +53,8 @@ async function importInConsole(page, namespace, name, content) {
     await page.waitForURL(new RegExp(`entries\\?ns=${namespace}`));
     await page.goBack();
   }
-  return { warnings, problems };
+  // The note about order and comments is no warning for the commands.
+  return { warnings: warnings.filter(({ kind }) => kind !== "layout"), problems };
 }
 
 test("one corpus gives the same entries and warnings through import, apply and the console", async () => {

@@ -20,7 +20,7 @@ fn each_mistake_has_a_warning_without_its_value() {
     model.put("prod:own", "!s").put("prod:plain", "p");
     for (namespace, text, secret_keys, expected) in [
         ("prod", "port: hunter2", &[][..], "type-change port"),
-        ("prod", "port: 81\nown: hunter2\ndb.host: hunter2", &[], ""),
+        ("prod", "db.host: hunter2\nown: hunter2\nport: 81", &[], ""),
         ("prod", "DB_HOST: hunter2", &[], "variable-clash DB_HOST"),
         ("base", "DB_HOST: hunter2", &[], "variable-clash DB_HOST"),
         ("prod", "PORT: hunter2", &[], "variable-clash PORT"),

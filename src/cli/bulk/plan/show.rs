@@ -164,9 +164,17 @@ fn entry(effect: &Effect<'_>, seen: Seen<'_>, hides: bool) -> String {
     let value = match seen.value {
         None => "(secret)".to_owned(),
         Some(_) if hides => HIDDEN.to_owned(),
-        Some(value) => pulled::value(seen.value_type, value, 0),
+        Some(value) => by_lines(value, pulled::value(seen.value_type, value, 0)),
     };
     format!("{}{details}: {value}", effect.key)
+}
+
+/// Divides a value that has several lines, but is written on one, like a file from Windows.
+fn by_lines(value: &str, written: String) -> String {
+    if written.contains('\n') || !value.trim().contains('\n') {
+        return written;
+    }
+    String::from_iter(value.split_inclusive('\n').map(|line| format!("\n  {}", pulled::line(line))))
 }
 
 /// Equal texts stand for values that are not shown.
@@ -191,6 +199,12 @@ mod tests {
 
     use super::*;
     use crate::plan::tests::{Model, folder};
+
+    #[test]
+    fn a_file_from_windows_is_compared_by_lines() {
+        let plan = Model::default().put("n:a", "1\r\n2\r\n").plan(folder(&[("n", r#"a: "1\r\n3\r\n""#)]));
+        assert!(preview(&plan).ends_with("-   \"2\\r\\n\"\n+   \"3\\r\\n\"\n"), "{}", preview(&plan));
+    }
 
     #[test]
     fn markdown_keeps_values_inside_of_their_block() {
