@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 
 use serde_json::json;
 
 use super::with_keys;
 use crate::groups::command;
-use crate::support::{Cluster, binary};
+use crate::support::{Cluster, SuchThat, binary, wait_for};
 use crate::user::{User, refused, text};
 
 /// A reader of `prod`, with the right to the secrets of one namespace.
@@ -81,13 +82,43 @@ fn the_etag_changes_when_the_key_of_a_default_comes_or_goes() {
 }
 
 #[test]
+fn a_watching_render_follows_a_default_and_prints_each_note_once() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let put_list = |key: &str| {
+        admin.send(&format!("PUT config/app/{key}"), json!({ "type": "json", "value": r#"["${host}"]"# })).expect(201)
+    };
+    put_list("db.first");
+    admin.put("app/db.port", "${PORT:8080}");
+    let folder = tempfile::tempdir().unwrap();
+    let out = folder.path().join("out");
+    let log = folder.path().join("log");
+    let wait_for_text = |file: &Path, part: &str| {
+        wait_for(part, || fs::read_to_string(file).unwrap_or_default().such_that(|it| it.contains(part)))
+    };
+    let words = format!("render -n app --prefix db. --resolve --watch --format json --out {}", out.display());
+    let mut render = command(&binary(), &cluster, &words).stderr(fs::File::create(&log).unwrap()).spawn().unwrap();
+    wait_for_text(&out, "8080");
+    admin.put("app/PORT", "9090");
+    wait_for_text(&out, "9090");
+    put_list("db.second");
+    wait_for_text(&log, "app/db.second");
+    render.kill().and_then(|()| render.wait()).unwrap();
+    assert_eq!(fs::read_to_string(&log).unwrap().matches("app/db.first").count(), 1);
+}
+
+#[test]
 fn commands_name_the_references_that_stay_in_documents() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     admin.send("PUT config/app/hosts", json!({ "type": "json", "value": r#"["${host}", "$${x}"]"# })).expect(201);
     admin.send("PUT config/app/vault", json!({ "type": "yaml", "value": "a: ${sesame}", "secret": true })).expect(201);
     let notes = |words: &str| {
-        let output = command(&binary(), &cluster, words).output().unwrap();
+        let mut command = command(&binary(), &cluster, words);
+        if words.starts_with("run") {
+            command.args(["--", "true"]);
+        }
+        let output = command.output().unwrap();
         assert!(output.status.success(), "{words}: {output:?}");
         String::from_utf8(output.stderr).unwrap()
     };
@@ -97,7 +128,7 @@ fn commands_name_the_references_that_stay_in_documents() {
         "export app --resolve --reveal",
         "export app --resolve --reveal --format json",
         "render -n app --resolve --format json --out -",
-        "run -n app --resolve -- /bin/sh -c true",
+        "run -n app --resolve",
     ] {
         let said = notes(words);
         assert!(said.contains("leaves ${host} in app/hosts") && !said.contains("sesame"), "{words}: {said}");
