@@ -1,20 +1,18 @@
 //! The filters and tests of templates. Most are those of MiniJinja, with converted arguments.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io::Write;
 use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use minijinja::value::{Kwargs, Rest, ValueKind};
+use minijinja::value::{Kwargs, Rest, ValueKind, merge_maps};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
-use super::values::{defined, json, map_scalars, native, nearest, text};
+use super::values::{Convert, defined, has_stored_digits, json, map_scalars, native, text};
 use super::{growth, meter};
 
 pub(super) static BUILT_IN: LazyLock<Environment<'static>> = LazyLock::new(super::environment);
-
-type Convert = fn(&Value) -> Result<Value, Error>;
 
 /// The names of filters, the conversion of their input, and that of their other arguments.
 const FILTERS: [(&str, Convert, Convert); 6] = [
@@ -22,10 +20,9 @@ const FILTERS: [(&str, Convert, Convert); 6] = [
     ("replace", text, text),
     ("join", |list| defined(list)?.try_iter()?.map(|item| meter::made(text(&item)?)).collect(), defined),
     ("urlencode", |value| map_scalars(value, &mut spelled), defined),
-    ("abs float groupby int round sum", native, native),
+    ("abs float int round sum", native, native),
     ("batch count first items last length lines list reverse slice split", defined, defined),
 ];
-const SORTING_FILTERS: &str = "dictsort max min sort unique";
 const COMPARING_TESTS: &str =
     "!= < <= == > >= divisibleby eq equalto even float ge greaterthan gt in le lessthan lt ne number odd";
 
@@ -35,10 +32,6 @@ pub(super) fn add(environment: &mut Environment<'_>) {
             let filter = move |value: &Value, rest: Rest<Value>| built_in(name, input(value)?, rest.iter().map(others));
             add_metered(environment, name, Value::from_function(filter));
         }
-    }
-    for name in SORTING_FILTERS.split(' ') {
-        let filter = move |value: &Value, rest: Rest<Value>| sorted(name, value, &rest);
-        add_metered(environment, name, Value::from_function(filter));
     }
     for name in COMPARING_TESTS.split(' ') {
         // `selectattr` also tests items that lack the attribute.
@@ -58,7 +51,7 @@ pub(super) fn add(environment: &mut Environment<'_>) {
         ),
         ("chain", Value::from_function(filters::chain)),
         ("format", Value::from_function(format)),
-        ("pprint", Value::from_function(|value: &Value| pretty(&native(value)?))),
+        ("pprint", Value::from_function(|value: &Value| pretty(&map_scalars(value, &mut Value::clone)?))),
         ("reject", Value::from_function(filters::reject)),
         ("rejectattr", Value::from_function(filters::rejectattr)),
         ("select", Value::from_function(filters::select)),
@@ -99,29 +92,6 @@ fn spelled(value: &Value) -> Value {
     if value.kind() == ValueKind::Bool { value.is_true().to_string().into() } else { value.clone() }
 }
 
-/// Applies a filter that compares numbers, and gives them their stored digits back. Equal ones keep their order.
-fn sorted(name: &str, value: &Value, rest: &[Value]) -> Result<Value, Error> {
-    let mut stored = BTreeMap::<String, VecDeque<Value>>::new();
-    let input = map_scalars(value, &mut |scalar| {
-        let number = nearest(scalar);
-        if number.is_number() {
-            stored.entry(number.to_string()).or_default().push_back(scalar.clone());
-        }
-        number
-    })?;
-    if stored.values().flatten().all(Value::is_number) {
-        return built_in(name, value.clone(), rest.iter().map(defined));
-    }
-    let output = built_in(name, input, rest.iter().map(defined))?;
-    if output.is_undefined() {
-        return Ok(output);
-    }
-    map_scalars(&output, &mut |scalar| {
-        let equal = stored.get_mut(&scalar.to_string()).filter(|_| scalar.is_number());
-        equal.and_then(VecDeque::pop_front).unwrap_or_else(|| scalar.clone())
-    })
-}
-
 /// An argument is replaced with its text if the pattern accepts a text there, as `%s` does.
 fn format(state: &State<'_, '_>, given: Rest<Value>) -> Result<Value, Error> {
     let format = Value::from_function(filters::format);
@@ -132,7 +102,30 @@ fn format(state: &State<'_, '_>, given: Rest<Value>) -> Result<Value, Error> {
             arguments[index] = previous;
         }
     }
+    if let [pattern, map] = &given[..]
+        && arguments[1].kind() == ValueKind::Map
+    {
+        arguments[1] = merge_maps([arguments[1].clone(), named_digits(pattern, map)?]);
+    }
     format.call(state, &arguments)
+}
+
+/// The texts of the members with stored digits that a pattern uses only as text, like `%(version)s`.
+fn named_digits(pattern: &Value, map: &Value) -> Result<Value, Error> {
+    let mut members = BTreeMap::new();
+    for field in pattern.as_str().unwrap_or_default().split("%(").skip(1) {
+        let (name, rest) = field.split_once(')').unwrap_or_default();
+        let is_text = rest.trim_start_matches(|c: char| !c.is_alphabetic()).starts_with('s');
+        *members.entry(name).or_insert(true) &= is_text;
+    }
+    let mut texts = BTreeMap::new();
+    for (name, is_text) in members {
+        let member = map.get_attr(name)?;
+        if is_text && !member.is_undefined() && has_stored_digits(&member)? {
+            texts.insert(name, text(&member)?);
+        }
+    }
+    Ok(texts.into())
 }
 
 /// Has the arguments of MiniJinja's filter, and is safe in HTML like it.

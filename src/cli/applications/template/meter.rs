@@ -1,13 +1,17 @@
 //! Counts the memory of one rendering. MiniJinja counts only steps, and one step can double a value.
 //!
 //! A new value counts as if all that it shares or repeats were copied, so later steps may copy it. It counts until its
-//! statement has written its text. If it gets a name, it counts until the end of the round of its loop.
+//! statement has written its text. If it gets a name, it counts until the end of the round of its loop. In a
+//! `namespace()`, it counts until it is replaced.
 
 use std::cell::RefCell;
 use std::io;
 
 use minijinja::value::ValueKind;
 use minijinja::{Error, ErrorKind, Value};
+
+use super::lists::Sum;
+use super::namespace::Namespace;
 
 /// The kind of the errors of this module. They quote no value.
 pub(super) const EXCEEDED: ErrorKind = ErrorKind::WriteFailure;
@@ -37,12 +41,19 @@ struct Meter {
     used: usize,
     /// The part of `used` that outlasts the current statement.
     kept: usize,
-    /// `used` and `kept` at the start of each open loop.
-    loops: Vec<(usize, usize)>,
+    /// What namespaces hold, in addition to `used`.
+    reserved: usize,
+    rounds: Vec<Round>,
+}
+
+/// The counts at the start of a round of a loop.
+struct Round {
+    used: usize,
+    kept: usize,
 }
 
 /// The size of a value, in bytes.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Size {
     pub text: usize,
     /// The memory besides the text.
@@ -51,9 +62,7 @@ pub(super) struct Size {
 
 impl Size {
     pub fn of(value: &Value) -> Result<Size, Error> {
-        let mut size = Size::default();
-        size.add(value, 0)?;
-        Ok(size)
+        Ok(Extent::of(value, 0)?.size)
     }
 
     pub fn of_text(text: usize) -> Size {
@@ -72,32 +81,92 @@ impl Size {
     pub fn check(self) -> Result<(), Error> {
         METER.with_borrow(|meter| {
             within(self.text, meter.text_max, "a text")?;
-            within(meter.used.saturating_add(self.total()), meter.used_max, "the values")
+            within((meter.used + meter.reserved).saturating_add(self.total()), meter.used_max, "the values")
         })
     }
 
-    /// Ends as soon as the value is too large: a list can repeat another one without end.
-    fn add(&mut self, value: &Value, depth: usize) -> Result<(), Error> {
+    /// Counts a new value of this size.
+    pub fn count(self) -> Result<(), Error> {
+        self.check()?;
+        METER.with_borrow_mut(|meter| meter.used += self.total());
+        Ok(())
+    }
+}
+
+/// The result of measuring a value.
+#[derive(Debug, Default)]
+pub(super) struct Extent {
+    pub size: Size,
+    depth: usize,
+    /// Whether it contains a namespace.
+    may_change: bool,
+}
+
+impl Extent {
+    /// Measures a value that is at this depth within another one.
+    pub fn of(value: &Value, depth: usize) -> Result<Extent, Error> {
+        let mut extent = Extent::default();
+        extent.add(value, depth)?;
+        Ok(extent)
+    }
+
+    fn reach(&mut self, depth: usize) -> Result<(), Error> {
         if depth > DEPTH_MAX {
             return Err(Error::new(EXCEEDED, format!("a value would be more than {DEPTH_MAX} levels deep")));
         }
-        self.structure += VALUE_BYTES;
+        self.depth = self.depth.max(depth);
+        Ok(())
+    }
+
+    /// Ends as soon as the value is too large: a list can repeat another one without end.
+    pub fn add(&mut self, value: &Value, depth: usize) -> Result<(), Error> {
+        if let Some(Sum { extent: known, .. }) = value.downcast_object_ref()
+            && !known.may_change
+        {
+            self.reach(depth + known.depth)?;
+            self.size.text += known.size.text;
+            self.size.structure += known.size.structure;
+            return self.size.check();
+        }
+        if let Some(namespace) = value.downcast_object_ref::<Namespace>() {
+            namespace.note_depth(depth);
+            self.may_change = true;
+        }
+        self.reach(depth)?;
+        self.size.structure += VALUE_BYTES;
         match value.kind() {
             ValueKind::Seq | ValueKind::Iterable => {
-                self.structure += LIST_BYTES;
+                self.size.structure += LIST_BYTES;
                 value.try_iter()?.try_for_each(|item| self.add(&item, depth + 1))?;
             }
             ValueKind::Map => {
-                self.structure += MAP_BYTES;
+                self.size.structure += MAP_BYTES;
                 for name in value.try_iter().into_iter().flatten() {
                     self.add(&name, depth + 1)?;
                     self.add(&value.get_item(&name)?, depth + 1)?;
                 }
             }
-            ValueKind::Plain => self.text += value.to_string().len(),
-            _ => self.text += value.as_str().map_or(0, str::len),
+            ValueKind::Plain => self.size.text += value.to_string().len(),
+            _ => self.size.text += value.as_str().map_or(0, str::len),
         }
-        self.check()
+        self.size.check()
+    }
+}
+
+/// Memory that counts until this is dropped.
+#[derive(Debug)]
+pub(super) struct Reservation(Size);
+
+impl Reservation {
+    pub fn new(size: Size) -> Reservation {
+        METER.with_borrow_mut(|meter| meter.reserved += size.total());
+        Reservation(size)
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        METER.with_borrow_mut(|meter| meter.reserved = meter.reserved.saturating_sub(self.0.total()));
     }
 }
 
@@ -116,8 +185,7 @@ pub(super) fn start(entries: impl Iterator<Item = usize>) {
 
 /// Counts a new value, and returns it.
 pub(super) fn made(value: Value) -> Result<Value, Error> {
-    let size = Size::of(&value)?;
-    METER.with_borrow_mut(|meter| meter.used += size.total());
+    Size::of(&value)?.count()?;
     Ok(value)
 }
 
@@ -135,20 +203,28 @@ pub(super) fn keep() {
     METER.with_borrow_mut(|meter| meter.kept = meter.used);
 }
 
-pub(super) fn begin_loop() {
-    METER.with_borrow_mut(|meter| meter.loops.push((meter.used, meter.kept)));
-}
-
-/// MiniJinja drops the names of the previous round.
 pub(super) fn begin_round() {
     METER.with_borrow_mut(|meter| {
-        meter.used = meter.loops.last().expect("a round is in a loop").0;
+        meter.rounds.push(Round { used: meter.used, kept: meter.kept });
         meter.kept = meter.used;
     });
 }
 
-pub(super) fn end_loop() {
-    METER.with_borrow_mut(|meter| (meter.used, meter.kept) = meter.loops.pop().expect("the loop has begun"));
+/// MiniJinja drops the names of the round.
+pub(super) fn end_round() {
+    METER.with_borrow_mut(|meter| {
+        let start = meter.rounds.pop().expect("the round has begun");
+        meter.used = start.used;
+        meter.kept = start.kept;
+    });
+}
+
+/// Checks a value before it is copied. It may have grown since it was counted, if it contains a namespace.
+pub(super) fn check_again(value: &Value) -> Result<(), Error> {
+    if value.as_object().is_some() && METER.with_borrow(|meter| meter.reserved > 0) {
+        Size::of(value)?;
+    }
+    Ok(())
 }
 
 /// A text that cannot grow beyond the limit.

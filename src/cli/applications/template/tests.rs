@@ -2,7 +2,7 @@
 
 use super::*;
 
-fn fill(template: &str, json: &str, has_secrets: bool) -> Result<String, String> {
+pub(super) fn fill(template: &str, json: &str, has_secrets: bool) -> Result<String, String> {
     let entries = [("v", ValueType::Json, json), ("text", ValueType::String, "a@b#\u{e4}")];
     Template::new(template)?.fill("app", &entries, has_secrets)
 }
@@ -90,6 +90,10 @@ fn what_would_grow_beyond_the_limits_is_refused() {
         "{% for a in s %}{{ s }}{% endfor %}".to_owned(),
         "{% set s %}{{ s }}{{ s }}{% endset %}".repeat(40),
         "{% for a in [s] recursive %}{{ loop([a ~ a]) }}{% endfor %}".to_owned(),
+        "{% set n = namespace(s=s) %}{% for a in s %}{% set n.s = n.s ~ n.s %}{% endfor %}".to_owned(),
+        "{% set n = namespace(l=[]) %}{% for a in s %}{% set n.l = n.l + [s] %}{% endfor %}".to_owned(),
+        "{% set n = namespace() %}{% set l = [n] * 99 %}{% set n.s = s %}{{ l == l }}".to_owned(),
+        format!("{{% for n in [{}] %}}{{% set n.s = s * 50 %}}{{% endfor %}}", "namespace(),".repeat(20)),
         (0..20).map(|n| format!("{{% set a{n} = s * 50 %}} ")).collect(),
     ];
     let expressions = expressions.map(|it| format!("{{{{ {it} }}}}"));
@@ -119,4 +123,75 @@ fn counting_changes_no_result() {
 fn a_long_loop_is_stopped() {
     let template = "{% for a in range(999) %}{% for b in range(999) %}{% endfor %}{% endfor %}";
     assert!(fill(template, "1", false).unwrap_err().contains("fuel"));
+}
+
+#[test]
+fn each_item_keeps_its_digits() {
+    let json = r#"[{"name":"web","v":1.10},{"name":"api","v":1.1},{"name":"db","v":1.100},{"name":"x","v":0.50}]"#;
+    for (expression, expected) in [
+        ("all|sort(attribute='name')|map(attribute='v')", "1.1 1.100 1.10 0.50"),
+        ("all|sort(attribute='v, name', reverse=true)|map(attribute='v')", "1.10 1.100 1.1 0.50"),
+        ("(all[:1] + all)|unique(attribute='name')|map(attribute='v')", "1.10 1.1 1.100 0.50"),
+        ("all|map(attribute='v')|unique", "1.10 0.50"),
+        ("[(all|min).v, (all[:3]|reverse|max).v]", "1.1 1.10"),
+        ("all|groupby('name')|map(attribute='list.0.v')", "1.1 1.100 1.10 0.50"),
+        ("all|groupby('v')|sort(attribute='grouper', reverse=true)|map('first')", "1.100 0.50"),
+        ("all|groupby('other', default=all[0].v)|map('first')", "1.10"),
+        ("{'a': all[0].v, 'b': all[1].v}|dictsort(reverse=true)|map('last')", "1.1 1.10"),
+        ("{'a': all[0].v, 'b': 2, 'c': all[3].v}|dictsort(by='value')|map('last')", "0.50 1.10 2"),
+        ("all|map(attribute='v')|select('gt', 1)|batch(2)|map('tojson')", "[1.10,1.1] [1.100]"),
+        ("['%(v)s'|format(all[0]), '%(v).3f'|format(all[0]), all[0].v|pprint]", "1.10 1.100 1.10"),
+        ("[namespace(all[0]).v]", "1.10"),
+    ] {
+        let template = format!("{{% set all = values.v %}}{{{{ {expression}|join(' ') }}}}");
+        assert_eq!(fill(&template, json, false).as_deref(), Ok(expected), "{expression}");
+    }
+    let escaped = fill("{% autoescape 'json' %}{{ values.v }}{% endautoescape %}", json, false);
+    assert_eq!(escaped.as_deref(), Ok(json));
+}
+
+#[test]
+fn namespace_is_a_function_and_a_text() {
+    let template = "{% set n = namespace(a=namespace) %}{{ n.a|upper }} {{ namespace is string }} {{ namespace[1:] }}";
+    assert_eq!(fill(template, "1", false).as_deref(), Ok("APP true pp"));
+}
+
+#[test]
+fn a_namespace_counts_only_what_it_holds() {
+    let template = "{% set n = namespace() %}{% for a in range(99) %}{% set n.s = 'x' * 50000 %}\
+                    {% set inner = namespace(s=n.s) %}{% endfor %}{{ n.s|length }}";
+    assert_eq!(fill(template, "1", false).as_deref(), Ok("50000"));
+}
+
+#[test]
+fn break_and_continue_work_in_any_block() {
+    for (body, expected) in [
+        ("{{ a }}{% break %}{% else %}none", "0."),
+        ("{% with b = a %}{% if b == 1 %}{% continue %}{% endif %}{{ b }}{% endwith %},", "0,2,."),
+        ("{% filter upper %}a{% break %}b{% endfilter %}c", "A."),
+        ("{{ a }}{% for b in [] %}{% else %}{% break %}{% endfor %}x", "0."),
+    ] {
+        let template = format!("{{% for a in range(3) %}}{body}{{% endfor %}}.");
+        assert_eq!(fill(&template, "1", false).as_deref(), Ok(expected), "{body}");
+    }
+}
+
+#[test]
+fn mistakes_are_errors_with_their_lines() {
+    let chain = "{% set n.last = namespace() %}{% for a in range(300) %}\
+                 {% set n.last.next = namespace() %}{% set n.last = n.last.next %}{% endfor %}";
+    for (template, says) in [
+        ("{% set n.a = [n] %}", "cannot contain itself"),
+        (chain, "levels deep"),
+        ("{% set entries.a = 1 %}", "can only assign to namespaces"),
+        ("{% for a in [1] %}{{ loop.cycle() }}{% endfor %}", "requires a value"),
+        ("{% for a in [1] %}{{ loop.previtem }}{% endfor %}", "previtem"),
+        ("{% for a in [] %}{% else %}{% break %}{% endfor %}", "inside a loop"),
+        ("{{ namespace - 1 }}", "unsupported types"),
+        ("{{ 1|_end_round }}", "unknown"),
+        ("{{ [1]|map('_end_round') }}", "unknown"),
+    ] {
+        let error = fill(&format!("{{% set n = namespace() %}}\n{{#\n#}}{template}"), "1", false).unwrap_err();
+        assert!(error.contains(says) && error.ends_with("(in template:3)"), "{template}: {error}");
+    }
 }

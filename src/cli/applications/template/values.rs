@@ -10,11 +10,14 @@ use serde::ser::{Error as _, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::filters::BUILT_IN;
-use super::meter::{Size, Text};
+use super::meter::{self, Size, Text};
+use super::ordering::Group;
 use crate::wire::ValueType;
 
 /// The limit of `serde_json`.
 const DEPTH_MAX: usize = 128;
+
+pub(super) type Convert = fn(&Value) -> Result<Value, Error>;
 
 /// A number that MiniJinja would write with other digits, like `1.10`.
 #[derive(Debug)]
@@ -63,18 +66,48 @@ fn from_json(json: &RawValue, levels: usize) -> Option<Value> {
 
 /// Converts each scalar in a value. Fails if one is undefined.
 pub(super) fn map_scalars(value: &Value, convert: &mut dyn FnMut(&Value) -> Value) -> Result<Value, Error> {
+    fn walk(value: &Value, convert: &mut dyn FnMut(&Value) -> Value) -> Result<Value, Error> {
+        match value.kind() {
+            ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => {
+                map_children(value, defined, &mut |child| walk(child, convert))
+            }
+            _ => Ok(convert(&defined(value)?)),
+        }
+    }
+    meter::check_again(value)?;
+    walk(value, convert)
+}
+
+/// Converts the items of a list, or the keys and values of a mapping. A scalar has none.
+pub(super) fn map_children(
+    value: &Value,
+    convert_key: Convert,
+    convert: &mut dyn FnMut(&Value) -> Result<Value, Error>,
+) -> Result<Value, Error> {
+    if let Some(Group { grouper, list }) = value.downcast_object_ref() {
+        return Ok(Value::from_object(Group { grouper: convert(grouper)?, list: convert(list)? }));
+    }
     match value.kind() {
-        ValueKind::Seq | ValueKind::Iterable => value.try_iter()?.map(|item| map_scalars(&item, convert)).collect(),
+        ValueKind::Seq | ValueKind::Iterable => value.try_iter()?.map(|item| convert(&item)).collect(),
         ValueKind::Map if value.is_kwargs() => {
-            let options =
-                value.try_iter()?.map(|it| Ok((it.to_string(), map_scalars(&value.get_item(&it)?, convert)?)));
+            let options = value.try_iter()?.map(|key| Ok((key.to_string(), convert(&value.get_item(&key)?)?)));
             options.collect::<Result<Kwargs, Error>>().map(Value::from)
         }
         ValueKind::Map => {
-            value.try_iter()?.map(|it| Ok((defined(&it)?, map_scalars(&value.get_item(&it)?, convert)?))).collect()
+            value.try_iter()?.map(|key| Ok((convert_key(&key)?, convert(&value.get_item(&key)?)?))).collect()
         }
-        _ => Ok(convert(&defined(value)?)),
+        _ => Ok(value.clone()),
     }
+}
+
+/// Whether a value contains a number like `1.10`. Fails if a part is undefined.
+pub(super) fn has_stored_digits(value: &Value) -> Result<bool, Error> {
+    let mut is_found = false;
+    map_scalars(value, &mut |scalar| {
+        is_found |= scalar.downcast_object_ref::<Number>().is_some();
+        Value::UNDEFINED
+    })?;
+    Ok(is_found)
 }
 
 /// Fails for an undefined value. The result of `a if false` is allowed, and only MiniJinja can tell them apart.
