@@ -248,10 +248,8 @@ impl File {
         if self.tells_nesting()
             && let Some(namespace) = &self.options.namespace
         {
-            let separator = self.options.separator().to_owned();
-            wanted
-                .nesting
-                .insert(namespace.clone(), Nesting::OfFile { separator, prefix: self.options.prefix.clone() });
+            let separator = Some(self.options.separator().to_owned());
+            wanted.nesting.insert(namespace.clone(), Nesting { separator, prefix: self.options.prefix.clone() });
         }
         wanted.steps.reserve(lines.len());
         for (mut line, number) in lines.into_iter().zip(numbers) {

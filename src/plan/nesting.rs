@@ -12,12 +12,16 @@ use crate::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
 use crate::wire::nesting::{label_in, names, with_label};
 
 /// A wish that decides the names of its keys, also by the absence of a label.
-pub(super) enum Nesting {
-    /// A nested file. It has no other labels, so the entries keep theirs.
-    #[cfg_attr(not(feature = "node"), expect(dead_code, reason = "the client reads no files"))]
-    OfFile { separator: String, prefix: String },
-    /// A rollback.
-    Restored,
+pub(super) struct Nesting {
+    /// The separator of a nested file. A file has no other labels, so the entries keep theirs.
+    pub separator: Option<String>,
+    /// The prefix of the keys of that file.
+    pub prefix: String,
+}
+
+impl Nesting {
+    /// A rollback restores exactly the labels that its steps have.
+    pub const RESTORED: Nesting = Nesting { separator: None, prefix: String::new() };
 }
 
 /// The keys with a label, and their stems that are joined.
@@ -57,7 +61,7 @@ impl JoinedNames {
 /// Gives the steps their labels.
 pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
     for (namespace, nesting) in &wanted.nesting {
-        if let Nesting::OfFile { separator, prefix } = nesting
+        if let Nesting { separator: Some(separator), prefix } = nesting
             && let Some(of_prefix) = label_of_prefix(state, namespace, prefix, separator)
         {
             for step in wanted.steps.iter_mut().filter(|step| step.namespace == *namespace) {
@@ -123,9 +127,9 @@ fn state_names(state: &State, nesting: &Nesting, joined: &JoinedNames, step: &mu
     if given.is_none() && (!joined.reach(&step.key) || is_settled()) {
         return;
     }
-    new.labels = match nesting {
-        Nesting::Restored => Some(with_label(new.labels.as_ref(), given.unwrap_or(NO_LABEL))),
-        Nesting::OfFile { separator, .. } => {
+    new.labels = match &nesting.separator {
+        None => Some(with_label(new.labels.as_ref(), given.unwrap_or(NO_LABEL))),
+        Some(separator) => {
             let label = given.map_or_else(|| default_label(&step.key, separator), str::to_owned);
             Some(with_label(old_labels, &label)).filter(|labels| Some(labels) != old_labels)
         }
