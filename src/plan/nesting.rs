@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::family::Family;
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
 use crate::base::limits::TXN_OPS_MAX;
@@ -30,11 +31,7 @@ struct JoinedNames(BTreeSet<String>);
 
 impl JoinedNames {
     /// Those that a namespace can have or inherit while the plan is written.
-    fn around(namespace: &str, state: &State, wanted: &Wanted) -> JoinedNames {
-        let mut family = state.family.clone();
-        for (child, settings) in &wanted.settings {
-            family.set(child, [state.family.parents(child), &settings.parents[..]].concat());
-        }
+    fn around(namespace: &str, state: &State, family: &Family, wanted: &Wanted) -> JoinedNames {
         let lineage = family.lineage(namespace);
         let mut names = JoinedNames::default();
         for entry in lineage.iter().flat_map(|source| state.entries(source)) {
@@ -71,14 +68,19 @@ pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
             }
         }
     }
+    // While a plan writes entries, a namespace has its new and its old parents.
+    let mut family = state.family.clone();
+    for (child, settings) in &wanted.settings {
+        family.set(child, [&settings.parents[..], state.family.parents(child)].concat());
+    }
     let mut joined = BTreeMap::new();
     for namespace in wanted.nesting.keys() {
-        joined.insert(namespace, JoinedNames::around(namespace, state, &wanted));
+        joined.insert(namespace, JoinedNames::around(namespace, state, &family, &wanted));
     }
     for step in &mut wanted.steps {
         match wanted.nesting.get(&step.namespace) {
             Some(nesting) => state_names(state, nesting, &joined[&step.namespace], step),
-            None => keep_names(state, step),
+            None => keep_names(state, &family, step),
         }
     }
     wanted
@@ -105,13 +107,14 @@ fn label_of_prefix<'a>(state: &'a State, namespace: &str, prefix: &str, separato
     None
 }
 
-fn keep_names(state: &State, step: &mut Step) {
+fn keep_names(state: &State, family: &Family, step: &mut Step) {
     let Some(new) = &mut step.new else { return };
     let keeps_labels = new.labels.is_none() && state.own(&step.namespace, &step.key).is_some();
     if keeps_labels || label_in(new.labels.as_ref()).is_some() {
         return;
     }
-    if let Some(effective) = state.effective(&step.namespace, &step.key)
+    let lineage = family.lineage(&step.namespace);
+    if let Some(effective) = lineage.iter().find_map(|source| state.own(source, &step.key))
         && let Some(label) = label_in(effective.labels.as_ref())
     {
         new.labels = Some(with_label(new.labels.as_ref(), label));
