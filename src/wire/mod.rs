@@ -24,7 +24,8 @@ mod hook;
 mod identity;
 pub(crate) mod instance;
 mod keyring;
-pub(crate) mod layers;
+#[doc(hidden)]
+pub mod layers;
 mod list;
 mod members;
 mod namespace;

@@ -42,6 +42,21 @@ fn each_mistake_has_a_warning_without_its_value() {
 }
 
 #[test]
+fn a_file_that_hides_inherited_keys_gets_a_note() {
+    let mut model = Model::default();
+    model.inherit("prod", &["base"]).put("base:server.port", "80").put("base:log.org", "warn");
+    for (text, expected) in [
+        ("server:\n", "hidden-keys server"),
+        ("server: {}", ""),
+        ("server: {host: h}", ""),
+        ("log: {org: {db: debug, web: debug}}", "hidden-keys log.org.db"),
+        ("log: {org.db: debug}", ""),
+    ] {
+        assert_eq!(kinds(&model.plan(import("prod", text, &[])).notes.warnings), expected, "{text}");
+    }
+}
+
+#[test]
 fn a_type_can_change_for_an_heir_alone() {
     let mut model = Model::default();
     model.inherit("child", &["first", "second"]).put("second:n", "5");

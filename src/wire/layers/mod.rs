@@ -21,8 +21,8 @@ const MEMBER_BYTES: usize = 1024;
 
 /// What the entries become.
 #[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "program"), allow(dead_code, reason = "the live view has only documents"))]
-pub(crate) enum Target<'a> {
+#[non_exhaustive]
+pub enum Target<'a> {
     /// A nested document, with the separator of its keys.
     Document(&'a str),
     /// The properties or variables of Spring.
@@ -42,7 +42,7 @@ struct Part<'a> {
 /// Returns the entries that a program gets, in the order of their keys.
 ///
 /// `ancestors` has the strongest first. All that it does not name count as one layer.
-pub(crate) fn merge<'a>(entries: &'a [Entry], ancestors: &[String], target: Target<'_>) -> Cow<'a, [Entry]> {
+pub fn merge<'a>(entries: &'a [Entry], ancestors: &[String], target: Target<'_>) -> Cow<'a, [Entry]> {
     if entries.iter().all(|entry| entry.from == entries[0].from) {
         return Cow::Borrowed(entries);
     }
@@ -153,8 +153,8 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// The names of a key, with a [`DIVIDER`] between them.
-    pub fn path(self, key: &str, labels: Option<&Labels>) -> String {
+    /// The names of a key, with a divider between them.
+    pub(crate) fn path(self, key: &str, labels: Option<&Labels>) -> String {
         let Some(separator) = self.separator(key) else { return key.to_owned() };
         let divider = DIVIDER.to_string();
         if !matches!(self, Target::Spring) {
