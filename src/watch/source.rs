@@ -25,9 +25,10 @@ pub trait Source: Send + Sync {
     fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         Ok(None)
     }
-    /// Whether the state is on other nodes. The hub then does not learn of erasures and new secrets in time.
-    fn is_remote(&self) -> bool {
-        false
+    /// Up to which index the applied changes may be of entries that other groups or nodes have. The hub does not learn
+    /// in time that those were erased, or have become secrets.
+    fn elsewhere_upto(&self, _applied: LogIndex) -> Option<LogIndex> {
+        None
     }
     /// Gets the changes that [`Source::changed_since`] has reported as [`Since::Elsewhere`].
     fn fetch(&self, _after: LogIndex, _filter: Filter) -> BoxFuture<'static, Result<Since, Ended>> {

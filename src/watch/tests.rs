@@ -259,6 +259,22 @@ async fn a_watch_returns_existing_changes_without_waiting() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_new_watcher_uses_the_memory_only_if_the_hub_has_read_all_changes() {
+    let log = Log::new();
+    let (host, hub) = hub(&log);
+    let mut first = watch_from(&hub, &log, 0, filter("", ""));
+    log.write(&["a/x"]);
+    assert_eq!(received(&host, &mut first).await, ["1 a/x"]);
+
+    log.write(&["a/x"]);
+    let second = watch_from(&hub, &log, 0, filter("", ""));
+    assert!(second.starts_in_store(), "the entry may have become a secret");
+
+    assert_eq!(received(&host, &mut first).await, ["2 a/x"]);
+    assert!(!second.starts_in_store());
+}
+
+#[tokio::test(start_paused = true)]
 async fn all_old_positions_catch_up_though_some_watchers_leave() {
     let log = Log::new();
     // The hub has only the last 1024 in memory, so a watcher from an older position has to catch up.

@@ -6,9 +6,9 @@ use tokio::sync::Notify;
 
 use super::hub::Shared;
 use super::latest::Revision;
-use super::recent::Lookup;
+use super::recent::{Lookup, Recent};
 use super::{Ended, Filter};
-use crate::base::{LogId, Monotonic};
+use crate::base::{LogId, LogIndex, Monotonic};
 
 /// A watcher: a position and a filter.
 pub struct Watcher {
@@ -19,7 +19,7 @@ pub struct Watcher {
     /// waiting.
     applied_at_start: LogId,
     /// Events in memory up to here may have values that were erased or hidden before the watch started.
-    outdated_upto: Option<LogId>,
+    outdated_upto: Option<LogIndex>,
     woken: Arc<Notify>,
     /// Revisions that were read from the store and not returned yet, and the last log id that they cover.
     buffered: VecDeque<Arc<Revision>>,
@@ -43,7 +43,7 @@ impl Watcher {
         filter: Filter,
         woken: Arc<Notify>,
     ) -> Watcher {
-        let outdated_upto = hub.source.is_remote().then_some(applied_at_start);
+        let outdated_upto = hub.source.elsewhere_upto(applied_at_start.index);
         Watcher {
             hub,
             filter,
@@ -105,9 +105,10 @@ impl Watcher {
     /// Whether the first step would read the store.
     pub fn starts_in_store(&self) -> bool {
         let mut position = self.position;
-        match self.hub.recent().lookup(&mut position, &self.filter) {
+        let recent = self.hub.recent();
+        match recent.lookup(&mut position, &self.filter) {
             Lookup::Nothing => position.index < self.applied_at_start.index,
-            Lookup::Found(revision) => self.may_be_outdated(&revision),
+            Lookup::Found(revision) => self.may_be_outdated(&revision, &recent),
             found => matches!(found, Lookup::ReadStore),
         }
     }
@@ -117,8 +118,10 @@ impl Watcher {
         self.applied_at_start = self.applied_at_start.max(applied);
     }
 
-    fn may_be_outdated(&self, revision: &Revision) -> bool {
-        self.outdated_upto.is_some_and(|upto| revision.id.index <= upto.index)
+    fn may_be_outdated(&self, revision: &Revision, recent: &Recent) -> bool {
+        // The changes that the hub has not read yet may erase or hide a value.
+        let hub_lags = recent.upto().index < self.applied_at_start.index;
+        hub_lags || self.outdated_upto.is_some_and(|upto| revision.id.index <= upto)
     }
 
     fn lookup(&mut self) -> Result<Lookup, Ended> {
@@ -127,9 +130,10 @@ impl Watcher {
             return Ok(Lookup::Found(revision));
         }
         let before = self.position;
-        match self.hub.recent().lookup(&mut self.position, &self.filter) {
+        let recent = self.hub.recent();
+        match recent.lookup(&mut self.position, &self.filter) {
             Lookup::Ended(why) => Err(why),
-            Lookup::Found(revision) if self.may_be_outdated(&revision) => {
+            Lookup::Found(revision) if self.may_be_outdated(&revision, &recent) => {
                 self.position = before;
                 Ok(Lookup::ReadStore)
             }

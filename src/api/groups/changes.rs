@@ -181,8 +181,8 @@ impl Source for RemoteChanges {
         Ok(Since::Elsewhere)
     }
 
-    fn is_remote(&self) -> bool {
-        true
+    fn elsewhere_upto(&self, applied: LogIndex) -> Option<LogIndex> {
+        Some(applied)
     }
 
     fn before_last(&self, _: u64) -> Result<LogId, StoreError> {

@@ -75,6 +75,11 @@ impl Source for Changes {
         self.0.view().last_erasure()
     }
 
+    fn elsewhere_upto(&self, _: LogIndex) -> Option<LogIndex> {
+        let view = self.0.view();
+        swept_after(&view, LogIndex(0)).map(|(_, birth)| birth).max()
+    }
+
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
         self.0.wait_applied(index)
     }
