@@ -176,6 +176,13 @@ impl World {
         self.nodes().into_iter().map(|node| self.clock(node).largest_error()).sum()
     }
 
+    /// By how much the time of a node can have been behind the true one. If clocks differ, a node can go by that of
+    /// another node, and cannot know for how long its reading has travelled.
+    pub fn clock_lag(&self) -> Duration {
+        let error = self.clock_error();
+        if error.is_zero() { error } else { error + self.net.longest_travel() }
+    }
+
     fn machines(&self) -> MutexGuard<'_, BTreeMap<u64, Machine>> {
         self.machines.lock().expect("no panic under this lock")
     }

@@ -80,7 +80,8 @@ impl<'a> Attempt<'a> {
         if let Some(number) = self.number {
             self.cluster.history().add_clocks(number, || {
                 let error = self.cluster.world().clock_error();
-                [WallTime(true_wall().0.saturating_sub(error.as_millis() as u64)), true_wall().after(error)]
+                let lag = self.cluster.world().clock_lag();
+                [WallTime(true_wall().0.saturating_sub(lag.as_millis() as u64)), true_wall().after(error)]
             });
         }
     }

@@ -167,12 +167,13 @@ impl Line {
     fn message(&self, request: Request<Bytes>) -> Message {
         let (parts, bytes) = request.into_parts();
         let error = self.world.upgrade().map(|world| world.clock_error()).unwrap_or_default();
+        let lag = self.world.upgrade().map(|world| world.clock_lag()).unwrap_or_default();
         let message = Message {
             node: self.process.node,
             task: cause::task(),
             at: elapsed(),
             local: self.clock.now().0,
-            earliest: WallTime(true_wall().0.saturating_sub(error.as_millis() as u64)),
+            earliest: WallTime(true_wall().0.saturating_sub(lag.as_millis() as u64)),
             latest: true_wall().after(error),
             method: parts.method,
             url: parts.uri.to_string(),
