@@ -92,6 +92,8 @@ pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Probl
     let version = changed.value.and(page.cursor).and(changed.applied).or(shown);
     let etag = match changed.value {
         Some(changed) => shape::filtered_list_etag(Some(changed), &call.caller().grants),
+        // After a 304, a client follows its old cursor, and gets the later pages of that state.
+        None if list.pagination.has_more => shape::content_etag(&(&list.items, &list.revision)),
         None => shape::content_etag(&(&list.items, list.pagination.has_more)),
     };
     let response = conditional::read(&call.headers, etag, version, || shape::json(StatusCode::OK, version, &list))?;
