@@ -88,6 +88,7 @@ fn a_document_has_the_strongest_list_and_the_digits_of_each_layer() {
         ("l[0]=1 l[1]=2 | l=[]", r#"{"l":[]}"#),
         ("l=[1,2,3] | l[0].a[0]=4 l[0].b=5 l[1]=6", r#"{"l":[{"a":[4],"b":5},6]}"#),
         ("l=[1] | l[0]=2 l[2]=3", r#"{"l[0]":2,"l[2]":3}"#),
+        (r#"l=[1,{"a":2,"b":3}] | l[1].a=4 l[2]=5"#, r#"{"l":[1,{"a":4,"b":3},5]}"#),
         ("x=1 | a=1 a.b=2", "a&a.b"),
     ] {
         assert_eq!(file(&Layout::Json(".".into()), layers(stored)).replace([' ', '\n'], ""), expected, "{stored}");
@@ -103,6 +104,7 @@ fn properties_keep_a_value_beside_longer_keys() {
         ("l=[1,2] | l[0]=3", "l[0]=3", "l[0]=3"),
         ("l[0]=1 l[1]=2 | l=3", "l=3", "l=3"),
         ("l[0]=1 l[1]=2 | l[1]=3", "l[0]=1 l[1]=3", "l[0]=1 l[1]=3"),
+        ("l=[1,2] | l[1]=3", "l[0]=1 l[1]=3", "l=[1,2] l[1]=3"),
         ("m[404]=1 m[a.b]=2 | m[500]=3", "m[404]=1 m[500]=3 m[a.b]=2", "m[404]=1 m[500]=3 m[a.b]=2"),
         ("tls=null | tls.port=1", "tls.port=1", "tls= tls.port=1"),
         ("tls.port=1 | tls=null", "tls=", "tls= tls.port=1"),

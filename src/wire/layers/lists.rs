@@ -1,9 +1,11 @@
-//! Items like `hosts[0]` that replace a real list become a list, because the program expects one.
+//! Items like `hosts[0]` over a real list. The result is a list, because the program expects one.
 
 use std::collections::BTreeMap;
 
+use serde_json::value::RawValue;
+
 use super::rule::{DIVIDER, outer_lists, split_index};
-use super::{Part, json_text};
+use super::{Part, Target, json_text};
 use crate::syntax::json::quoted;
 use crate::wire::Entry;
 
@@ -12,6 +14,33 @@ const DEPTH_MAX: usize = 128;
 
 /// An entry, with the rest of its path.
 type Below<'a> = (&'a str, &'a Entry);
+
+/// The items of a real list, if stronger layers override or append single ones. `others` are by their paths.
+pub(super) fn overridden_items(
+    list: &Part<'_>,
+    others: &BTreeMap<String, Vec<Part<'_>>>,
+    target: Target<'_>,
+    bytes_left: &mut usize,
+) -> Option<Vec<Part<'static>>> {
+    if !json_text(&list.entry).starts_with('[') {
+        return None;
+    }
+    let path = &list.place.path;
+    // The backslash follows the bracket in ASCII.
+    let keyed = others.range(format!("{path}[")..format!("{path}\\")).flat_map(|(_, parts)| parts);
+    let stronger = keyed.filter(|part| part.place.layer < list.place.layer);
+    let (first, _) = stronger.filter_map(|part| split_index(&part.place.path[path.len()..])).min()?;
+    let values: Vec<&RawValue> = serde_json::from_str(&list.entry.value).ok()?;
+    if !(1..=values.len()).contains(&first) {
+        return None;
+    }
+    let mut items = Vec::new();
+    for (index, value) in values.into_iter().enumerate() {
+        let key = format!("{}[{index}]", list.entry.key);
+        items.push(list.inner(key, format!("{path}[{index}]"), value, target, bytes_left)?);
+    }
+    Some(items)
+}
 
 /// The entries of the kept parts. Items with a gap between them remain keys.
 pub(super) fn assemble(kept: Vec<Part<'_>>, replaced: &[Part<'_>]) -> Vec<Entry> {

@@ -54,7 +54,7 @@ pub fn merge<'a>(entries: &'a [Entry], ancestors: &[String], target: Target<'_>)
         let place = Place { path: target.path(&entry.key, entry.labels.as_ref()), layer, form: target.form(entry) };
         Part { place, entry: Cow::Borrowed(entry) }
     });
-    let parts = open_shared_objects(parts, target);
+    let parts = open_shared_values(parts, target);
     let remains = rule::remaining(&Vec::from_iter(parts.iter().map(|part| &part.place)));
     let mut kept = Vec::new();
     let mut replaced = Vec::new();
@@ -65,15 +65,15 @@ pub fn merge<'a>(entries: &'a [Entry], ancestors: &[String], target: Target<'_>)
         return Cow::Borrowed(entries);
     }
     let mut merged = match target {
-        Target::Document(_) => lists::assemble(kept, &replaced),
+        Target::Document(_) | Target::Dotnet => lists::assemble(kept, &replaced),
         _ => kept.into_iter().map(|part| part.entry.into_owned()).collect(),
     };
     merged.sort_by(|one, other| one.key.cmp(&other.key));
     Cow::Owned(merged)
 }
 
-/// Replaces each object by its members if another layer has something within it.
-fn open_shared_objects<'a>(parts: impl Iterator<Item = Part<'a>>, target: Target<'_>) -> Vec<Part<'a>> {
+/// Replaces each object by its members if another layer has something within it, and likewise each list.
+fn open_shared_values<'a>(parts: impl Iterator<Item = Part<'a>>, target: Target<'_>) -> Vec<Part<'a>> {
     let mut open = BTreeMap::<String, Vec<Part<'a>>>::new();
     for part in parts {
         open.entry(part.place.path.clone()).or_default().push(part);
@@ -94,6 +94,12 @@ fn open_shared_objects<'a>(parts: impl Iterator<Item = Part<'a>>, target: Target
                 for member in members {
                     open.entry(member.place.path.clone()).or_default().push(member);
                 }
+            } else if let Some(items) = lists::overridden_items(&part, &open, target, &mut bytes_left) {
+                for item in items {
+                    open.entry(item.place.path.clone()).or_default().push(item);
+                }
+                // Its items replace it, and then become a list again.
+                done.push(Part { place: Place { layer: usize::MAX, ..part.place }, entry: part.entry });
             } else {
                 done.push(part);
             }
@@ -110,23 +116,35 @@ impl Part<'_> {
         for (name, value) in object {
             let is_bracketed = matches!(target, Target::Spring) && name.starts_with('[');
             let key = [self.entry.key.as_str(), if is_bracketed { "" } else { separator }, &name].concat();
-            *bytes_left = bytes_left.checked_sub(MEMBER_BYTES + 3 * key.len() + value.get().len())?;
             let path = match target {
                 Target::Spring => target.path(&key, None),
                 _ => format!("{}{DIVIDER}{name}", self.place.path),
             };
-            let entry = Entry {
-                key,
-                value_type: ValueType::Json,
-                value: value.get().to_owned(),
-                labels: Some(labels_of(&path, separator)),
-                secret: self.entry.secret,
-                ..Entry::default()
-            };
-            let place = Place { path, layer: self.place.layer, form: target.form(&entry) };
-            members.push(Part { place, entry: Cow::Owned(entry) });
+            members.push(self.inner(key, path, value, target, bytes_left)?);
         }
         Some(members)
+    }
+
+    /// A member or an item of its value. `None` if there is no memory left.
+    fn inner(
+        &self,
+        key: String,
+        path: String,
+        value: &RawValue,
+        target: Target<'_>,
+        bytes_left: &mut usize,
+    ) -> Option<Part<'static>> {
+        *bytes_left = bytes_left.checked_sub(MEMBER_BYTES + 3 * key.len() + value.get().len())?;
+        let entry = Entry {
+            key,
+            value_type: ValueType::Json,
+            value: value.get().to_owned(),
+            labels: Some(labels_of(&path, target.separator(&self.entry.key)?)),
+            secret: self.entry.secret,
+            ..Entry::default()
+        };
+        let place = Place { path, layer: self.place.layer, form: target.form(&entry) };
+        Some(Part { place, entry: Cow::Owned(entry) })
     }
 }
 

@@ -30,16 +30,37 @@ export function merged({ entries, ancestors = [] }: Update, isFlat: boolean): En
   return kept.sort((one, other) => position(one) - position(other));
 }
 
-function mergeMapping(parts: Part[], depth: number, findsLists = true): Part[] {
-  if (isOneLayer(parts)) return parts;
-  const names = findsLists ? parts.map((part) => part.names[depth] ?? "") : [];
+function mergeMapping(given: Part[], depth: number, outerList = ""): Part[] {
+  if (isOneLayer(given)) return given;
+  const parts = withOverriddenItems(given, depth);
+  const names = parts.map((part) => part.names[depth] ?? "");
   const lists = new Set(names.filter((name) => name.includes("[0]")).map((name) => name.split("[0]")[0]));
   const members = grouped(parts, (part) => {
     const name = part.names[depth] ?? "";
     const starts = [...name.matchAll(INDEX)].map(({ index }) => name.slice(0, index));
-    return starts.find((start) => lists.has(start)) ?? name;
+    return starts.find((start) => lists.has(start) && start.length > outerList.length) ?? name;
   });
   return [...members].flatMap(([name, member]) => mergeMember(name, member, depth));
+}
+
+/** Takes a real list apart if stronger layers override or append single items. */
+function withOverriddenItems(parts: Part[], depth: number): Part[] {
+  const indexes = parts.flatMap(({ names, layer }) => {
+    const name = names[depth] ?? "";
+    return [...name.matchAll(INDEX)].map((it) => ({ list: name.slice(0, it.index), index: Number(it[1]), layer }));
+  });
+  const keyed = grouped(indexes, ({ list }) => list);
+  return parts.flatMap((part) => {
+    if (part.names.length > depth + 1 || !isJson(part, "[")) return part;
+    const name = part.names[depth] ?? "";
+    const stronger = keyed.get(name)?.filter(({ layer }) => layer < part.layer) ?? [];
+    const first = stronger.reduce((least, { index }) => Math.min(least, index), Infinity);
+    const values = stronger.length && first ? (typed(part.entry) as unknown[]) : [];
+    if (first < 1 || first > values.length) return part;
+    const items = values.map((value, index) => moved(part, [...part.names.slice(0, -1), `${name}[${index}]`], value));
+    // Its items replace it, and then become a list again.
+    return [...items, { ...part, layer: Infinity }];
+  });
 }
 
 /** Merges what all layers have at one name, with the items of a list that is stored as `name[0]`. */
@@ -56,7 +77,7 @@ function mergeMember(name: string, parts: Part[], depth: number): Part[] {
   const end = strongest([...wholes, ...firstItems]);
   const top = Math.min(end, strongest(mappings));
   // A layer without the first item changes single items.
-  const keptItems = mergeMapping(upTo(top, items), depth, false);
+  const keptItems = mergeMapping(upTo(top, items), depth, name);
   const replacedList = wholes.find((part) => part.layer > top && isJson(part, "["));
   return [
     ...upTo(top, wholes),
@@ -71,11 +92,12 @@ function mergeWithin(mappings: Part[], depth: number): Part[] {
   return members.length ? mergeMapping(members, depth) : mappings.slice(0, 1);
 }
 
-function membersOf({ entry, names: outer, layer }: Part): Part[] {
-  return Object.entries(typed(entry) as object).map(([name, member]) => {
-    const names = [...outer, name];
-    return { entry: { ...entry, names, value: jsonText(member) }, names, layer };
-  });
+function membersOf(part: Part): Part[] {
+  return Object.entries(typed(part.entry) as object).map(([name, value]) => moved(part, [...part.names, name], value));
+}
+
+function moved({ entry, layer }: Part, names: string[], value: unknown): Part {
+  return { entry: { ...entry, names, value: jsonText(value) }, names, layer };
 }
 
 /** Items that replace a real list become a list, unless they have a gap. */

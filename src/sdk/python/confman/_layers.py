@@ -1,6 +1,7 @@
 """Merges own and inherited entries: mappings merge, and all else is replaced whole."""
 
 import re
+import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
@@ -46,16 +47,17 @@ def merged(update: Update, is_flat: bool) -> list[Entry]:
     return sorted((part.entry for part in merge_mapping(parts, 0)), key=lambda entry: entry["key"])
 
 
-def merge_mapping(parts: list[Part], depth: int, finds_lists: bool = True) -> Iterator[Part]:
+def merge_mapping(parts: list[Part], depth: int, outer_list: str = "") -> Iterator[Part]:
     if len({part.layer for part in parts}) < 2:
         yield from parts
         return
-    lists = {part.names[depth].partition("[0]")[0] for part in parts if finds_lists and "[0]" in part.names[depth]}
+    parts = list(with_overridden_items(parts, depth))
+    lists = {part.names[depth].partition("[0]")[0] for part in parts if "[0]" in part.names[depth]}
     members: dict[str, Member] = {}
     for part in parts:
         name = part.names[depth]
         starts = (name[: index.start()] for index in INDEX.finditer(name))
-        owner = next((start for start in starts if start in lists), name)
+        owner = next((start for start in starts if start in lists and len(start) > len(outer_list)), name)
         member = members.setdefault(owner, Member())
         if owner != name:
             member.items.append(part)
@@ -65,6 +67,24 @@ def merge_mapping(parts: list[Part], depth: int, finds_lists: bool = True) -> It
             member.values.append(part)
     for name, member in members.items():
         yield from merge_member(name, member, depth)
+
+
+def with_overridden_items(parts: list[Part], depth: int) -> Iterator[Part]:
+    """Takes a real list apart if stronger layers override or append single items."""
+    keyed: dict[str, list[tuple[int, int]]] = {}
+    for part in parts:
+        for found in INDEX.finditer(part.names[depth]):
+            keyed.setdefault(found.string[: found.start()], []).append((int(found[1]), part.layer))
+    for part in parts:
+        name = part.names[depth]
+        first = min((index for index, layer in keyed.get(name, []) if layer < part.layer), default=0)
+        value = typed(part.entry) if first and len(part.names) == depth + 1 else None
+        if isinstance(value, list) and first <= len(value):
+            yield from (part.moved((*part.names[:-1], f"{name}[{index}]"), item) for index, item in enumerate(value))
+            # Its items replace it, and then become a list again.
+            yield Part(part.entry, part.names, sys.maxsize)
+        else:
+            yield part
 
 
 def merge_member(name: str, member: Member, depth: int) -> Iterator[Part]:
@@ -77,7 +97,7 @@ def merge_member(name: str, member: Member, depth: int) -> Iterator[Part]:
     yield from up_to(top, wholes)
 
     # A layer without the first item changes single items.
-    items = list(merge_mapping(up_to(top, member.items), depth, finds_lists=False))
+    items = list(merge_mapping(up_to(top, member.items), depth, outer_list=name))
     replaced_lists = [part for part in wholes if part.layer > top and part.is_json("[")]
     yield from as_list(items, replaced_lists[0]) if items and replaced_lists else items
 
