@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::dialect::{self, Dialect};
-use super::{existing, ruby};
+use super::{erb, existing, ruby};
 use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
@@ -22,6 +22,8 @@ pub(crate) struct Fingerprint {
     pub(super) notation_line: u32,
     /// Whether some programs of the format read another value than we do.
     pub(super) is_ambiguous: bool,
+    /// Whether it has a tag of ERB that the double quotes of written YAML would change.
+    pub(super) has_fragile_tag: bool,
 }
 
 pub(super) fn digest(value: impl Hash) -> u64 {
@@ -49,6 +51,7 @@ impl Fingerprint {
     /// Returns the digest of the path to the member.
     fn add_name(&mut self, path: u64, member: &Member) -> u64 {
         let path = digest((path, &member.name));
+        self.has_fragile_tag |= erb::is_changed_by_quotes(&member.name, member.is_plain);
         if member.is_plain && (!dialect::is_always_text(&member.name) || ruby::is_symbol(&member.name)) {
             self.add_notation(digest((path, "name")), member.line);
         }
@@ -59,6 +62,7 @@ impl Fingerprint {
     fn add_node(&mut self, path: u64, node: &Node) {
         let content = match &node.kind {
             Kind::Scalar { text, is_plain } => {
+                self.has_fragile_tag |= erb::is_changed_by_quotes(text, *is_plain && node.tag.is_none());
                 let is_symbol = *is_plain && node.tag.is_none() && ruby::is_symbol(text);
                 let is_float_by_tag = node.tag.as_deref() == Some("!!float") && !text.contains(['.', 'e', 'E']);
                 if is_symbol || is_float_by_tag {

@@ -20,6 +20,7 @@
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
 //! | `export.rs`, `ini_writer.rs` | write the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `ruby.rs` | the symbols of Ruby in YAML |
+//! | `erb.rs` | the tags of templates, like `<%= x %>` |
 //! | `way_back.rs`, `fingerprint.rs` | check whether programs read the same from a file and from its export |
 //! | `whole.rs` | a file as one entry |
 //! | `existing.rs` | keeps the types and labels of existing entries, where a format cannot express them |
@@ -32,6 +33,7 @@ mod document;
 mod encoding;
 mod entries;
 mod env;
+mod erb;
 pub(crate) mod existing;
 #[cfg(feature = "program")]
 pub(crate) mod export;

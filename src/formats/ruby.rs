@@ -1,5 +1,7 @@
 //! YAML for Ruby, which reads `:name` as a symbol, and `":name"` as text. Other programs read text from both.
 
+use serde_json::value::RawValue;
+
 use super::keys::Value;
 use super::nested::Style;
 use crate::syntax::write;
@@ -34,17 +36,27 @@ fn value(text: &mut String, (value_type, value): Value<'_>, level: usize) -> Res
     if value_type == ValueType::String {
         return string(text, value);
     }
-    let may_be_block = value_type == ValueType::Json && level < BLOCK_LEVELS_MAX;
-    let items: Vec<String> = if may_be_block { serde_json::from_str(value).unwrap_or_default() } else { Vec::new() };
-    if !items.iter().any(|item| is_symbol(item)) {
-        return write::value(text, value, value_type.is_json());
+    if value_type == ValueType::Json {
+        return json(text, value, level);
+    }
+    write::value(text, value, value_type.is_json())
+}
+
+fn json(text: &mut String, value: &str, level: usize) -> Result<(), &'static str> {
+    let may_be_block = level < BLOCK_LEVELS_MAX && value.split('"').any(is_symbol);
+    let items: Vec<&RawValue> = if may_be_block { serde_json::from_str(value).unwrap_or_default() } else { Vec::new() };
+    if items.is_empty() {
+        return write::value(text, value, true);
     }
     // Some parsers refuse a symbol in brackets.
     text.truncate(text.trim_end().len());
     let start = format!("\n{}- ", "  ".repeat(level + 1));
     for item in items {
         text.push_str(&start);
-        string(text, &item)?;
+        match serde_json::from_str::<String>(item.get()) {
+            Ok(item) => string(text, &item)?,
+            Err(_) => json(text, item.get(), level + 1)?,
+        }
     }
     Ok(())
 }

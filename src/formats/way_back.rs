@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::fingerprint::Fingerprint;
 use super::layout::Layout;
-use super::{Destination, Parsed, Problems, Source, existing, ini_writer, json, read_as};
+use super::{Destination, Parsed, Problems, Source, existing, ini_writer, json, read_as, ruby};
 use crate::wire::{Entry, FileFormat, Variables};
 
 /// The check copies the entries twice, so it is limited to this many, and to this size of their keys and values.
@@ -120,6 +120,8 @@ impl Original {
             };
             if new.value != old.value {
                 report(*line, "it would come back with another type or value");
+            } else if old.has_fragile_tag && self.source == Source::Yaml {
+                report(*line, "its <% %> would come back in double quotes, which change its code or its type");
             } else if new.notation != old.notation {
                 // One name can be above many items.
                 let line = if old.notation_line > 0 { old.notation_line as usize } else { *line };
@@ -155,6 +157,7 @@ fn writers(parsed: &Parsed, source: Source, separator: &str) -> Vec<Writer> {
     let can_nest = !separator.is_empty();
     let nested = |layout: fn(String) -> Layout| can_nest.then(|| Writer::Layout(layout(separator.to_owned())));
     let is_variable = |key: &String| Variables::name(key).as_ref() == Ok(key);
+    let is_for_ruby = || parsed.lines.iter().any(|line| ruby::is_evidence(&line.key));
     let all = match source {
         // A file of variables has them in upper case.
         Source::Env if parsed.lines.iter().any(|line| !is_variable(&line.key)) => vec![Some(Writer::Environment)],
@@ -165,6 +168,8 @@ fn writers(parsed: &Parsed, source: Source, separator: &str) -> Vec<Writer> {
         Source::Json if parsed.is_nested => vec![nested(Layout::Json)],
         Source::Json => vec![flat(FileFormat::Json)],
         _ if parsed.is_nested => vec![nested(Layout::Yaml)],
+        // Only a nested file has symbols.
+        _ if is_for_ruby() => vec![nested(Layout::Yaml), flat(FileFormat::Yaml)],
         _ => vec![flat(FileFormat::Yaml), nested(Layout::Yaml)],
     };
     all.into_iter().flatten().collect()

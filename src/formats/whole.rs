@@ -6,12 +6,12 @@ use serde_json::value::RawValue;
 
 use super::problems::refuse;
 use super::{
-    Budget, Destination, Leaf, Line, Parsed, Remedy, Source, Unreadable, check_line, detect, env, json, properties,
-    toml,
+    Budget, Destination, Leaf, Line, Parsed, Problems, Remedy, Source, Unreadable, check_line, detect, env, erb, json,
+    properties, toml, way_back,
 };
 use crate::base;
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::syntax::yaml::parseable_yaml;
+use crate::syntax::yaml::{keys_are_unique, parseable_yaml};
 use crate::wire::ValueType;
 
 /// Reads a file as the entry `key`. Without `source`, its name or the key tells the format, or it is any text.
@@ -37,8 +37,9 @@ pub(crate) fn read(
         return Err(Unreadable::new("the file is empty"));
     }
     let source = source.or_else(|| detect::by_name(name)).or_else(|| detect::by_name(Some(Path::new(key))));
+    let mut warnings = Problems::default();
     if let Some(source) = source {
-        check_syntax(text, source, to)?;
+        check_syntax(text, source, to, &mut warnings)?;
     }
     let line = Line {
         namespace: namespace.to_owned(),
@@ -49,15 +50,15 @@ pub(crate) fn read(
     };
     check_line(&line, ValueType::check_new).map_err(Unreadable::new)?;
     let has_secrets = text.lines().any(|line| line.trim_end() == "kind: Secret");
-    Ok(Parsed { lines: vec![line], numbers: vec![1], source, has_secrets, ..Parsed::default() })
+    Ok(Parsed { lines: vec![line], numbers: vec![1], source, has_secrets, warnings, ..Parsed::default() })
 }
 
-fn check_syntax(text: &str, source: Source, to: &Destination<'_>) -> Result<(), Unreadable> {
+fn check_syntax(text: &str, source: Source, to: &Destination<'_>, warnings: &mut Problems) -> Result<(), Unreadable> {
     let mut parsed = Parsed { budget: Budget::new(text, to), ..Parsed::default() };
     match source {
-        Source::Yaml | Source::Kubernetes | Source::Pulled => {
-            parseable_yaml(text).map(drop).map_err(|error| refuse(error.line, format!("invalid YAML: {}", error.what)))
-        }
+        // A template has the syntax of its format only after its tags are replaced.
+        _ if way_back::is_for_programs(source) && erb::has_tags(text) => Ok(()),
+        Source::Yaml | Source::Kubernetes | Source::Pulled => check_yaml(text, warnings),
         Source::Json => json::document::<&RawValue>(&json::strict(text)).map(drop),
         Source::Toml => toml::tree(text).map(drop),
         Source::Ini => check_sections(text),
@@ -72,6 +73,17 @@ fn check_syntax(text: &str, source: Source, to: &Destination<'_>) -> Result<(), 
             source.name()
         ))),
     }
+}
+
+fn check_yaml(text: &str, warnings: &mut Problems) -> Result<(), Unreadable> {
+    if let Err(error) = parseable_yaml(text) {
+        let why = format!("invalid YAML: {}. `confman set --file` stores a file without this check", error.what);
+        return Err(refuse(error.line, why));
+    }
+    if let Err(error) = keys_are_unique(text) {
+        warnings.add(error.line, "duplicate key: some programs refuse it, and others take one of its values");
+    }
+    Ok(())
 }
 
 /// Some programs accept names without values, and values of several lines.

@@ -29,11 +29,7 @@ pub(super) struct Check {
 impl Check {
     /// Adds a warning for each change, and one note for all else. `steps` also has those that change nothing.
     pub fn run(mut self, state: &State, steps: &[Step], notes: &mut Notes) {
-        let is_secret = |step: &Step| {
-            let was_secret = state.own(&step.namespace, &step.key).is_some_and(|old| old.secret);
-            step.new.as_ref().is_some_and(|new| new.secret == Some(true) || was_secret)
-        };
-        let has_secrets = steps.iter().any(is_secret);
+        let has_secrets = steps.iter().any(|step| writes_secret(state, step));
         let checked = match (self.original.take(), self.exported(state, steps, has_secrets)) {
             (_, Some(entries)) if entries.is_empty() => return,
             (Some(mut original), Some(entries)) => {
@@ -98,9 +94,15 @@ impl Check {
             value: new.value.clone(),
             value_type: new.value_type,
             labels,
+            secret: writes_secret(state, step),
             ..Entry::default()
         })
     }
+}
+
+fn writes_secret(state: &State, step: &Step) -> bool {
+    let was_secret = state.own(&step.namespace, &step.key).is_some_and(|old| old.secret);
+    step.new.as_ref().is_some_and(|new| new.secret == Some(true) || was_secret)
 }
 
 /// A plan does not read the secrets that it leaves alone. They get a value that every writer accepts.

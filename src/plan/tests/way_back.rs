@@ -29,6 +29,11 @@ fn these_files_come_back_as_they_are() {
         (".env", "A='$HOST'\nB='${X}'\nHOST=db\n"),
         (".env", "A='a&b'\n"),
         (".env", "A=a&b\n"),
+        (".env", "A=$JAVA_HOME/bin:$M2/bin\nB='$2y$10$ABC'\nC='$Word'\n"),
+        (".env", "Z=1\nA=${Z:-2}\n"),
+        ("a.yml", ":queues:\n  -\n    - :a\n    - 2\n"),
+        ("a.yml", ":queues: [[\"a\", 2]]\n"),
+        ("a.yml", "a: \"<%= ENV['A'] %>\"\nb: \"{{ .Values.b }}\"\nc: \"${C:1}\"\n"),
         ("a.ini", "top.name = 1\n\n[auth]\nsession.path = x\n\n[auth.github]\na.b = 1\n\n[program:web]\nc = 2\n"),
         ("a.yml", ":listen: \":8080\"\n:mode: :linear\n:queues:\n  - :a\n  - \"b\"\n"),
         ("a.yml", "a:\n  \"404\": \":http\"\n  \":path\": 1.0e+6\n"),
@@ -60,11 +65,24 @@ fn a_change_is_one_warning_with_its_line() {
         ("a.yml", "list:\n  - true: hunter2\n"),
         ("a.yml", "a: 1\nb: :hunter2\n"),
         ("a.yml", "a: 1\nb: !!float 1\n"),
+        ("a.yml", "a: app_<%= Rails.env %>\nb: <%= ENV.fetch('hunter2') { 5 } %>\n"),
+        ("a.yml", "a: 1\nb: ['<%= ENV[\"hunter2\"] %>']\n"),
     ] {
         let plan = import(&mut Model::default(), text, options("n", name));
         let [warning] = notes(&plan, kind::ROUND_TRIP)[..] else { panic!("{text}: {:?}", plan.notes) };
         assert_eq!(warning.line, Some(2), "{text}");
         assert!(!warning.message.contains("hunter2"));
+    }
+}
+
+#[test]
+fn a_variable_in_a_secret_requires_braces() {
+    for (value, warnings) in [("'pa$DB'", 0), ("'pa$USER'", 0), ("'$WORD'", 0), ("pa${DB}", 0), ("pa$DB", 1)] {
+        let mut model = Model::default();
+        model.put("n:PW", "!old");
+        // Only `dotenv` gives the last line back.
+        let plan = import(&mut model, &format!("DB=shop\nPW={value}\nURL=$DB\n"), options("n", ".env"));
+        assert_eq!(notes(&plan, kind::ROUND_TRIP).len(), warnings, "{value}");
     }
 }
 
@@ -112,6 +130,7 @@ fn a_whole_file_keeps_its_bytes_if_its_programs_accept_it() {
         ("a.json", "[1, /* two */ 2,]"),
         ("a.ini", "[a]\nflag\nb =\n  c ; d\n"),
         (".env", "FROM_HOST\nA=1\nA=2\n"),
+        ("a.yml", "<% if a %>\nb: <%= c ? 1 : 2 %>\n<% end %>\n"),
         ("nginx.conf", "events {\r"),
     ] {
         let mut model = Model::default();
@@ -132,4 +151,6 @@ fn a_whole_file_keeps_its_bytes_if_its_programs_accept_it() {
     }
     let plan = import(&mut Model::default(), "db:\n  password: hunter2\n", whole("a.yml"));
     assert_eq!(notes(&plan, kind::CREDENTIAL).len(), 1);
+    let plan = import(&mut Model::default(), "a: 1\na: 2\n", whole("a.yml"));
+    assert_eq!(notes(&plan, kind::FILE).len(), 1);
 }

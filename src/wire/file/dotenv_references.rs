@@ -1,7 +1,7 @@
 //! A `.env` file whose lines depend on each other, like `URL=http://$HOST`.
 //!
 //! Shells, Docker Compose and the dotenv of Ruby and PHP replace a variable that is not in single quotes, if an earlier
-//! line sets it. A value is left to them if each `$` in it names a variable that they know.
+//! line sets it. A value is left to them if each `$` in it begins a variable. In a secret, that requires braces.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ impl FileWriter {
         let mut variables = Variables::default();
         let names = entries.iter().map(|it| variables.add(&it.key, &it.value)).collect::<Result<Vec<_>, _>>()?;
         let places = BTreeMap::from_iter(names.iter().map(String::as_str).zip(0..));
-        let referred = Vec::from_iter(entries.iter().map(|entry| references(&entry.value, &places)));
+        let referred = Vec::from_iter(entries.iter().map(|entry| references(entry, entries, &places)));
         // The program of such a file knows quotes. `docker run --env-file` does not.
         let protects_from_shell = entries.iter().any(|entry| FileWriter::affects_other_lines(&entry.value));
 
@@ -46,25 +46,43 @@ impl FileWriter {
 }
 
 /// The places of the variables that a value refers to. `None` if it is literal text.
-fn references(value: &str, places: &BTreeMap<&str, usize>) -> Option<Vec<usize>> {
+fn references(entry: &Entry, entries: &[Entry], places: &BTreeMap<&str, usize>) -> Option<Vec<usize>> {
+    let value = entry.value.as_str();
     // Readers differ on these characters in double quotes.
     if !value.contains('$') || value.contains(['"', '\\', '`']) {
         return None;
     }
     let mut found = Vec::new();
-    for rest in value.split('$').skip(1) {
-        let braced = rest.strip_prefix('{');
-        let name = match braced {
-            Some(inside) => inside.split_once('}')?.0,
-            None => rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()?,
-        };
+    for (at, _) in value.match_indices('$') {
+        let rest = value[at + 1..].split('$').next()?;
+        if let Some(braced) = rest.strip_prefix('{') {
+            let (inside, _) = braced.split_once('}')?;
+            let name = inside.split(":-").next()?;
+            let place = *places.get(name)?;
+            // Shells take the default for an empty variable, and python-dotenv does not.
+            if name != inside && entries[place].value.is_empty() {
+                return None;
+            }
+            found.push(place);
+            continue;
+        }
+        if entry.secret {
+            return None;
+        }
+        let name = rest.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()?;
         match places.get(name) {
             Some(place) => found.push(*place),
-            None if braced.is_none() && INHERITED.contains(&name) => {}
+            None if INHERITED.contains(&name) || looks_like_variable(&value[..at], name) => {}
             None => return None,
         }
     }
     Some(found)
+}
+
+/// Whether `$name` is in upper case and begins a word, like `$JAVA_HOME/bin` and unlike `pa$WORD`.
+fn looks_like_variable(before: &str, name: &str) -> bool {
+    let begins_word = before.is_empty() || before.ends_with([' ', '\t', ':', '=', ',', '/']);
+    begins_word && name.starts_with(char::is_uppercase) && !name.contains(char::is_lowercase)
 }
 
 /// All places, each after those that it refers to, unless they form a cycle.
