@@ -174,12 +174,12 @@ pub fn main(commit: Option<&str>) -> ExitCode {
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
         // clap quotes an argument as it is.
         let shown = arguments.iter().map(|argument| output::harmless(&argument.to_string_lossy()));
-        help::with_headings(help::with_examples(command.clone()))
+        let error = help::with_headings(help::with_examples(command.clone()))
             .try_get_matches_from(shown)
             .err()
             .filter(|other| other.kind() == error.kind())
-            .unwrap_or(error)
-            .exit()
+            .unwrap_or(error);
+        entries::set::with_tip(error, &arguments).exit()
     });
     let arguments = Arguments::from_arg_matches(&matches).unwrap_or_else(|error| error.format(&mut command).exit());
     let _flush = detached::FlushAtEnd;

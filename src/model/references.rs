@@ -218,8 +218,10 @@ impl<E: Clone, F: FnMut(&str) -> Result<Option<Referent>, E>> Resolver<F, E> {
     ) -> Result<Option<Target<'a>>, Unresolved<E>> {
         let Some(fallback) = reference.fallback() else { return Ok(None) };
         let end = reference.end().ok_or_else(|| open.lacks_end())?;
+        // `${Db:Port:-1}` never means the key `Db`.
+        let splits = reference.splits().filter(|split| split.key.len() >= fallback.key.len());
         // In `PORT=${PORT:-8080}`, the author does not mean the entry itself.
-        for split in reference.splits().rev().filter(|split| split.key != open.key) {
+        for split in splits.rev().filter(|split| split.key != open.key) {
             let source = match self.look_up(open, split.key)? {
                 Lookup::Missing => continue,
                 Lookup::Pending(needed) => return Ok(Some(Target::Pending(needed))),

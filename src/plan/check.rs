@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::state::State;
-use super::{Excerpt, Pace, Plan, Step, Wanted, kind, note};
+use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, kind, note};
 use crate::formats::shell_word;
 use crate::model::references::has_references;
 use crate::wire::{PlanNote, TxnOp, ValueType};
@@ -76,7 +76,8 @@ fn reference_in_secret(step: &Step) -> Option<PlanNote> {
 /// Other tools take `NAME=VALUE`, so `confman set web PORT=8080 HOST=x` is a likely mistake.
 fn assignment(step: &Step) -> Option<PlanNote> {
     let (name, value) = step.key.split_once('=').filter(|(name, _)| !name.is_empty())?;
-    let value = if value.is_empty() { "VALUE" } else { value };
+    let is_credential = credentials::evidence(name, ValueType::String, value).is_some();
+    let value = if value.is_empty() || is_credential { "VALUE" } else { value };
     let command = format!("confman set {} {} {}", step.namespace, shell_word(name), shell_word(value));
     let why = format!("the key contains \"=\". You probably meant `{command}`, with one command for each entry");
     Some(step.note(kind::ASSIGNMENT, why))

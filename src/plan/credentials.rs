@@ -68,7 +68,7 @@ pub(super) fn is_sops(value: &str) -> bool {
 /// Why a value looks like a credential.
 pub(super) fn evidence(key: &str, value_type: ValueType, value: &str) -> Option<&'static str> {
     if value_type == ValueType::Boolean || !is_content(value_type.as_text(value).trim()) {
-        return None;
+        return has_token_as_default(value).then_some("it has the form of a token");
     }
     if matches!(value_type, ValueType::String | ValueType::Number) && is_credential_name(key) {
         return Some("by its name");
@@ -79,7 +79,7 @@ pub(super) fn evidence(key: &str, value_type: ValueType, value: &str) -> Option<
     if value.split("://").skip(1).any(has_password) {
         return Some("it has a URL with a password");
     }
-    if value.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).any(is_token) {
+    if has_token(value) || has_token_as_default(value) {
         return Some("it has the form of a token");
     }
     // A whole file is a string.
@@ -99,6 +99,16 @@ fn has_password(rest: &str) -> bool {
         .rsplit_once('@')
         .and_then(|(user, _)| user.split_once(':'))
         .is_some_and(|(_, password)| is_content(password))
+}
+
+fn has_token(text: &str) -> bool {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).any(is_token)
+}
+
+/// Finds a token in `${NAME:...}` and `${NAME:-...}`.
+fn has_token_as_default(value: &str) -> bool {
+    let mut defaults = value.split("${").skip(1).flat_map(|reference| reference.split(':').skip(1));
+    defaults.any(|default| has_token(default.trim_start_matches('-')))
 }
 
 fn is_token(word: &str) -> bool {
@@ -147,8 +157,10 @@ mod tests {
     #[test]
     fn credentials_are_found_by_name_and_by_form() {
         let (aws, github) = (format!("AKIA{}", "A7".repeat(8)), format!("Bearer ghp_{}", "a".repeat(36)));
+        let default = format!("${{T:-{aws}}}");
         for (key, value_type, value) in [
             ("db.password", Text, "hunter2"),
+            ("api.token", Text, &default),
             ("DB_PASS", Text, "x"),
             ("Smtp:Password2", Number, "1234"),
             ("stripe.apiKey", Text, "x"),
@@ -174,6 +186,7 @@ mod tests {
             ("require.password", Boolean, "true"),
             ("require.password", Text, "false"),
             ("db.password", Text, "${DB_PASSWORD}"),
+            ("db.password", Text, "${DB_PASSWORD:postgres}"),
             ("db.password", Text, ""),
             ("db.password", Json, "null"),
             ("auth.existingSecret", Text, "shop-db"),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Plan, Seen, kind, note};
-use crate::model::references::{Referent, Resolver, Unresolved, has_references};
+use crate::model::references::{Referent, Resolver, Unresolved, has_references, syntax};
 use crate::wire::{PlanNote, ValueType};
 
 impl Plan {
@@ -17,6 +17,11 @@ impl Plan {
             let (mut before, mut after) = (BTreeMap::new(), self.resolver(|key| self.after(namespace, key)));
             for key in keys {
                 let Some(new) = self.after(namespace, key) else { continue };
+                if let Some(lost) = self.lost_ambiguous_key(namespace, new) {
+                    let why = format!("{lost:?} would not exist, so a part of that name would be taken as a default");
+                    found.entry((new.source, key)).or_insert(warning(namespace, key, &why));
+                    continue;
+                }
                 let Err(Unresolved::Broken(why)) = after.resolve(key, referent(new)) else { continue };
                 // A promoted entry has resolved in the namespace that it comes from.
                 let step = self.step(new.source, key);
@@ -34,6 +39,13 @@ impl Plan {
             }
         }
         found.into_values().collect()
+    }
+
+    /// A key like `Db:Host` that an entry refers to, and that the plan removes.
+    fn lost_ambiguous_key<'a>(&self, namespace: &str, entry: Seen<'a>) -> Option<&'a str> {
+        let text = entry.value.filter(|_| entry.value_type == ValueType::String)?;
+        let keys = syntax::ambiguous_keys(text, |key| self.before(namespace, key).is_some());
+        keys.into_iter().find(|key| self.after(namespace, key).is_none())
     }
 
     /// The values that steps set or uncover, if their references do not resolve. What was there before does not matter.

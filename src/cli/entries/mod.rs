@@ -1,5 +1,6 @@
 //! Entries on the command line: `confman get`, `delete` and `list`.
 
+mod enclosing;
 pub(super) mod erase;
 pub(super) mod history;
 mod nesting;

@@ -1,8 +1,12 @@
 //! `confman set`.
 
+use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+
+use super::enclosing::Enclosing;
 use super::warnings::Warnings;
 use super::{nesting, not_found, warn_of_old_values};
 use crate::cli::connection::WriteOptions;
@@ -123,6 +127,7 @@ struct Prepared<'a> {
     lost_type: Option<ValueType>,
     /// Whether the newest value in the history of the entry is plain.
     was_plain: bool,
+    enclosing: Option<Enclosing>,
     warnings: Warnings,
 }
 
@@ -130,12 +135,14 @@ impl<'a> Prepared<'a> {
     /// The type comes from a read that must succeed. The warnings may time out.
     async fn read(client: &Client, arguments: &'a Set, input: &Input) -> Result<Prepared<'a>, Failure> {
         let Set { namespace, key, secret, value_type, .. } = arguments;
-        let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_']);
+        let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_', '[']);
         let effective = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
         let own = effective.as_ref().filter(|entry| entry.from.is_none());
+        let enclosing = if effective.is_none() { Enclosing::read(client, namespace, key).await? } else { None };
+        let replaced = effective.as_ref().or_else(|| enclosing.as_ref()?.member.as_ref());
         let typing = match *value_type {
             Some(value_type) => Typing { value_type, lost: None },
-            None => Typing::over(effective.as_ref(), |old| old.check_new(input.text_as(old)).is_ok()),
+            None => Typing::over(replaced, *secret, |old| input.text_as(old)),
         };
         let labels = nesting::labels_to_send(client, key, input.labels.clone(), effective.as_ref()).await;
         let value_as = |value_type| latest::NewValue {
@@ -155,7 +162,7 @@ impl<'a> Prepared<'a> {
         if typing.lost.is_some() {
             warnings = warnings.without(kind::TYPE_CHANGE);
         }
-        Ok(Prepared { arguments, new, untyped, lost_type: typing.lost, was_plain, warnings })
+        Ok(Prepared { arguments, new, untyped, lost_type: typing.lost, was_plain, enclosing, warnings })
     }
 
     /// Sends the value. Versions before 0.5.0 took no type from an ancestor, so if the idempotency key was used for
@@ -169,6 +176,9 @@ impl<'a> Prepared<'a> {
 
     fn print_warnings(&self) {
         self.warnings.print();
+        if let Some(enclosing) = &self.enclosing {
+            enclosing.print_notes(self.arguments.secret);
+        }
         if self.warnings.has_credential() {
             output::note("use --secret to store a value encrypted");
         }
@@ -182,7 +192,8 @@ impl<'a> Prepared<'a> {
                 Some(_) => "the draft changes the type".to_owned(),
                 None => format!("the type changed from {lost}"),
             };
-            output::note(&format!("{change} to string, because the value does not parse as {lost}"));
+            let remedy = format!("If that is a mistake, set a valid value with --type {lost}");
+            output::note(&format!("{change} to string, because the value does not parse as {lost}. {remedy}"));
         }
         if *secret && self.was_plain {
             warn_of_old_values(&format!("{namespace}/{key}"));
@@ -220,6 +231,19 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
     }
     let latest::Entry { version, revision, .. } = &entry;
     output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
+}
+
+/// Adds a tip to the usage error of `confman set web PORT=80`.
+pub(in crate::cli) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
+    let is_set = arguments.get(1).is_some_and(|command| command == "set");
+    let is_miscounted = matches!(error.kind(), ErrorKind::MissingRequiredArgument | ErrorKind::UnknownArgument);
+    let mut words = arguments.iter().skip(2).filter_map(|word| word.to_str());
+    let has_assignment = words.any(|word| word.contains('=') && !word.starts_with('-'));
+    if is_set && is_miscounted && has_assignment && error.get(ContextKind::Suggested).is_none() {
+        let tip = "instead of KEY=VALUE, write `confman set NAMESPACE KEY VALUE`, with one command for each entry";
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+    }
+    error
 }
 
 async fn propose(

@@ -11,6 +11,12 @@ impl From<Vec<PlanNote>> for Warnings {
     fn from(mut all: Vec<PlanNote>) -> Warnings {
         // The response to the write has this one in X-Confman-Warning.
         all.retain(|warning| !plan::overrides_own_secret(warning));
+        // What follows the sign may be a password.
+        for warning in all.iter_mut().filter(|warning| warning.kind == kind::ASSIGNMENT) {
+            if let Some((name, _)) = warning.key.as_deref().and_then(|key| key.split_once('=')) {
+                warning.key = Some(format!("{name}=..."));
+            }
+        }
         Warnings(all)
     }
 }

@@ -62,6 +62,23 @@ pub(crate) fn references_in(mut text: &str) -> Vec<&str> {
     references
 }
 
+/// The existing keys with a colon that a text names without `:-` or `:?`. If such a key is deleted, its end becomes a
+/// default.
+pub(crate) fn ambiguous_keys(text: &str, exists: impl Fn(&str) -> bool) -> Vec<&str> {
+    let mut keys = Vec::new();
+    for (at, _) in text.match_indices("${") {
+        let reference = Reference(&text[at..]);
+        let is_escaped = text[..at].ends_with('$');
+        if is_escaped || reference.fallback().is_none_or(|split| split.separator != Separator::IfMissing) {
+            continue;
+        }
+        let whole_name = reference.inner().split(['{', '}']).next();
+        let mut names = whole_name.into_iter().chain(reference.splits().rev().map(|split| split.key));
+        keys.extend(names.find(|name| name.contains(':') && exists(name)));
+    }
+    keys
+}
+
 impl<'a> Reference<'a> {
     fn inner(self) -> &'a str {
         &self.0["${".len()..]

@@ -72,6 +72,8 @@ fn keys_and_defaults_can_contain_colons() {
         ("${Log:Level} ${Log:Level:Info} ${Log:Level:-Info}", "Debug Debug Debug"),
         ("${URL:http://h:80} ${host:http://h:80} ${IP:::1}", "http://h:80 h ::1"),
         ("${Other:Level:-Info} ${Other:Level:Info}", "Info Level:Info"),
+        ("${Log:Port:-1} ${host:http://h:-x}", "1 h"),
+        ("${Log:Host:?}", r#""a" refers to "Log:Host:?", which does not exist"#),
         ("${OPTS:java -XX:-UseGC}", "java -XX:-UseGC"),
     ]);
 }

@@ -30,6 +30,7 @@ fn set_keeps_an_inherited_type_and_still_replays() {
     assert_eq!(admin.get("config/prod/a")["type"], "boolean");
     narrow.says("set prod a false", 0, "version 2");
     assert_eq!(narrow.says("set prod b maybe", 0, "from boolean to string").matches("the type").count(), 1);
+    narrow.says("set prod a False", 0, "--type boolean");
 
     // The first command sends what version 0.4.0 sent.
     let first = narrow.says("set prod c false --type string --propose why --idempotency-key two", 0, "type changes");
@@ -52,6 +53,9 @@ fn single_writes_warn_once_of_each_mistake() {
         ("set prod PORT=8080 HOST=x", "", "`confman set prod PORT 8080`"),
         ("set prod key --secret", "a${hunter2", "the secret contains ${"),
         ("txn -", r#"{"ops":[{"set":{"namespace":"prdo","key":"k","value":"v"}}]}"#, "prdo is new"),
+        ("set prod Mq:Host h", "", ""),
+        ("set prod queue x${Mq:Host}", "", ""),
+        ("delete prod Mq:Host", "", "would be taken as a default"),
         ("delete base db.host", "", "prod/url: its references would not resolve"),
     ] {
         let (code, printed) = admin.run(words, input);
@@ -101,4 +105,40 @@ fn a_reviewer_sees_the_warnings_that_the_grants_allow() {
         reviewer.says(&format!("change {words} {}", text(&change["id"])), 0, "would not resolve");
     }
     assert!(warnings(&admin.show(&change)).is_empty());
+}
+
+#[test]
+fn set_takes_the_type_of_an_inherited_member_and_keeps_text_over_a_null() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let object = r#"{"on":true,"list":[{"port":1},{"port":2}],"size":null,"pin":null}"#;
+    for (key, value) in [("net", object), ("tag", "null")] {
+        admin.send(&format!("PUT config/base/{key}"), json!({ "value": value, "type": "json" })).expect(201);
+    }
+    assert_eq!(admin.run("set base login --secret --type json", r#"{"user":"u"}"#).0, 0);
+    admin.inherit("prod", &["base"]).expect(201);
+    for (key, value, value_type) in [
+        ("net.on", "false", "boolean"),
+        ("net.list[1].port", "3", "number"),
+        ("net.size", "1.5", "json"),
+        ("net.pin", "--secret", "string"),
+        ("tag", "1.10", "string"),
+    ] {
+        let input = if value == "--secret" { "123456" } else { "" };
+        assert_eq!(admin.run(&format!("set prod {key} {value}"), input).0, 0, "{key}");
+        let encoded = key.replace('[', "%5B").replace(']', "%5D");
+        assert_eq!(admin.get(&format!("config/prod/{encoded}"))["type"], value_type, "{key}");
+    }
+    admin.says("set prod net.list[0].port 3", 0, "replaces the whole list");
+    admin.says("set prod login.user v", 0, "a part of the inherited secret");
+}
+
+#[test]
+fn set_explains_an_assignment_and_does_not_repeat_its_password() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let printed = admin.says("set app DB_PASSWORD=hunter3 X=y", 0, "DB_PASSWORD VALUE");
+    assert_eq!(printed.matches("hunter3").count(), 1, "{printed}");
+    admin.says("set app PORT=80", 2, "instead of KEY=VALUE");
+    admin.says("set app A=1 B=2 C=3", 2, "instead of KEY=VALUE");
 }

@@ -10,7 +10,7 @@ use super::{items, warnings_of};
 use crate::model::environments::is_secret;
 use crate::model::layouts::{as_text, variable};
 use crate::model::reads::Reading;
-use crate::model::references::{Entries, Resolver};
+use crate::model::references::{Entries, Resolver, syntax};
 use crate::model::request::{Name, Ops};
 use crate::model::state::{Cut, Id, text};
 use crate::model::writes::written;
@@ -217,6 +217,8 @@ impl<'a> Transaction<'a> {
                 old.is_some_and(|old| !is_secret(old) && has_references(old) && !old_resolver.resolve(old).is_broken);
             if !uncertain.is_empty() {
                 warnings.add("broken-reference", key, false);
+            } else if syntax::loses_key(text(&new["value"]), &before, &after) {
+                warnings.add("broken-reference", key, true);
             } else if (has_resolved || is_written) && new_resolver.resolve(new).is_broken {
                 // A write of the same value counts only if it changes labels.
                 let is_same = old.is_some_and(|old| ["namespace", "value", "type"].iter().all(|it| old[it] == new[it]));

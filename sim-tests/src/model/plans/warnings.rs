@@ -122,7 +122,13 @@ fn broken_references<'a>(wish: &Wish, namespace: &str, outcomes: &[&Outcome<'a>]
     };
     let mut resolver = Resolver::new(after.clone(), None);
     let mut broken = Vec::new();
+    let earlier = before(outcomes, namespace);
     for outcome in outcomes {
+        let value = after.get(outcome.key).copied().and_then(references_of);
+        if value.is_some_and(|value| syntax::loses_key(value, &earlier, after)) {
+            broken.push(outcome.key);
+            continue;
+        }
         let Some(new) = after.get(outcome.key).filter(|new| resolver.resolve(new).is_broken) else { continue };
         // An entry that the plan copies may have resolved in the namespace that it comes from.
         let is_set = matches!(outcome.decision, Decision::Set(_)) && new["namespace"] == wish.namespace;

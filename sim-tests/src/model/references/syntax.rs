@@ -1,5 +1,7 @@
 //! The ways to read the text between the braces of a reference as a key with a default.
 
+use super::Entries;
+
 /// A key, and what follows its colon.
 pub struct Choice<'a> {
     pub key: &'a str,
@@ -25,12 +27,25 @@ pub fn closing_brace(text: &str) -> Option<usize> {
 /// All choices, the shortest key first.
 pub fn choices(inner: &str) -> Vec<Choice<'_>> {
     let all = inner.match_indices(':').map(|(at, _)| Choice { key: &inner[..at], rest: &inner[at + 1..] });
-    all.filter(|choice| !choice.key.contains('{')).collect()
+    let mut all = Vec::from_iter(all.filter(|choice| !choice.key.contains('{')));
+    // A name before a separator of the shell is not divided.
+    let is_name = |key: &str| key.replace(['.', '_', '-', ':'], "").chars().all(char::is_alphanumeric);
+    let of_shell = all.iter().position(|it| it.rest.starts_with(['-', '?']) && is_name(it.key));
+    all.split_off(of_shell.unwrap_or(0))
 }
 
 /// The default if none of the keys exists.
 pub fn last_resort<'a>(choices: &[Choice<'a>]) -> Option<&'a str> {
-    let is_name = |key: &str| key.replace(['.', '_', '-', ':'], "").chars().all(char::is_alphanumeric);
-    let of_shell = choices.iter().find(|it| it.rest.starts_with(['-', '?']) && is_name(it.key));
-    of_shell.or(choices.first())?.default_text()
+    choices.first()?.default_text()
+}
+
+/// Whether a text names a key with a colon that disappears, so that the end of the key reads as a default.
+pub fn loses_key(text: &str, before: &Entries<'_>, after: &Entries<'_>) -> bool {
+    text.replace("$${", "{").split("${").skip(1).any(|rest| {
+        let inner = rest.split('}').next().unwrap_or_default();
+        let all = choices(inner);
+        let is_of_spring = all.first().is_some_and(|it| !it.rest.starts_with(['-', '?']));
+        let named = all.iter().skip(1).map(|it| it.key).chain([inner]).rfind(|key| before.contains_key(*key));
+        is_of_spring && named.is_some_and(|key| !after.contains_key(key))
+    })
 }
