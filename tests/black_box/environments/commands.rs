@@ -70,7 +70,9 @@ fn comparison_and_search_turn_their_pages_over_groups() {
     let field = |items: &[Value], name: &str| Vec::from_iter(items.iter().map(|item| text(&item[name]).to_owned()));
     let differences = cluster.pages(1, "/diff/b?against=a");
     assert_eq!(field(&differences, "change"), ["removed", "changed", "added"].map(|it| [it; 20]).concat());
-    assert_eq!(admin.says("diff a b", 0, "added\tk1519\t\tsame").lines().count(), 60);
+    let rows = run(&cluster, "diff a b");
+    assert!(rows.contains("added\tk1519\t\tsame"), "{rows}");
+    assert_eq!(rows.lines().count(), 60);
 
     let found = cluster.pages(1, "/search?q=%C3%BCber.EXAMPLE");
     assert_eq!(field(&found, "match"), ["host=ÜBER.example.org;x"; 20]);

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::with_keys;
-use crate::groups::run;
-use crate::support::ADMIN;
+use crate::groups::{command, run};
+use crate::support::{ADMIN, binary};
 use crate::user::User;
 
 #[test]
@@ -31,7 +31,8 @@ fn files_variables_and_spring_get_the_merged_layers() {
     for (names, kept, replaced) in
         [("spring", "L_0=c", "L_1="), ("dotnet", "tls__port=8443", "probe__port="), ("keep", "l[0]=c", "l[1]=")]
     {
-        let variables = run(&cluster, &format!("run -n shop --names {names} -- env"));
+        let mut program = command(&binary(), &cluster, &format!("run -n shop --names {names}"));
+        let variables = String::from_utf8(program.args(["--", "env"]).output().unwrap().stdout).unwrap();
         let has = |start: &str| variables.lines().any(|line| line.starts_with(start));
         assert!(has(kept) && !has(replaced), "{names}");
     }
