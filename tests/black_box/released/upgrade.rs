@@ -220,7 +220,10 @@ impl Client<'_> {
         assert_eq!(change["comments"], json!([]), "{change}");
         let path = format!("/api/v1/changes/{}", change["id"].as_str().expect("an id"));
         let read = self.ask("GET", &path, ("X-Confman-Min-Version", created.header("x-confman-version")), None);
-        assert_eq!(read.expect(200).json(), change);
+        let mut read = read.expect(200).json();
+        // Only a read has warnings, and only at an upgraded node.
+        read.as_object_mut().expect("a change").remove("warnings");
+        assert_eq!(read, change);
         self.ask("POST", &format!("{path}/reject"), ("Idempotency-Key", &format!("reject-{name}")), None).expect(200);
     }
 
