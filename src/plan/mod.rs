@@ -28,11 +28,11 @@ mod excerpt;
 mod family;
 #[cfg(feature = "node")]
 mod files;
-mod hidden;
 mod limits;
 mod make;
 mod nesting;
 mod references;
+mod replaced_keys;
 mod route;
 mod state;
 #[cfg(all(test, feature = "node"))]
@@ -83,7 +83,7 @@ pub mod kind {
     pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
     pub const ROUND_TRIP: &str = "round-trip";
     pub const LAYOUT: &str = "layout";
-    pub const HIDDEN_KEYS: &str = "hidden-keys";
+    pub const REPLACED_KEYS: &str = "replaced-keys";
     pub const NEW_NAMESPACE: &str = "new-namespace";
     pub const ASSIGNMENT: &str = "assignment";
     pub const SECRET_REFERENCE: &str = "secret-reference";
@@ -104,7 +104,7 @@ pub mod kind {
     ];
     /// The warnings that refuse nothing.
     const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE];
-    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, HIDDEN_KEYS, UNCHECKED];
+    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, REPLACED_KEYS, UNCHECKED];
 
     /// All kinds of warnings.
     pub fn warnings() -> Vec<&'static str> {

@@ -36,7 +36,7 @@ impl Plan {
         }
         found.extend(self.variable_clashes(&affected));
         found.extend(self.broken_references(&affected));
-        found.extend(self.by_key.keys().flat_map(|namespace| self.hidden_keys(namespace)));
+        found.extend(self.by_key.keys().flat_map(|namespace| self.replaced_keys(namespace)));
         found.extend(self.unknown_parents());
         if !self.state.is_listed {
             let message =

@@ -212,7 +212,7 @@ pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
     /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
     /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`,
-    /// `secret-reference`, `unchecked`, `round-trip`, `layout`, `hidden-keys`.
+    /// `secret-reference`, `unchecked`, `round-trip`, `layout`, `replaced-keys`.
     /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
     /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]

@@ -1351,7 +1351,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `unchecked`, `round-trip`, `layout`, `hidden-keys`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `unchecked`, `round-trip`, `layout`, `replaced-keys`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;

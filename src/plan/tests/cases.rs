@@ -46,10 +46,10 @@ fn a_file_that_hides_inherited_keys_gets_a_note() {
     let mut model = Model::default();
     model.inherit("prod", &["base"]).put("base:server.port", "80").put("base:log.org", "warn");
     for (text, expected) in [
-        ("server:\n", "hidden-keys server"),
+        ("server:\n", "replaced-keys server"),
         ("server: {}", ""),
         ("server: {host: h}", ""),
-        ("log: {org: {db: debug, web: debug}}", "hidden-keys log.org.db"),
+        ("log: {org: {db: debug, web: debug}}", "replaced-keys log.org.db"),
         ("log: {org.db: debug}", ""),
     ] {
         assert_eq!(kinds(&model.plan(import("prod", text, &[])).notes.warnings), expected, "{text}");

@@ -16,7 +16,7 @@ use crate::model::state::text;
 use crate::model::writes::written;
 
 /// The kinds of warnings that concern several keys.
-const OF_NAMESPACES: [&str; 3] = ["broken-reference", "variable-clash", "hidden-keys"];
+const OF_NAMESPACES: [&str; 3] = ["broken-reference", "variable-clash", "replaced-keys"];
 
 /// One key, before and after a plan.
 pub struct Outcome<'a> {

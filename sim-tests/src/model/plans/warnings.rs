@@ -19,7 +19,7 @@ const COMBINATIONS_MAX: usize = 4_096;
 /// Checks `broken-reference` and `variable-clash`. `of_keys` has the outcomes that fit each key of the family, and some
 /// combination of them must explain the warnings.
 pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
-    check_hidden_keys(wish, of_keys, plan)?;
+    check_replaced_keys(wish, of_keys, plan)?;
     let relevant = relevant(family, of_keys);
     let count = relevant.iter().fold(1, |count, outcomes| COMBINATIONS_MAX.min(count * outcomes.len()));
     let combination = |mut number: usize| {
@@ -37,11 +37,11 @@ pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &
 }
 
 /// Each note must be about a new key that lies within an inherited one, or around it.
-fn check_hidden_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
+fn check_replaced_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
     let is_within = |key: &str, outer: &str| key.starts_with(&format!("{outer}."));
     let is_inherited =
         |it: &Outcome<'_>| it.after(&wish.namespace).is_some_and(|it| it["namespace"] != *wish.namespace);
-    for key in warnings_of(plan, "hidden-keys").map(|note| text(&note["key"])) {
+    for key in warnings_of(plan, "replaced-keys").map(|note| text(&note["key"])) {
         let is_new = |it: &Outcome<'_>| it.key == key && it.before.effective(&wish.namespace).is_none();
         let is_hidden = |it: &Outcome<'_>| is_inherited(it) && (is_within(key, it.key) || is_within(it.key, key));
         if !of_keys.iter().flatten().any(is_new) || !of_keys.iter().flatten().any(is_hidden) {

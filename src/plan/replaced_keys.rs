@@ -7,7 +7,7 @@ use crate::wire::nesting::names;
 use crate::wire::{PlanNote, ValueType};
 
 impl Plan {
-    pub(super) fn hidden_keys(&self, namespace: &str) -> Vec<PlanNote> {
+    pub(super) fn replaced_keys(&self, namespace: &str) -> Vec<PlanNote> {
         let sources = self.family.lineage(namespace);
         if sources.len() == 1 || self.steps_of(namespace).all(|step| step.line.is_none()) {
             return Vec::new();
@@ -24,7 +24,7 @@ impl Plan {
                 };
                 if let Some(step) = self.step(namespace, own).filter(|_| self.before(namespace, own).is_none()) {
                     let why = format!("in a nested file or an SDK, it hides inherited entries like {inherited}");
-                    found.entry(outer).or_insert_with(|| step.note(kind::HIDDEN_KEYS, why));
+                    found.entry(outer).or_insert_with(|| step.note(kind::REPLACED_KEYS, why));
                 }
             }
         }
