@@ -101,11 +101,29 @@ impl Original {
             return Err(TOO_LARGE.to_owned());
         }
         let objects = &existing::objects(entries.iter());
+        if let Some(others) = self.without_keys_in_objects(entries, objects) {
+            return self.write_and_read(writer, &others);
+        }
         let to = Destination { separator: &self.separator, objects, ..Destination::namespace("n") };
         // The error of a parser may quote a secret.
         let parsed = read_as(self.source, None, &text, &to).map_err(|_| "the written file cannot be read again")?;
         let keys = parsed.lines.into_iter().map(|line| line.key);
         Ok(keys.zip(parsed.fingerprints.into_iter().enumerate()).collect())
+    }
+
+    /// Leaves out the entries that the file lacks, and whose keys continue that of an object. The reader would take their
+    /// mapping for that object. `None` if there are none.
+    fn without_keys_in_objects(&self, entries: &[Entry], objects: &[String]) -> Option<Vec<Entry>> {
+        let listed = BTreeSet::from_iter(self.items.iter().map(|item| item.key.as_str()));
+        let is_object = |key: &str| objects.binary_search_by(|object| object.as_str().cmp(key)).is_ok();
+        let is_in_object = |entry: &Entry| {
+            let key = entry.key.as_str();
+            !listed.contains(key) && key.match_indices(self.separator.as_str()).any(|(at, _)| is_object(&key[..at]))
+        };
+        if !entries.iter().any(is_in_object) {
+            return None;
+        }
+        Some(entries.iter().filter(|entry| !is_in_object(entry)).cloned().collect())
     }
 
     fn compare(&self, writer: &Writer, written: &Written) -> Comparison {
