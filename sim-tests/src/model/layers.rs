@@ -33,7 +33,7 @@ pub fn merged(layers: &[Vec<&Value>], keys: Keys<'_>) -> Vec<Value> {
     let mut lists = Vec::new();
     for (number, layer) in layers.iter().enumerate().rev() {
         let others = Vec::from_iter(places[..number].iter().chain(&places[number + 1..]));
-        let parts = Vec::from_iter(layer.iter().flat_map(|entry| keys.parts(entry, &others)));
+        let parts = Vec::from_iter(layer.iter().flat_map(|entry| keys.parts(entry, &places[number], &others)));
         lists.extend(parts.iter().filter(|part| typed(part).is_array()).cloned());
         all.put(keys.tree(parts.into_iter()), keys);
     }
@@ -91,7 +91,7 @@ impl Keys<'_> {
     }
 
     /// An object counts as its members where another layer has something at its place.
-    fn parts(self, entry: &Value, others: &[&Tree]) -> Vec<Value> {
+    fn parts(self, entry: &Value, own: &Tree, others: &[&Tree]) -> Vec<Value> {
         let separator = match self {
             Keys::Nested(separator) => separator,
             Keys::Indexed => ".",
@@ -109,7 +109,8 @@ impl Keys<'_> {
             let labels = json!({ JOINED: joined.join(",") });
             json!({ "key": names.join(separator), "type": "json", "value": value.to_string(), "labels": labels })
         };
-        members.into_iter().map(member).flat_map(|member| self.parts(&member, others)).collect()
+        let members = members.into_iter().map(member).filter(|member| !own.has_entry(&self.names(member)));
+        members.flat_map(|member| self.parts(&member, own, others)).collect()
     }
 
     /// Whether a value and the keys within it exclude each other.
@@ -123,10 +124,16 @@ impl Keys<'_> {
 }
 
 impl Tree {
+    fn has_entry(&self, names: &[String]) -> bool {
+        let found = names.iter().try_fold(self, |outer, name| outer.members.get(name));
+        found.is_some_and(|tree| !tree.entries.is_empty())
+    }
+
     fn has(&self, names: &[String]) -> bool {
         let Some((first, rest)) = names.split_first() else { return true };
         let is_member = |entry: &Value| names.iter().try_fold(&typed(entry), |outer, name| outer.get(name)).is_some();
-        self.members.get(first).is_some_and(|inner| inner.has(rest)) || self.entries.iter().any(is_member)
+        let is_in_object = !self.has_entry(&names[..1]) && self.entries.iter().any(is_member);
+        is_in_object || self.members.get(first).is_some_and(|inner| inner.has(rest))
     }
 
     fn put(&mut self, mut stronger: Tree, keys: Keys<'_>) {

@@ -89,6 +89,7 @@ fn a_document_has_the_strongest_list_and_the_digits_of_each_layer() {
         ("l=[1,2,3] | l[0].a[0]=4 l[0].b=5 l[1]=6", r#"{"l":[{"a":[4],"b":5},6]}"#),
         ("l=[1] | l[0]=2 l[2]=3", r#"{"l[0]":2,"l[2]":3}"#),
         (r#"l=[1,{"a":2,"b":3}] | l[1].a=4 l[2]=5"#, r#"{"l":[1,{"a":4,"b":3},5]}"#),
+        (r#"a={"b":1} a.b=2 | a.c=3"#, r#"{"a":{"b":2,"c":3}}"#),
         ("x=1 | a=1 a.b=2", "a&a.b"),
     ] {
         assert_eq!(file(&Layout::Json(".".into()), layers(stored)).replace([' ', '\n'], ""), expected, "{stored}");

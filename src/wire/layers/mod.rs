@@ -92,7 +92,11 @@ fn open_shared_values<'a>(parts: impl Iterator<Item = Part<'a>>, target: Target<
                 && let Some(members) = part.members(target, &mut bytes_left)
             {
                 for member in members {
-                    open.entry(member.place.path.clone()).or_default().push(member);
+                    // Within one layer, the entry with the longer key wins.
+                    let others = open.entry(member.place.path.clone()).or_default();
+                    if others.iter().all(|other| other.place.layer != member.place.layer) {
+                        others.push(member);
+                    }
                 }
             } else if let Some(items) = lists::overridden_items(&part, &open, target, &mut bytes_left) {
                 for item in items {

@@ -38,8 +38,8 @@ def drawn(random: Random, key: str, depth: int) -> Iterator[tuple[str, object]]:
 async def mappings_merge_and_all_else_is_replaced(t: Trial) -> None:
     await store(
         t,
-        base={"resources": {}, "tls": None, "probe.port": 1, "limits": {"a": 1, "b": 2}, "hosts": ["a", "b"]},
-        region={"resources.cpu": 2, "probe": None},
+        base={"resources": {}, "tls": None, "probe.port": 1, "limits": {"a": 0, "b": 2}, "limits.a": 1},
+        region={"resources.cpu": 2, "probe": None, "hosts": ["a", "b"]},
         own={"tls.port": 8443, "limits.b": 3, "hosts[0]": "c"},
     )
     expected = {

@@ -88,7 +88,11 @@ function mergeMember(name: string, parts: Part[], depth: number): Part[] {
 
 function mergeWithin(mappings: Part[], depth: number): Part[] {
   if (isOneLayer(mappings)) return mappings;
-  const members = mappings.flatMap((part) => (part.names.length > depth ? part : membersOf(part)));
+  // Within one layer, the entry with the longer key wins.
+  const placeOf = ({ layer, names }: Part): string => JSON.stringify([layer, names]);
+  const taken = new Set(mappings.map(placeOf));
+  const isFree = (member: Part): boolean => !taken.has(placeOf(member));
+  const members = mappings.flatMap((part) => (part.names.length > depth ? part : membersOf(part).filter(isFree)));
   return members.length ? mergeMapping(members, depth) : mappings.slice(0, 1);
 }
 

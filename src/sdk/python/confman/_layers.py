@@ -105,7 +105,9 @@ def merge_member(name: str, member: Member, depth: int) -> Iterator[Part]:
     if len({part.layer for part in objects + within}) < 2:
         yield from objects + within
         return
-    within += [inner for part in objects for inner in members_of(part)]
+    # Within one layer, the entry with the longer key wins.
+    taken = {(part.layer, part.names) for part in within}
+    within += [inner for part in objects for inner in members_of(part) if (inner.layer, inner.names) not in taken]
     yield from merge_mapping(within, depth + 1) if within else objects[:1]
 
 
