@@ -263,10 +263,11 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
 });
 
 test("a reviewer sees the warnings of a change before the button that approves it", async () => {
-  await cluster.set("pay/warned", { port: { value: "80", type: "number" } });
-  await cluster.api("PUT policies/pay%2Fwarned", { approvals: 1 });
-  const { id } = await cluster.api("POST changes", draft("A mistake", "pay/warned", "port", "${nowhere}"), alice);
-  const page = await cluster.open(`changes?id=${id}`, { key: bob });
+  await cluster.set("warned", { port: { value: "80", type: "number" } });
+  await cluster.api("PUT policies/warned", { approvals: 1 });
+  const { id } = await cluster.api("POST changes", draft("A mistake", "warned", "port", "${nowhere}"));
+  const key = await cluster.key("reviewer", ["publisher:warned"]);
+  const page = await cluster.open(`changes?id=${id}`, { key });
   const warnings = page.getByRole("status", { name: "Warnings" });
   await see(warnings, /^port: .*number/);
   await see(warnings, "nowhere");
