@@ -61,7 +61,7 @@ pub fn merge<'a>(entries: &'a [Entry], ancestors: &[String], target: Target<'_>)
     for (part, remains) in parts.into_iter().zip(remains) {
         if remains { kept.push(part) } else { replaced.push(part) }
     }
-    if replaced.is_empty() && kept.iter().all(|part| matches!(part.entry, Cow::Borrowed(_))) {
+    if kept.len() == entries.len() && kept.iter().all(|part| matches!(part.entry, Cow::Borrowed(_))) {
         return Cow::Borrowed(entries);
     }
     let mut merged = match target {
