@@ -56,7 +56,7 @@ fn variables_sections_and_whole_files_come_back() {
     let admin = User::admin(&cluster);
     let variables = "HOST=db\nADDRESS=$HOST:80\nPHRASE='pa$word'\n";
     for (options, file) in [
-        ("-n env --format env --secret", variables),
+        ("-n env --format env --secret-keys PHRASE", variables),
         ("-n ini --format ini --separator /", "[a/b]\nc = 1\n"),
         ("-n one --whole --entry a.yml --prefix etc/", "\u{feff}b: 1\r\n404: ${b}"),
         ("-n two --whole --entry etc/a.yml", "\u{feff}b: 1\r\n404: 2"),
