@@ -80,7 +80,7 @@ pub(crate) struct Excerpt {
 pub(crate) struct ExcerptReader<'a> {
     view: &'a StateView,
     excerpt: Excerpt,
-    /// For each namespace of the excerpt, the namespaces from which its entries are read.
+    /// Each namespace of the excerpt reads its entries from one of these lineages.
     lineages: Vec<Lineage>,
     wanted: BTreeSet<Key>,
     unread: VecDeque<Key>,

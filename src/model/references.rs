@@ -210,7 +210,7 @@ impl<E: Clone, F: FnMut(&str) -> Result<Option<Referent>, E>> Resolver<F, E> {
         }
     }
 
-    /// The target of a reference whose whole name is no key. `None` if it has neither a key nor a default.
+    /// The target of a reference whose whole text does not name a key. `None` if it has neither a key nor a default.
     fn key_or_default<'a>(
         &mut self,
         open: &Open,

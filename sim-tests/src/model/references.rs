@@ -214,7 +214,7 @@ impl<'a> Resolver<'a> {
         self.sources.contains_key(key)
     }
 
-    /// The outcome of a reference whose whole text is no key.
+    /// The outcome of a reference whose whole text does not name a key.
     fn key_or_default(&mut self, inner: &str, own: &str) -> Outcome {
         let choices = syntax::choices(inner);
         let Some(choice) = choices.iter().rfind(|it| it.key != own && self.exists(it.key)) else {

@@ -26,7 +26,7 @@ impl Warnings {
         Warnings::from(client.check_write(ops).await)
     }
 
-    /// For a command that says this itself, because it must not depend on a check that may time out.
+    /// Removes a kind that the command reports itself, even if the check times out.
     pub fn without(mut self, kind: &str) -> Warnings {
         self.0.retain(|warning| warning.kind != kind);
         self

@@ -53,7 +53,7 @@ async function importInConsole(page, namespace, name, content) {
     await page.waitForURL(new RegExp(`entries\\?ns=${namespace}`));
     await page.goBack();
   }
-  // The note about order and comments is no warning for the commands.
+  // The commands do not count the note about order and comments as a warning.
   return { warnings: warnings.filter(({ kind }) => kind !== "layout"), problems };
 }
 

@@ -3,7 +3,7 @@
 //! A colon begins a default, but keys and defaults can contain colons too. So `${a:b:c}` has a whole name and two
 //! [`Split`]s, and the keys that exist decide between them.
 
-/// A longer name is no key.
+/// The maximum length of a key.
 pub(super) const KEY_BYTES_MAX: usize = 512;
 
 /// A part of a text that is no reference.

@@ -38,7 +38,7 @@ fn numbers(label: Option<&str>) -> Vec<usize> {
 }
 
 impl State {
-    /// The operations as they are performed in a state.
+    /// The operations with their derived labels.
     pub fn with_nesting(&self, ops: &[(Name, Option<Content>)], cut: &Cut) -> Ops {
         let mut performed = ops.to_vec();
         for (name, content) in performed.iter_mut().filter(|_| self.derives_labels) {

@@ -52,7 +52,7 @@ fn arrange(filter: ByAttribute, state: &State<'_, '_>, items: &Value, options: K
     originals(&arranged).map(Value::from)
 }
 
-/// Of several items that differ only in their stored digits, the first one wins.
+/// The first item wins if several differ only in their stored digits.
 fn choose(filter: Extreme, state: &State<'_, '_>, items: &Value) -> Result<Value, Error> {
     if !has_stored_digits(items)? {
         return filter(state, items.clone());

@@ -35,7 +35,7 @@ const READABLE: Style = Style {
     ..COMPACT
 };
 
-/// For values that together have more items than a document may have.
+/// The style of a file whose values would exceed the item limit of a document.
 const COMPACT: Style = Style {
     name: |out, name| out.push_str(&line(name)),
     value: |out, (value_type, text), level| {
