@@ -96,6 +96,7 @@ struct Inner {
     issuers: OnceLock<Vec<IdentityProvider>>,
     rates: Rates,
     cache: Cache,
+    spring_watches: consul::SpringWatches,
     metrics: Metrics,
     requests: Arc<metrics::Requests>,
     request_ids: Mutex<Rng>,
@@ -127,6 +128,7 @@ impl HttpState {
                 keys,
                 rates: Rates::new(options.per_second_max),
                 cache: Cache::new(host),
+                spring_watches: consul::SpringWatches::default(),
                 options,
                 interfaces: OnceLock::new(),
                 journal: OnceLock::new(),
@@ -239,6 +241,10 @@ impl HttpState {
 
     fn rates(&self) -> &Rates {
         &self.0.rates
+    }
+
+    fn spring_watches(&self) -> &consul::SpringWatches {
+        &self.0.spring_watches
     }
 
     fn cache(&self) -> &Cache {

@@ -91,6 +91,6 @@ pub use crate::released::keys::{Branch, Changed, ChangedPage, DiffPage, Differen
 pub mod latest {
     pub use super::past::{DiffPage, Difference, HistoryPage};
     pub use super::since::{Changed, ChangedPage, KeyChange};
-    pub use super::tree::Branch;
+    pub use super::tree::{Branch, EntryIndexes};
     pub use super::view::ListPage;
 }

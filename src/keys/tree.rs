@@ -67,6 +67,18 @@ pub struct Branch {
     pub ancestors: BTreeSet<Namespace>,
     /// Beyond [`TREE_BYTES_MAX`], entries are missing.
     pub bytes: usize,
+    /// They are sent separately, from format level 5 on.
+    #[serde(skip)]
+    pub indexes: EntryIndexes,
+}
+
+/// When each entry of a [`Branch`] last changed for the namespace that shows it.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct EntryIndexes {
+    /// For each entry, [`Branch::changed`] of a read of only that entry.
+    pub changed: Vec<LogIndex>,
+    /// Removing history can raise these indexes without raising that of the branch. This number then changes.
+    pub version: u64,
 }
 
 impl Branch {
@@ -114,6 +126,7 @@ impl StateView {
             branch.note(state.as_ref().map(|state| state.revision()));
             if let Some(entry) = state.and_then(|state| state.live()) {
                 branch.entries.push((namespace.clone(), entry));
+                branch.indexes.changed.push(branch.changed);
                 break;
             }
             self.note_besides_rows(branch, source)?;
@@ -123,6 +136,7 @@ impl StateView {
 
     fn add_keys(&self, branch: &mut Branch, heir: &Namespace, prefix: &str, detail: Detail) -> Result<(), StoreError> {
         let lineage = self.current_lineage(branch, heir)?;
+        let mut besides_rows = Vec::new();
         for source in &lineage.namespaces {
             let mut steps = Steps::new(config::range(self.group, source, prefix, None));
             if prefix.is_empty() {
@@ -135,8 +149,14 @@ impl StateView {
                     branch.note(Some(state.map_err(|e| self.unreadable(e))?.revision()));
                 }
             }
-            self.note_besides_rows(branch, source)?;
+            let mut of_source = Branch::default();
+            self.note_besides_rows(&mut of_source, source)?;
+            branch.changed = branch.changed.max(of_source.changed);
+            besides_rows.push(of_source.changed);
         }
+        // The last source cannot have overridden an entry.
+        besides_rows.pop();
+        branch.indexes.version += besides_rows.iter().map(|index| index.0).sum::<u64>();
         let of = Selection { namespace: heir, prefix, content: &ContentFilter::default(), is_effective: true };
         let mut after = None;
         while detail != Detail::Nothing && branch.bytes <= TREE_BYTES_MAX.get() {
@@ -147,12 +167,26 @@ impl StateView {
                     entry.content.value = String::new();
                 }
                 branch.bytes += size_of::<Entry>() + entry.key.as_str().len() + entry.content.text_bytes();
+                branch.indexes.changed.push(self.shown_since(&entry, &lineage, &besides_rows)?);
                 branch.entries.push((heir.clone(), entry));
             }
             let Some(next) = page.next else { break };
             after = Some(next);
         }
         Ok(())
+    }
+
+    /// Not before the entry began to win in this lineage. `besides_rows` is in the order of the lineage.
+    fn shown_since(&self, entry: &Entry, lineage: &Lineage, besides_rows: &[LogIndex]) -> Result<LogIndex, StoreError> {
+        let mut since = entry.revision.index;
+        let stronger = lineage.namespaces.iter().take_while(|source| **source != entry.namespace);
+        for (source, changed) in stronger.zip(besides_rows) {
+            since = since.max(*changed);
+            if let Some(tombstone) = self.read_key_state(source, &entry.key)? {
+                since = since.max(tombstone.revision().index);
+            }
+        }
+        Ok(since)
     }
 
     /// Notes what may have changed the entries of a namespace without a row that says so.

@@ -79,7 +79,7 @@ pub struct Branch {
     pub bytes: usize,
 }
 
-twin_structs!(Branch { changed, entries: convert, ancestors, bytes });
+twin_structs!(Branch { changed, entries: convert, ancestors, bytes } added { indexes });
 
 /// An entry of a [`Branch`].
 impl<T: Convert> Convert for (Namespace, T) {

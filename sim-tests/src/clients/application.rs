@@ -160,7 +160,10 @@ impl Program {
     pub async fn wanted(&self, scan: Scan<'_>) -> Option<Value> {
         let get = async |plain: Plain| plain.send(scan.cluster, self.place, scan.node, ADMIN_KEY).await;
         if self.kind == Application::Consul {
-            return get(Plain::get(&self.tree)).await.filter(|told| told.index.is_some()).map(|told| told.body);
+            return get(Plain::get(&self.tree))
+                .await
+                .filter(|told| told.index.is_some())
+                .map(|told| consul_keys(&told.body));
         }
         let path =
             format!("/api/v1/namespaces/{}?consistency=linearizable", self.follows.namespace.replace('/', "%2F"));
@@ -337,11 +340,18 @@ impl Program {
             match query.within(WAIT + PATIENCE).send(cluster, self.place, node, "").await {
                 Some(told) if told.index.is_some() => {
                     index = told.index;
-                    self.holds(told.body);
+                    self.holds(consul_keys(&told.body));
                 }
                 told => self.suffers(format!("{:?}", told.map(|told| told.body))),
             }
             sleep(PAUSE / rng.random_range(1..10)).await;
         }
     }
+}
+
+/// The keys in a response of Consul, without folders and indexes. An index can grow without a change.
+fn consul_keys(body: &Value) -> Value {
+    let items = body.as_array().into_iter().flatten();
+    let keys = items.filter(|item| item["Key"].as_str().is_some_and(|name| !name.ends_with('/')));
+    keys.map(|item| serde_json::json!({ "Key": item["Key"], "Value": item["Value"], "Flags": item["Flags"] })).collect()
 }

@@ -3,6 +3,7 @@
 //! Source: Consul's documentation, "KV Store HTTP API", and the guide on Consul.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use axum::http::{Method, Request as HttpRequest};
 use bytes::Bytes;
@@ -22,7 +23,13 @@ use crate::model::{Answered, Exchange};
 pub(super) const FLAGS: &str = "consul.flags";
 
 /// A request for this key, or for the keys that begin with it.
-pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<Request> {
+pub(super) fn parse_request(request: &HttpRequest<Bytes>, path: &str) -> Option<Request> {
+    // Clients draw no key that begins with a slash.
+    let mut name = path.trim_start_matches('/').to_owned();
+    while name.contains("//") {
+        name = name.replace("//", "/");
+    }
+    let name = name.as_str();
     let pairs = request.uri().query().unwrap_or_default().split('&').map(|it| it.split_once('=').unwrap_or((it, "")));
     let query = BTreeMap::from_iter(pairs);
     let has = |switch| query.contains_key(switch);
@@ -35,6 +42,8 @@ pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<
             is_raw: has("raw") && !has("recurse") && !has("keys"),
             separator: query.get("separator").filter(|_| has("keys")).map(|it| decoded(it)).unwrap_or_default(),
             after: number("index"),
+            has_extra_slash: name != path,
+            waits_like_spring: query.get("wait").is_some_and(|it| it.trim_start_matches(char::is_numeric) == "s"),
         };
         return Some(Request { is_linearizable: !has("stale"), ..translated(request, Op::Read(Read::Tree(tree)))? });
     }
@@ -52,7 +61,8 @@ pub(super) fn parse_request(request: &HttpRequest<Bytes>, name: &str) -> Option<
         let op = (entry_named(name)?, (request.method() == Method::PUT).then_some(new));
         Write::Txn { compare: Vec::new(), ops: vec![op] }
     };
-    Some(Request { consul: Some(consul), ..translated(request, Op::Write(write))? })
+    let is_misspelt = has("recurse") && (path == "/" || path.ends_with("//"));
+    Some(Request { consul: Some(consul), is_misspelt, ..translated(request, Op::Write(write))? })
 }
 
 /// The status with which Consul's API reports one of the REST API.
@@ -95,11 +105,19 @@ struct KeyWrite<'a> {
     /// `None` for a delete.
     new: Option<&'a Content>,
     seen: Vec<&'a Value>,
+    /// The indexes that each of them can have had.
+    indexes: Vec<RangeInclusive<u64>>,
+    has_older_indexes: bool,
 }
 
 impl KeyWrite<'_> {
     fn matches(&self, entry: &Value) -> bool {
-        self.consul.cas.is_none_or(|cas| cas == revision(entry).map_or(0, |it| it.index.0))
+        let Some(cas) = self.consul.cas else { return true };
+        let is_revision = cas == revision(entry).map_or(0, |it| it.index.0);
+        if self.is_own(entry) || (is_revision && self.has_older_indexes) {
+            return is_revision;
+        }
+        self.seen.iter().zip(&self.indexes).any(|(seen, indexes)| *seen == entry && indexes.contains(&cas))
     }
 
     fn is_own(&self, entry: &Value) -> bool {
@@ -153,7 +171,7 @@ impl KeyWrite<'_> {
                 let was_deleted = |it: &Value| self.consul.cas.is_none() && !self.is_own(it) && self.seen.len() > 1;
                 self.new.is_none() && seen.any(|it| it.is_null() || was_deleted(it))
             }
-            (200, false) => seen.any(|it| !self.matches(it)),
+            (200, false) => self.consul.cas.is_some_and(|cas| self.indexes.iter().any(|it| *it != (cas..=cas))),
             (400, _) => seen.any(|it| self.matches(it) && self.is_refused_over(it)),
             _ => false,
         }
@@ -176,8 +194,16 @@ impl Model {
         let mut states = self.shown.during(state, logs, namespace, exchange);
         states.retain(|cut| effect.is_none_or(|at| !cut.has(at)));
         let found = |cut: &Cut| state.winner(&state.sources(namespace, cut), key, cut).unwrap_or(&Value::Null);
-        let write =
-            KeyWrite { request, consul, namespace, new: new.as_ref(), seen: states.iter().map(found).collect() };
+        let indexes = states.iter().map(|cut| self.modify_indexes(exchange, namespace, found(cut), cut)).collect();
+        let write = KeyWrite {
+            request,
+            consul,
+            namespace,
+            new: new.as_ref(),
+            seen: states.iter().map(found).collect(),
+            indexes,
+            has_older_indexes: self.has_older_indexes(),
+        };
         let written = state.changes(&Id::Entry(name.clone())).find(|change| Some(change.stamp.at) == effect);
         let is_allowed = match written {
             Some(change) => {

@@ -21,7 +21,7 @@
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
 //! | `erasure/` | erased values |
 //! | `sealing.rs` | which values the nodes may encrypt, and rotations of the keyring |
-//! | `consul.rs`, `tree_delete.rs`, `tree.rs` | the writes and the reads of Consul's KV API |
+//! | `consul.rs`, `tree_delete.rs`, `tree.rs`, `modify_index.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
 //! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
@@ -48,6 +48,7 @@ mod layers;
 mod layouts;
 mod logs;
 mod members;
+mod modify_index;
 mod needs;
 mod pages;
 mod parse;

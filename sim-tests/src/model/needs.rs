@@ -132,7 +132,10 @@ impl Model {
         asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());
         let has_steps = checks_values(&request.op)
             || request.op.is_of_instances()
-            || matches!(read, Read::Spring(_) | Read::Tree(Tree { after: Some(_), .. }));
+            || matches!(
+                read,
+                Read::Spring(_) | Read::Tree(Tree { after: Some(_), .. } | Tree { has_extra_slash: true, .. })
+            );
         asks |= has_steps;
         if waits_for_a_change(read) {
             // Without a change, it waits as long as it was asked to.

@@ -248,6 +248,10 @@ pub struct Tree {
     pub separator: String,
     /// A blocking query waits for a change after this index.
     pub after: Option<u64>,
+    /// Its path has a slash too many, so a node first looks for a key of exactly that name.
+    pub has_extra_slash: bool,
+    /// Its `wait` is in whole seconds.
+    pub waits_like_spring: bool,
 }
 
 /// What a client of Spring Cloud Config reads.

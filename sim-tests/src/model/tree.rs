@@ -65,6 +65,26 @@ impl Tree {
         Some(&name[..self.name.len() + rest.find(&self.separator)? + self.separator.len()])
     }
 
+    /// Whether a response tells the watch of Spring that its folder has changed, and has no keys.
+    fn shows_empty_folder(&self, told: &Answered) -> bool {
+        let at = told.index;
+        let is_watch = self.waits_like_spring && self.is_list && !self.is_of_keys && self.name.ends_with('/');
+        let folder = json!({ "Key": self.name, "Value": null, "Flags": 0, "LockIndex": 0, "CreateIndex": at, "ModifyIndex": at });
+        is_watch && self.after.is_some() && self.after < at && told.body == json!([folder])
+    }
+
+    /// The items of a response, without their indexes.
+    fn content(&self, told: &Answered) -> Value {
+        if told.status == 404 || self.shows_empty_folder(told) {
+            return Value::Null;
+        }
+        let mut body = told.body.clone();
+        for item in body.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
+            item.retain(|member, _| !member.ends_with("Index"));
+        }
+        body
+    }
+
     fn is_forbidden_to(&self, caller: &Caller) -> bool {
         match self.is_list {
             true if !self.is_of_keys && caller.has_spring_folder(&self.name) => false,
@@ -96,11 +116,15 @@ impl Model {
         if told.status != status || !items.is_sorted_by(|one, next| name_in(one) < name_in(next)) {
             return Err("it must have entries in the order of their names, or the status 404".to_owned());
         }
+        if !tree.is_list && !tree.is_raw && items.iter().any(|item| item["ModifyIndex"] != index) {
+            return Err(format!("its ModifyIndex must be its index, {index}"));
+        }
+        let items = if tree.shows_empty_folder(told) { &[][..] } else { items };
         let found = Items::from_iter(items.iter().map(|item| (name_in(item).to_owned(), item.clone())));
         let mut explained = BTreeSet::new();
         for (group, namespaces) in self.covered(&tree.name, caller) {
             let differs = |cut: &Cut| {
-                let expected = self.items(tree, caller, &namespaces, cut)?;
+                let expected = self.items(exchange, tree, caller, &namespaces, cut, &found)?;
                 let difference = self.difference(tree, group, &expected, &found);
                 difference.map_or(Ok(expected), Err)
             };
@@ -155,7 +179,7 @@ impl Model {
     fn may_have_secret(&self, exchange: &Exchange, tree: &Tree, caller: &Caller) -> bool {
         self.covered(&tree.name, caller).iter().any(|(group, namespaces)| {
             let states = self.states_read(exchange, *group, namespaces[0]);
-            states.iter().rev().any(|cut| self.items(tree, caller, namespaces, cut).is_err())
+            states.iter().rev().any(|cut| self.items(exchange, tree, caller, namespaces, cut, &Items::new()).is_err())
         })
     }
 
@@ -175,23 +199,57 @@ impl Model {
     /// entries differ. Otherwise the next blocking query would miss a change.
     pub(super) fn check_index(&mut self, exchange: &Exchange, tree: &Tree, told: &Answered) -> Result<(), String> {
         let Some(index) = told.index.filter(|_| exchange.request.is_linearizable) else { return Ok(()) };
-        let query = Tree { after: None, ..tree.clone() };
-        let all = self.learned.trees.entry(format!("{:?}", (query, &exchange.request.credential))).or_default();
-        let hides = |it: &&ReadTree| {
-            it.ended < exchange.began && (index < it.index || index == it.index && told.body != it.body)
-        };
-        if let Some(ReadTree { id, index: before, body, .. }) = all.iter().rfind(hides) {
-            return Err(format!("its index is {index}, and {id} had {before} with {}", brief(body)));
+        let query = Tree { after: None, has_extra_slash: false, waits_like_spring: false, ..tree.clone() };
+        self.check_growth(exchange, format!("{:?}", (query, &exchange.request.credential)), index, tree.content(told))?;
+        if tree.is_raw || tree.shows_empty_folder(told) || self.may_list_revisions(tree) {
+            return Ok(());
         }
-        all.push(ReadTree { id: exchange.id.clone(), ended: exchange.ended(), index, body: told.body.clone() });
+        // The same holds for each key, whichever read shows it.
+        for item in told.body.as_array().into_iter().flatten() {
+            if let Some(index) = item["ModifyIndex"].as_u64() {
+                let name = name_in(item);
+                let grown = self.check_growth(exchange, name.to_owned(), index, item["Value"].clone());
+                grown.map_err(|why| format!("{name}: {why}"))?;
+            }
+        }
         Ok(())
     }
 
-    /// What a response has of these namespaces. Fails if the read must be refused.
-    fn items(&self, tree: &Tree, caller: &Caller, namespaces: &[&str], cut: &Cut) -> Result<Items, String> {
+    fn may_list_revisions(&self, tree: &Tree) -> bool {
+        tree.is_list && self.logs.has_groups() && self.has_older_indexes()
+    }
+
+    fn check_growth(&mut self, exchange: &Exchange, subject: String, index: u64, body: Value) -> Result<(), String> {
+        let all = self.learned.trees.entry(subject).or_default();
+        let hides =
+            |it: &&ReadTree| it.ended < exchange.began && (index < it.index || index == it.index && body != it.body);
+        if let Some(ReadTree { id, index: before, body, .. }) = all.iter().rfind(hides) {
+            return Err(format!("its index is {index}, and {id} had {before} with {}", brief(body)));
+        }
+        let is_known =
+            all.last().is_some_and(|it| it.ended <= exchange.ended() && it.index == index && it.body == body);
+        if !is_known {
+            all.push(ReadTree { id: exchange.id.clone(), ended: exchange.ended(), index, body });
+        }
+        Ok(())
+    }
+
+    /// What a response has of these namespaces, with the allowed indexes that are nearest to those in `found`. Fails if
+    /// the read must be refused.
+    fn items(
+        &self,
+        exchange: &Exchange,
+        tree: &Tree,
+        caller: &Caller,
+        namespaces: &[&str],
+        cut: &Cut,
+        found: &Items,
+    ) -> Result<Items, String> {
         let mut items = Items::new();
-        let named = namespaces.iter().flat_map(|namespace| self.named(&tree.name, namespace, cut));
-        for (name, entry) in named.filter(|(name, _)| tree.covers(name)) {
+        let named = namespaces
+            .iter()
+            .flat_map(|namespace| self.named(&tree.name, namespace, cut).into_iter().map(move |it| (namespace, it)));
+        for (namespace, (name, entry)) in named.filter(|(_, (name, _))| tree.covers(name)) {
             if tree.is_of_keys {
                 let shown = tree.folder_of(&name).unwrap_or(&name);
                 items.insert(shown.to_owned(), shown.into());
@@ -206,7 +264,10 @@ impl Model {
             }
             let value = Some(text(&entry["value"])).filter(|it| !it.is_empty()).map(|it| BASE64_STANDARD.encode(it));
             let flags = text(&entry["labels"][FLAGS]).parse::<u64>().unwrap_or(0);
-            let at = revision(entry).map(|it| it.index.0);
+            let allowed = self.modify_indexes(exchange, namespace, entry, cut);
+            let shown = found.get(&name).and_then(|item| item["ModifyIndex"].as_u64()).unwrap_or(0);
+            let is_older = self.may_list_revisions(tree) && revision(entry).is_some_and(|it| it.index.0 == shown);
+            let at = if is_older { shown } else { shown.clamp(*allowed.start(), *allowed.end()) };
             let item = json!({ "Key": name, "Value": value, "Flags": flags, "LockIndex": 0, "CreateIndex": at, "ModifyIndex": at });
             items.insert(name, item);
         }

@@ -42,7 +42,7 @@ pub const CONSUL_KINDS: &[Kind] = &[
     }),
     ("consulDelete", 2, |d| {
         if d.has_form(Share::ConsulForms, 2) {
-            let end = d.pick(&["k", "x,dev/"]);
+            let end = d.pick(&["k", "x,dev/", "/k", "/"]);
             let plain = Plain::delete(format!("{CONSUL}{}/{end}", d.name.0));
             return plain.asking("recurse", [""]).asking("cas", d.pick(&[None, Some(0), Some(7)]));
         }
@@ -132,7 +132,7 @@ impl Draw<'_> {
     /// A list that Spring Cloud Consul reads besides that of its application, or a similar one.
     fn read_of_spring_folder(&mut self) -> Plain {
         let context = self.pick(&[self.name.0.clone(), shared_beside(&self.name.0)]);
-        let end = self.pick(&["/", "/", ",dev/", ",dev/", ",dev/", ",dev", ",dev/db/"]);
+        let end = self.pick(&["/", "/", ",dev/", ",dev/", ",dev/", ",dev", ",dev/db/", "//"]);
         let switch = if self.one_in(5) { "keys" } else { "recurse" };
         Plain::get(format!("{CONSUL}{context}{end}")).asking(switch, [""])
     }
@@ -140,8 +140,17 @@ impl Draw<'_> {
     /// A list ignores `raw`.
     fn raw_read(&mut self) -> Plain {
         self.prefer_comma_key();
-        let name = escaped(&consul_name(&self.name.0, &self.name.1)).replace("%2F", "/");
+        let name = self.consul_path();
         Plain::get(format!("{CONSUL}{name}?raw")).asking("recurse", self.one_in(6).then_some(""))
+    }
+
+    /// The name of the entry in a path, sometimes with a slash too many.
+    fn consul_path(&mut self) -> String {
+        let mut name = consul_name(&self.name.0, &self.name.1);
+        if self.has_form(Share::ConsulForms, 3) {
+            name.insert(self.name.0.len(), '/');
+        }
+        escaped(&name).replace("%2F", "/")
     }
 
     fn prefer_comma_key(&mut self) {
@@ -156,6 +165,6 @@ impl Draw<'_> {
         let name = consul_name(&self.name.0, &self.name.1);
         let known = self.memory.indexes.get(&name).copied().filter(|_| !self.one_in(6)).unwrap_or(0);
         let cas = if self.has(Share::Cas) { format!("?cas={known}") } else { String::new() };
-        format!("{CONSUL}{}{cas}", escaped(&name).replace("%2F", "/"))
+        format!("{CONSUL}{}{cas}", self.consul_path())
     }
 }

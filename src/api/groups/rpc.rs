@@ -64,9 +64,10 @@ pub(in crate::api) enum RpcKind {
     Offer,
     Rollout,
     Affected,
-    /// This request and the next one need format level 5.
+    /// This request and the next ones need format level 5.
     RecordedRollout,
     Excerpt,
+    IndexedBranch,
 }
 
 /// The place where an [`Rpc`] is executed.

@@ -22,8 +22,8 @@ use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::Filter;
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic};
-use crate::keys::latest::Branch;
+use crate::base::{GroupId, Level, LogId, Monotonic};
+use crate::keys::latest::{Branch, EntryIndexes};
 use crate::keys::{Detail, Scope, TREE_BYTES_MAX};
 use crate::model::Namespace;
 use crate::model::latest::Entry;
@@ -46,6 +46,8 @@ pub struct Tree {
     pub index: u64,
     /// Each with the namespace that shows it. `None` if they are too large.
     pub entries: Option<Vec<(Namespace, Entry)>>,
+    /// For each entry, the index of a tree that has only that entry.
+    pub entry_indexes: Vec<u64>,
     /// Equal for two trees of one scope only if they have the same entries. The index could be the sum of other parts.
     pub version: Vec<u8>,
     epoch: u64,
@@ -115,17 +117,20 @@ impl Trees {
                         return query.read(self.groups.main()).await;
                     }
                     Box::pin(self.gateway.must_reach(group)).await?;
-                    Box::pin(self.gateway.ask(group, wanted, query)).await
+                    Box::pin(self.ask(group, wanted, query)).await
                 };
                 let branches = match groups[..] {
                     [group] => vec![ask(group).await?],
                     _ => Box::pin(try_join_all(groups.iter().copied().map(ask))).await?,
                 };
                 let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
-                let mut version = Vec::with_capacity(8 * (2 + groups.len()));
+                let mut version = Vec::with_capacity(8 * (2 + 2 * groups.len()));
                 version.extend([epoch, splits as u64].map(u64::to_le_bytes).as_flattened());
+                let mut entry_indexes = Vec::new();
                 for (group, BranchShare { applied, mut branch }) in groups.into_iter().zip(branches) {
                     version.extend(branch.changed.0.to_le_bytes());
+                    version.extend(branch.indexes.version.to_le_bytes());
+                    entry_indexes.extend(branch.indexes.changed.iter().map(|index| epoch + index.0));
                     positions.push((group, applied));
                     all.changed.0 += branch.changed.0;
                     all.bytes += branch.bytes;
@@ -134,9 +139,27 @@ impl Trees {
                 }
                 let entries = (all.bytes <= TREE_BYTES_MAX.get()).then_some(all.entries);
                 let index = (epoch + all.changed.0).max(1);
-                Ok(Tree { index, entries, version, epoch, positions, ancestors: all.ancestors, splits })
+                Ok(Tree { index, entries, entry_indexes, version, epoch, positions, ancestors: all.ancestors, splits })
             })
             .await
+    }
+
+    /// Reads the branch of a group other than group 0.
+    async fn ask(&self, group: GroupId, wanted: &Wanted, query: BranchQuery) -> Result<BranchShare, ReadError> {
+        if self.groups.main().level() >= Level::EVIDENCE || self.groups.local(group).is_some() {
+            let IndexedShare { mut share, indexes } =
+                self.gateway.ask(group, wanted, IndexedBranchQuery { query }).await?;
+            share.branch.indexes = indexes;
+            return Ok(share);
+        }
+        // An older node tells only the revisions of the entries in a list.
+        let is_list = !matches!(*query.scope, Scope::Entry(..));
+        let mut share = self.gateway.ask(group, wanted, query).await?;
+        let branch = &mut share.branch;
+        for (_, entry) in &branch.entries {
+            branch.indexes.changed.push(if is_list { entry.revision.index } else { branch.changed });
+        }
+        Ok(share)
     }
 
     /// Reads a tree again, without entries, once its index has changed, or at the deadline. It ends early if the node
@@ -315,5 +338,29 @@ impl Rpc for BranchQuery {
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
         let share = self.read(on.replica).await?;
         Ok(on.groups.host().compute(share.branch.bytes, move || Encoded::new(&share)).await)
+    }
+}
+
+/// Requests a branch with the indexes of its entries.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct IndexedBranchQuery {
+    query: BranchQuery,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct IndexedShare {
+    share: BranchShare,
+    indexes: EntryIndexes,
+}
+
+impl Rpc for IndexedBranchQuery {
+    const KIND: RpcKind = RpcKind::IndexedBranch;
+    type Response = IndexedShare;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let mut share = self.query.read(on.replica).await?;
+        let indexes = std::mem::take(&mut share.branch.indexes);
+        let bytes = share.branch.bytes;
+        Ok(on.groups.host().compute(bytes, move || Encoded::new(&IndexedShare { share, indexes })).await)
     }
 }

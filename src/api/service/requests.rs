@@ -23,7 +23,7 @@ use crate::api::groups::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
 use crate::api::groups::state::GetState;
 use crate::api::groups::streams::{DiscardStream, KeepStream, NextPiece};
 use crate::api::groups::transport::{GetReadied, Loopback};
-use crate::api::groups::tree::BranchQuery;
+use crate::api::groups::tree::{BranchQuery, IndexedBranchQuery};
 use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
 use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
@@ -106,6 +106,7 @@ requests! {
         Affected(FindAffected),
         RecordedRollout(GetRecordedRollout),
         Excerpt(ExcerptQuery),
+        IndexedBranch(IndexedBranchQuery),
     }
 }
 
@@ -144,6 +145,7 @@ impl Question {
             Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Excerpt(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::IndexedBranch(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -262,6 +264,7 @@ mod pinned {
             pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
             pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
             pins.check::<<ExcerptQuery as Rpc>::Response>("Response.Excerpt");
+            pins.check::<<IndexedBranchQuery as Rpc>::Response>("Response.IndexedBranch");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

@@ -1,5 +1,6 @@
 //! `confman import`: sets entries from a file, in transactions.
 
+mod spring_consul;
 mod way_back;
 
 use std::path::PathBuf;
@@ -218,6 +219,9 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
     let has = |kind| plan.notes.warnings.iter().any(|it| it.kind == kind);
     if has(kind::ROUND_TRIP) && !has(kind::LAYOUT) {
         output::note("add --whole to keep the file as it is");
+    }
+    if let Some(warning) = spring_consul::warning(plan, arguments.whole) {
+        output::note(&format!("warning: {warning}"));
     }
     told
 }

@@ -2,12 +2,15 @@
 
 mod names;
 mod read;
+mod slashes;
+mod spring_watch;
 mod write;
 
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::json;
 
+pub(super) use self::spring_watch::SpringWatches;
 use super::protocol::{Protocol, Route, Visit};
 use super::response::answer::OwnBody;
 use super::response::problem::Problem;

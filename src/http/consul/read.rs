@@ -9,16 +9,19 @@ use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use futures_util::future::{Either, select};
 use serde::Serialize;
 
-use super::{flags_of, name_in, names, number, plain_text};
+use super::spring_watch::{self, Siblings};
+use super::{flags_of, name_in, names, number, plain_text, slashes};
 use crate::api::latest::Tree;
 use crate::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX};
-use crate::base::JsonValue;
 use crate::base::limits::limits;
+use crate::base::{JsonValue, Monotonic};
+use crate::host::AnyVisitor;
 use crate::http::HttpState;
 use crate::http::protocol::{Visit, reveal};
-use crate::http::response::answer::OwnBody;
+use crate::http::response::answer::{Context, OwnBody};
 use crate::http::response::cache::{self, Vacancy};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
@@ -44,16 +47,34 @@ pub(super) struct Named {
     pub name: String,
     pub heir: Namespace,
     pub entry: Entry,
+    /// Its `ModifyIndex`.
+    pub index: u64,
 }
 
 /// All that the body of a response depends on, besides the entries and the grants.
-#[derive(Serialize)]
+#[derive(Clone, Copy, Serialize)]
 struct Form<'a> {
     name: &'a str,
     /// Present if the response has only names.
     separator: Option<&'a str>,
     is_list: bool,
     is_raw: bool,
+}
+
+/// A read, without its name and its form.
+#[derive(Clone, Copy)]
+struct Query<'a> {
+    state: &'a HttpState,
+    context: &'a Context,
+    visitor: Option<&'a AnyVisitor>,
+    /// It reads whatever state the node has.
+    eventual: &'a Reader<'a>,
+    is_stale: bool,
+    /// The index that the client has.
+    after: Option<u64>,
+    /// `None` if it does not block.
+    deadline: Option<Monotonic>,
+    waits_like_spring: bool,
 }
 
 pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
@@ -66,17 +87,62 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
     let (after, wait) = (number(&visit, "index", false)?.filter(|index| *index > 0), wait(visit.query("wait"))?);
     let separator = wants_keys.then(|| visit.query("separator").unwrap_or_default().to_owned());
     let is_list = wants_keys || wants_tree;
+    let waits_like_spring = after.is_some() && visit.query("wait").is_some_and(spring_watch::is_wait_of_spring);
     // The rest of the request is freed before a wait, and not when thousands of queries end.
     let (context, visitor) = visit.into_rest();
     let form = Form { name: &name, separator: separator.as_deref(), is_list, is_raw: is_raw && !is_list };
-    let eventual = state.reader(&caller, &context);
-    let scope = Arc::new(match if is_list { below(&name, &eventual) } else { one(&name, &eventual) } {
-        Err(_) if wants_tree && !wants_keys && names::is_tried_by_spring(&name, eventual.grants()) => Scope::Nothing,
+    let query = Query {
+        state: &state,
+        context: &context,
+        visitor: visitor.as_ref(),
+        eventual: &state.reader(&caller, &context),
+        is_stale,
+        after,
+        deadline: after.map(|_| state.host().clock.now().after(wait)),
+        waits_like_spring,
+    };
+    if slashes::has_extra(&name) {
+        return Box::pin(respond_with_extra_slash(query, form)).await;
+    }
+    respond(query, form).await
+}
+
+/// The meaning of such a name changes when an entry of exactly that name is created or deleted. That ends a wait.
+async fn respond_with_extra_slash(query: Query<'_>, form: Form<'_>) -> Result<Response, Problem> {
+    let reader = if query.is_stale { query.eventual.clone() } else { query.eventual.linearizable().await? };
+    let resolve = || slashes::resolve(query.state, &reader, form.name, form.is_list);
+    let (Some(deadline), Ok(exact)) = (query.deadline, scope_of(form.name, form.is_list, &reader)) else {
+        return respond(query, Form { name: &resolve().await?, ..form }).await;
+    };
+    let exact = Arc::new(exact);
+    let seen = Arc::new(reader.tree(&exact, Detail::Nothing).await?);
+    let name = resolve().await?;
+    let response = Box::pin(respond(query, Form { name: &name, ..form }));
+    let exact_change = pin!(reader.tree_after(seen, &exact, deadline, &|| false));
+    if let Either::Left((response, _)) = select(response, exact_change).await
+        && (name != form.name || response.is_err())
+    {
+        return response;
+    }
+    respond(Query { deadline: None, ..query }, Form { name: &resolve().await?, ..form }).await
+}
+
+async fn respond(query: Query<'_>, form: Form<'_>) -> Result<Response, Problem> {
+    let Query { state, context, eventual, is_stale, after, deadline, .. } = query;
+    let Form { name, is_list, .. } = form;
+    let lists_values = is_list && form.separator.is_none();
+    let scope = Arc::new(match scope_of(name, is_list, eventual) {
+        Err(_) if lists_values && names::is_tried_by_spring(name, eventual.grants()) => Scope::Nothing,
         scope => scope?,
     });
+    let may_be_spring = lists_values && (after.is_none() || query.waits_like_spring);
+    let siblings = if may_be_spring { Siblings::of(state, eventual, name) } else { None };
+    if let (Some(siblings), None) = (&siblings, after) {
+        Box::pin(siblings.remember()).await;
+    }
 
-    let (groups, deadline) = (state.groups(), after.map(|_| state.host().clock.now().after(wait)));
-    let reader = if is_stale { eventual } else { eventual.linearizable().await? };
+    let groups = state.groups();
+    let reader = if is_stale { eventual.clone() } else { eventual.linearizable().await? };
     let is_shared = is_list || after.is_some();
     let dated = if is_stale { groups.groups_of(&scope) } else { Vec::new() };
     let (tree, mut age) = {
@@ -92,23 +158,36 @@ pub(super) async fn get(state: HttpState, visit: Visit) -> Result<Response, Prob
         }
         let mut tree = Arc::new(tree);
         if let Some(deadline) = deadline.filter(|_| Some(tree.index) <= after) {
-            watch::stay(visitor.as_ref())?;
+            watch::stay(query.visitor)?;
             let is_stalled = || dated.iter().any(|group| state.services().contacts.is_stalled(*group));
             let began = state.host().clock.now();
-            let woken = reader.tree_after(tree, &scope, deadline, &is_stalled).await;
+            let own_change = pin!(reader.tree_after(tree.clone(), &scope, deadline, &is_stalled));
+            let woken = match &siblings {
+                None => own_change.await,
+                Some(siblings) => match select(own_change, Box::pin(siblings.changed(deadline))).await {
+                    Either::Left((woken, _)) => woken,
+                    Either::Right((None, own_change)) => own_change.await,
+                    Either::Right(_) => {
+                        Box::pin(reader.not_before(&tree).tree(&scope, Detail::Nothing)).await.map(Arc::new)
+                    }
+                },
+            };
             context.progress.blocked(state.host().clock.now().since(began));
             tree = woken?;
             age = Age::oldest(dated.iter().map(|group| state.services().contacts.age(*group)));
         }
         match state.cache().find(key, &tree.version).await {
             Ok(kept) => (tree.index, Some(kept.bytes.clone())),
-            Err(vacancy) => Box::pin(read_and_keep(&state, &reader, (&scope, &tree), &form, vacancy)).await?,
+            Err(vacancy) => Box::pin(read_and_keep(state, &reader, (&scope, &tree), &form, vacancy)).await?,
         }
     } else {
-        let (body, _) = encode(&state, &reader, &mut tree, &form).await?;
+        let (body, _) = encode(state, &reader, &mut tree, &form).await?;
         (tree.index, body.map(Bytes::from))
     };
     let mut response = match body {
+        None if siblings.is_some() && after.is_some_and(|after| after < index) => {
+            shape::json_bytes(StatusCode::OK, None, Bytes::from(spring_watch::empty_folder(name, index)))
+        }
         None => {
             let mut response = shape::empty(StatusCode::NOT_FOUND, None);
             response.extensions_mut().insert(OwnBody);
@@ -169,12 +248,16 @@ async fn encode(
         return Ok((found.pop().map(|it| it.entry.content.value.into_bytes()), has_secrets));
     }
     let bytes = found.iter().map(|it| it.name.len() + it.entry.content.value.len()).sum();
-    let (separator, prefix_bytes, index_of) = (form.separator.map(str::to_owned), form.name.len(), tree.indexes());
+    let (separator, prefix_bytes) = (form.separator.map(str::to_owned), form.name.len());
     let encode = move || match separator {
         Some(separator) => shape::to_json(&folded(&found, prefix_bytes, &separator)),
-        None => pairs(&found, index_of),
+        None => pairs(&found),
     };
     Ok((Some(state.host().compute(bytes, encode).await), has_secrets))
+}
+
+pub(super) fn scope_of(name: &str, is_list: bool, reader: &Reader<'_>) -> Result<Scope, Problem> {
+    if is_list { below(name, reader) } else { one(name, reader) }
 }
 
 /// An invalid name has no entry. Traefik reads one to test its connection.
@@ -203,9 +286,11 @@ pub(super) async fn named(state: &HttpState, tree: &mut Tree, prefix: &str) -> R
         Problem::new(Slug::PayloadTooLarge, detail)
     })?;
     let (bytes, prefix) = (entries.len() * size_of::<Named>(), prefix.to_owned());
+    let indexes = std::mem::take(&mut tree.entry_indexes);
     let sort = move || {
+        let all = entries.into_iter().zip(indexes);
         let all =
-            entries.into_iter().map(|(heir, entry)| Named { name: names::name_of(&heir, &entry.key), heir, entry });
+            all.map(|((heir, entry), index)| Named { name: names::name_of(&heir, &entry.key), heir, entry, index });
         let mut found = Vec::from_iter(all.filter(|it| it.name.starts_with(&prefix)));
         found.sort_by(|one, other| one.name.cmp(&other.name));
         found
@@ -225,11 +310,11 @@ fn folded<'a>(found: &'a [Named], prefix_bytes: usize, separator: &str) -> Vec<&
 }
 
 /// The entries as JSON.
-fn pairs(found: &[Named], index_of: impl Fn(&Entry) -> u64) -> Vec<u8> {
+fn pairs(found: &[Named]) -> Vec<u8> {
     let expected = found.iter().map(|it| 160 + it.name.len() + it.entry.content.value.len() * 4 / 3).sum();
     let mut json = Vec::with_capacity(expected);
-    for Named { name, entry, .. } in found {
-        let (value, index) = (&entry.content.value, index_of(entry));
+    for Named { name, entry, index, .. } in found {
+        let value = &entry.content.value;
         json.push(if json.is_empty() { b'[' } else { b',' });
         json.extend(br#"{"LockIndex":0,"Key":"#);
         name.as_str().write_json(&mut json);

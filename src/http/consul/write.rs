@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::read::{Named, below, named};
-use super::{FLAGS, name_in, names, number};
+use super::{FLAGS, name_in, names, number, slashes};
 use crate::api::Caller;
 use crate::api::{Detail, OnFollower, Reader, Scope, Submission};
 use crate::base::Level;
@@ -31,8 +31,19 @@ struct Writer {
     caller: Arc<Caller>,
 }
 
-/// An entry as a namespace shows it, with its `ModifyIndex`.
-type Current = Option<(Entry, u64)>;
+/// An entry as a namespace shows it.
+struct Current {
+    entry: Entry,
+    modify_index: u64,
+    /// The `ModifyIndex` that nodes before format level 5 show, while the cluster can have such nodes.
+    older_index: Option<u64>,
+}
+
+impl Current {
+    fn matches(&self, cas: u64) -> bool {
+        cas == self.modify_index || Some(cas) == self.older_index
+    }
+}
 
 fn answer(is_done: bool) -> Response {
     shape::json(StatusCode::OK, None, &is_done)
@@ -48,6 +59,7 @@ pub(super) async fn put(state: HttpState, visit: Visit) -> Result<Response, Prob
         let refusal = "a folder cannot have a value: remove the / at the end of the name";
         return if value.is_empty() { Ok(answer(true)) } else { Err(Problem::invalid(refusal)) };
     }
+    let name = writer.resolve(&name, false).await?;
     let (namespace, key) = names::entry_of(&name).map_err(|why| Problem::invalid(format!("invalid name: {why}")))?;
     writer.caller.require(Role::Writer, Some(&namespace))?;
     if cas.is_none() && writer.replace_text((&namespace, &key), &value, flags).await? {
@@ -56,10 +68,10 @@ pub(super) async fn put(state: HttpState, visit: Visit) -> Result<Response, Prob
     let mut tried = None;
     loop {
         let current = writer.current(&namespace, &key).await?;
-        if cas.is_some_and(|cas| cas != current.as_ref().map_or(0, |(_, index)| *index)) {
+        if cas.is_some_and(|cas| current.as_ref().map_or(cas != 0, |current| !current.matches(cas))) {
             return Ok(answer(false));
         }
-        let entry = current.as_ref().map(|(entry, _)| entry);
+        let entry = current.as_ref().map(|current| &current.entry);
         let is_secret = entry.is_some_and(|entry| entry.content.is_sealed);
         let content = writer.content(&namespace, entry, value.clone(), flags).await?;
         // If others only replace the value, the write needs no condition. With one, many writers would starve.
@@ -83,12 +95,14 @@ pub(super) async fn delete(state: HttpState, visit: Visit) -> Result<Response, P
         _ if name.is_empty() => return Err(Problem::invalid("the name of the key is missing: add it, or add recurse")),
         _ => {}
     }
+    let name = writer.resolve(&name, false).await?;
     let Ok((namespace, key)) = names::entry_of(&name) else { return Ok(answer(true)) };
     writer.caller.require(Role::Writer, Some(&namespace))?;
-    while let Some((entry, index)) = writer.current(&namespace, &key).await? {
-        if cas.is_some_and(|cas| cas != index) {
+    while let Some(current) = writer.current(&namespace, &key).await? {
+        if cas.is_some_and(|cas| !current.matches(cas)) {
             return Ok(answer(false));
         }
+        let entry = current.entry;
         if entry.namespace != namespace {
             return Err(inherited(&name, &entry));
         }
@@ -116,11 +130,20 @@ impl Writer {
         self.state.reader(&self.caller, &self.context)
     }
 
-    async fn current(&self, namespace: &Namespace, key: &Key) -> Result<Current, Problem> {
+    async fn resolve(&self, name: &str, is_list: bool) -> Result<String, Problem> {
+        if !slashes::has_extra(name) {
+            return Ok(name.to_owned());
+        }
+        let reader = self.reader().linearizable().await?;
+        Box::pin(slashes::resolve(&self.state, &reader, name, is_list)).await
+    }
+
+    async fn current(&self, namespace: &Namespace, key: &Key) -> Result<Option<Current>, Problem> {
         let scope = Arc::new(Scope::Entry(namespace.clone(), key.clone()));
         let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
-        let entry = tree.entries.as_mut().and_then(Vec::pop).map(|(_, entry)| entry);
-        Ok(entry.map(|entry| (tree.indexes()(&entry), entry)).map(|(index, entry)| (entry, index)))
+        let Some((_, entry)) = tree.entries.as_mut().and_then(Vec::pop) else { return Ok(None) };
+        let older_index = (self.state.main().level() < Level::EVIDENCE).then(|| tree.indexes()(&entry));
+        Ok(Some(Current { entry, modify_index: tree.index, older_index }))
     }
 
     /// Replaces a plain text that this node has, without asking a quorum whether it is current: the write compares its
@@ -186,7 +209,12 @@ impl Writer {
     }
 
     /// Deletes what a read of the prefix lists. It is atomic if that fits into one transaction.
-    async fn delete_tree(&self, prefix: &str) -> Result<(), Problem> {
+    async fn delete_tree(&self, asked: &str) -> Result<(), Problem> {
+        let prefix = &self.resolve(asked, true).await?;
+        // With an empty variable, `shop/$STAGE/` must not delete all of `shop/`.
+        if prefix != asked && (asked == "/" || asked.ends_with("//")) {
+            return Err(Problem::invalid("nothing was deleted: the last folder of the prefix has an empty name"));
+        }
         let (groups, scope) = (self.state.groups(), Arc::new(below(prefix, &self.reader())?));
         let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
         let found = named(&self.state, &mut tree, prefix).await?;

@@ -280,3 +280,111 @@ fn the_index_survives_trimming_and_a_restore() {
     new.wait_ready();
     kv.says("GET kv/t/kept", "", 501, "protocols.consul");
 }
+
+#[test]
+fn an_inherited_key_has_one_index_that_grows_with_each_change() {
+    let cluster = Cluster::start(1, "");
+    let admin = User::admin(&cluster);
+    let kv = Client::of(&cluster, 1, ADMIN);
+    kv.put("t/old/k", "old");
+    kv.put("t/new/k", "new");
+    let mut last = 0;
+    let mut changed_to = |value: &str| {
+        let read = kv.send("GET kv/t/app/k?raw", "");
+        assert_eq!(read.text(), value);
+        assert!(index(&read) > last, "{value}");
+        last = index(&read);
+        for path in ["t/app/k", "t/app/?recurse", "?recurse"] {
+            assert_eq!(kv.json(path)[0]["ModifyIndex"], last, "{path}");
+        }
+        last
+    };
+    admin.inherit("t%2Fmid", &["t/new", "t/old"]).expect(201);
+    admin.inherit("t%2Fapp", &["t/mid"]).expect(201);
+    let first = changed_to("new");
+    kv.put("t/app/other", "v");
+    kv.put(&format!("t/app/k?cas={first}"), "own");
+    kv.says(&format!("DELETE kv/t/app/k?cas={}", changed_to("own")), "", 200, "true");
+    changed_to("new");
+    kv.says(&format!("PUT kv/t/app/k?cas={first}"), "late", 200, "false");
+    run(&cluster, "group split t");
+    admin.inherit("t%2Fmid", &["t/old", "t/new"]).expect(200);
+    kv.put(&format!("t/app/k?cas={}", changed_to("old")), "own");
+}
+
+#[test]
+fn a_slash_too_many_finds_the_key_unless_another_has_that_name() {
+    let cluster = Cluster::start(1, "");
+    let admin = User::admin(&cluster);
+    let kv = Client::of(&cluster, 1, ADMIN);
+    kv.put("t//a/k", "1");
+    for path in ["t/a/k", "t/a//k", "/t/a/k", "t///a//k", "t/a//?recurse", "/?recurse"] {
+        assert_eq!(kv.json(path)[0]["Key"], "t/a/k", "{path}");
+    }
+    assert_eq!(kv.woken("t/a//k?raw", || kv.put("t/a/k", "2")).text(), "2");
+
+    let create = || admin.send("POST txn", json!({ "ops": [crate::user::set("t/a", "/k", "exact")] })).expect(200);
+    assert_eq!(kv.woken("t/a//k?raw", create).text(), "exact");
+    kv.put("t/a//k", "3");
+    assert_eq!(kv.json("t/a//?keys"), json!(["t/a//k"]));
+    kv.says("DELETE kv/t/a//?recurse", "", 200, "true");
+    for prefix in ["t/a//", "t//", "/"] {
+        kv.says(&format!("DELETE kv/{prefix}?recurse"), "", 400, "nothing was deleted");
+    }
+    kv.says("GET kv/t/a//k?raw", "", 200, "2");
+    kv.says("DELETE kv/t/a//k", "", 200, "true");
+    kv.says("GET kv/?keys", "", 404, "");
+}
+
+#[test]
+fn a_readable_change_ends_the_waits_of_spring_at_other_folders() {
+    let cluster = with_keys(1);
+    let key = json!({ "name": "shop", "grants": [{ "role": "reader", "prefix": "config/shop" }] });
+    let app = Client::of(&cluster, 1, &User::with(&cluster, key).key);
+    let all = Client::of(&cluster, 1, ADMIN);
+    let watch = |folder: &str| {
+        let path = format!("config/{folder}/?recurse");
+        app.begin(&format!("GET kv/{path}&index={}&wait=600s", app.index(&path)), "")
+    };
+    let blocked = watch("application");
+    let (of_other_client, _) = app.block("config/application/?recurse");
+    all.put("config/other/k", "v");
+    assert!(!blocked.responds_within(Duration::from_millis(300)));
+    all.put("config/shop/k", "v");
+    assert_eq!(end(blocked).status, 404);
+    assert_eq!(end(watch("shop,prod")).status, 404);
+    assert!(!of_other_client.responds_within(Duration::from_millis(50)));
+
+    let before = app.index("config/shop/?recurse");
+    all.says("DELETE kv/config/shop/k", "", 200, "true");
+    assert_eq!(app.json(&format!("config/shop/?recurse&index={before}&wait=600s"))[0]["Key"], "config/shop/");
+    app.says("GET kv/config/shop/?recurse", "", 404, "");
+}
+
+#[test]
+fn an_import_warns_of_what_spring_would_misread() {
+    let cluster = Cluster::start(1, "");
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("application.yml");
+    for (content, options, warns) in [
+        ("a: [b]", "-n config/shop", true),
+        ("a:", "-n config/shop", true),
+        ("a: ''", "-n config/shop", true),
+        ("a: 1", "-n config/shop", false),
+        ("a: [b]", "-n shop", false),
+        ("a: [b]", "-n config/shop --whole --entry data", false),
+        ("spring.config.activate.on-profile: dev", "-n config/shop --whole --entry data", true),
+    ] {
+        std::fs::write(&file, content).expect("a file");
+        let mut arguments = vec!["import", file.to_str().expect("a plain path"), "--dry-run"];
+        arguments.extend(options.split(' '));
+        arguments.extend(["--address", cluster.url(1), "--key", ADMIN]);
+        let output = confman(&arguments);
+        printed(&output, 0);
+        assert_eq!(
+            String::from_utf8_lossy(&output.stderr).contains("Spring Cloud Consul"),
+            warns,
+            "{content} {options}"
+        );
+    }
+}

@@ -20,6 +20,7 @@ pub(super) const CASES: &[Topic] = &[
             "delete ^delete ^set+small+label ^consulSet+folders ^get consulDelete consulSet get tree",
             "delete ^set+sealed consulSet get+masked consulSet+folders list consulDelete tree ^delete",
             "delete ^set tree tree consulSet+cas get consulDelete+cas tree consulDelete+cas consulSet+cas list",
+            "^set set tree delete tree tree disinherit inherit tree tree consulSet+cas+rival",
             "set+label consulSet+folders get consulSet get repair tree",
         ],
     ),
