@@ -209,7 +209,7 @@ pub(super) fn doubt(text: &str) -> Option<&'static str> {
     match (Dialect::Plain.number(text).is_some(), OLD_NUMBER.is_match(text)) {
         (true, true) => None,
         (true, false) => Some("imported as a number, but YAML 1.1 reads a string: write it like 0.5 or 1.0e+3"),
-        (false, is_old) if is_old || NUMBER.is_match(text) => {
+        (false, is_old) if is_old || NUMBER.is_match(text) || Dialect::Spring.number(text).is_some() => {
             Some("imported as a string, but some programs read a number: write a decimal number, or put it in quotes")
         }
         _ => DATE.is_match(text).then_some("imported as a string, but YAML 1.1 reads a date: put it in quotes"),

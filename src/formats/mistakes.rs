@@ -5,7 +5,7 @@ use expect_test::expect;
 use super::*;
 
 /// The entries, problems and warnings of a file.
-fn with_profiles(name: &str, text: &str, profiles: &[&str]) -> String {
+pub(super) fn with_profiles(name: &str, text: &str, profiles: &[&str]) -> String {
     let profiles: Vec<String> = profiles.iter().map(|profile| (*profile).to_owned()).collect();
     match read(Some(Path::new(name)), text, None, &Destination { profiles: &profiles, ..Destination::namespace("n") }) {
         Ok(Parsed { lines, problems, warnings, .. }) => {

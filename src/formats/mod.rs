@@ -16,7 +16,7 @@
 //! | `consul_names.rs` | the entries that the names of Consul stand for |
 //! | `pulled/` | the file of a namespace that `confman pull` writes |
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
-//! | `spring.rs` | selects the documents of Spring profiles |
+//! | `spring.rs`, `spring/` | selects and merges the documents of Spring profiles; warns of items that work only in a file |
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
 //! | `export.rs`, `ini_writer.rs` | write the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
 //! | `ruby.rs` | the symbols of Ruby in YAML |
@@ -234,7 +234,7 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
         }
         Source::Ini => ini::leaves(text, to, &mut parsed)?,
         Source::Yaml | Source::Pulled => {
-            let roots = dialect::documents(text)?;
+            let roots = dialect::documents(text).map_err(|error| spring::explain_syntax(error, text))?;
             match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
                 Some(leaves) => leaves,
                 None => spring::select(document::yaml(&roots, to, &mut parsed)?, name, to, &mut parsed)?,

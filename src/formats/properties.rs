@@ -3,19 +3,27 @@
 use super::{Budget, Leaf, Unreadable};
 
 pub(super) const INVALID_ESCAPE: &str = r"invalid \u escape: expected four hexadecimal digits of a character";
+const SHORT_LIST: &str = "Spring reads [] as a list only in a file: remove the brackets, or write [0], [1] and so on";
 
 /// The items of each document. Spring separates documents with `#---`, which is a comment for Java.
 pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>>, Unreadable> {
     let skipped = [' ', '\t', '\x0c'];
     let from = from.replace("\r\n", "\n");
-    let (mut lines, mut documents, mut leaves) = ((1..).zip(from.split(['\n', '\r'])), Vec::new(), Vec::new());
+    let (mut lines, mut documents, mut leaves) = ((1..).zip(from.split(['\n', '\r'])), Vec::new(), Vec::<Leaf>::new());
     let mut comment_before = None;
     while let Some((number, line)) = lines.next() {
         let mut part = line.trim_start_matches(skipped);
         let comment = part.chars().next().filter(|c| ['#', '!'].contains(c));
         // Within a block of comments, Spring reads the separator as a comment too.
         if comment.is_some() && comment != comment_before && line.trim_end().get(1..) == Some("---") {
-            documents.push(std::mem::take(&mut leaves));
+            if !leaves.is_empty() {
+                documents.push(std::mem::take(&mut leaves));
+            }
+            continue;
+        }
+        if comment.is_some() && leaves.is_empty() {
+            // A comment before the first item of a document cancels the separator.
+            leaves = documents.pop().unwrap_or_default();
         }
         comment_before = comment;
         if part.is_empty() || part == "\\" || comment.is_some() {
@@ -44,7 +52,8 @@ pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>
             Some(key) => Leaf::text(number, key, unescaped(value).ok_or_else(invalid)),
             None => Leaf::text(number, key.to_owned(), Err(invalid())),
         };
-        leaves.push(budget.admit(leaf)?);
+        let warning = leaf.key.ends_with("[]").then_some(SHORT_LIST);
+        leaves.push(budget.admit(leaf.doubted(warning))?);
     }
     documents.push(leaves);
     Ok(documents)

@@ -1,8 +1,14 @@
 //! Selects and merges the documents of a file as Spring Boot does ("Externalized Configuration" in its reference).
 
+mod overrides;
+#[cfg(test)]
+mod tests;
+mod warnings;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+pub(super) use self::warnings::explain_syntax;
 use super::problems::refuse;
 use super::{Destination, Leaf, Parsed, Remedy, Source, Unreadable};
 use crate::base::limits::VALUE_BYTES_MAX;
@@ -14,6 +20,9 @@ const EXPRESSION_DEPTH_MAX: usize = 32;
 /// The settings that decide whether a document applies. The second is that of Spring Boot before 2.4.
 const ON_PROFILE: [&str; 2] = ["spring.config.activate.onprofile", "spring.profiles"];
 const ON_PLATFORM: &str = "spring.config.activate.oncloudplatform";
+
+/// Names below `spring` that identify a Spring file. Other files have that word too, like those of animations.
+const SECTIONS: [&str; 8] = ["application", "cloud", "config", "data", "datasource", "jpa", "main", "profiles"];
 
 /// The items of the documents that apply. In a Spring file, a later document overrides an earlier one.
 pub(super) fn select(
@@ -30,7 +39,12 @@ pub(super) fn select(
     let is_spring = !to.profiles.is_empty()
         || name.starts_with("application")
         || name.starts_with("bootstrap")
-        || documents.iter().flatten().any(is_condition);
+        || documents.iter().flatten().any(|leaf| is_in_section(leaf, to));
+    if parsed.source == Some(Source::Yaml) {
+        for leaves in &mut documents {
+            overrides::within_document(leaves, is_spring, &mut parsed.warnings);
+        }
+    }
     if !is_spring {
         if let Some(second) = documents.get(1).filter(|_| parsed.source == Some(Source::Yaml)) {
             parsed.warnings.add(second[0].line, "the file has several documents, which are merged");
@@ -50,6 +64,10 @@ pub(super) fn select(
             }
             let invalid = || refuse(condition.line, "invalid Spring profile expression");
             for expression in list(condition).ok_or_else(invalid)? {
+                if expression.contains("${") || warnings::has_maven_placeholder(&expression) {
+                    let why = "the import does not replace its placeholder: write the name of the profile";
+                    parsed.warnings.add(condition.line, format!("{:?}: {why}", condition.key));
+                }
                 *applies.get_or_insert(false) |= matches(&expression, &active).ok_or_else(invalid)?;
                 named.extend(tokens(&expression).into_iter().map(str::to_owned));
             }
@@ -70,20 +88,29 @@ pub(super) fn select(
         }
     }
     let has_group = |profile: &str| selected.iter().flatten().any(|leaf| group(leaf, to).as_deref() == Some(profile));
-    for profile in to.profiles.iter().filter(|it| *it != "default" && !named.contains(*it) && !has_group(it)) {
-        parsed.warnings.add(1, format!("no document names the profile {profile:?}"));
+    // A file without conditions is the same for all profiles, so a mistyped one does no harm.
+    if !named.is_empty() {
+        for profile in to.profiles.iter().filter(|it| *it != "default" && !named.contains(*it) && !has_group(it)) {
+            parsed.warnings.add(1, format!("no document names the profile {profile:?}"));
+        }
     }
-    Ok(merged(selected))
+    let mut leaves = overrides::across_documents(selected, to, &mut parsed.warnings);
+    warnings::add(&mut leaves, to);
+    Ok(leaves)
 }
 
-/// Keeps each key from the last document that has it. A list like `hosts[0]`, `hosts[1]` is replaced as a whole.
-fn merged(documents: Vec<Vec<Leaf>>) -> Vec<Leaf> {
-    let mut last = BTreeMap::new();
-    for (index, leaves) in documents.iter().enumerate() {
-        last.extend(leaves.iter().map(|leaf| (without_index(&leaf.key).to_owned(), index)));
+fn is_in_section(leaf: &Leaf, to: &Destination<'_>) -> bool {
+    let Some(setting) = setting(leaf, to) else { return false };
+    let mut names = setting.split('.');
+    names.next() == Some("spring") && names.next().is_some_and(|section| SECTIONS.contains(&section))
+}
+
+/// The value of an item of the type `json`. Empty for other items.
+fn json(leaf: &Leaf) -> &str {
+    match &leaf.value {
+        Ok((ValueType::Json, json)) => json,
+        _ => "",
     }
-    let leaves = documents.into_iter().enumerate().flat_map(|(index, all)| all.into_iter().map(move |it| (index, it)));
-    leaves.filter(|(index, leaf)| last[without_index(&leaf.key)] == *index).map(|(_, leaf)| leaf).collect()
 }
 
 fn without_index(key: &str) -> &str {
@@ -91,20 +118,36 @@ fn without_index(key: &str) -> &str {
     list.map_or(key, |(list, _)| list)
 }
 
-/// The key with dots, if it is a setting of Spring.
-fn dotted(leaf: &Leaf, to: &Destination<'_>) -> Option<String> {
-    let key = Some(without_index(&leaf.key)).filter(|key| key.starts_with("spring"))?;
-    Some(if to.separator.is_empty() { key.to_owned() } else { key.replace(to.separator, ".") })
+fn dotted(key: &str, to: &Destination<'_>) -> String {
+    if to.separator.is_empty() { key.to_owned() } else { key.replace(to.separator, ".") }
 }
 
-/// The name of a setting of Spring. `on-profile`, `onProfile` and `on_profile` are the same.
+/// A key as Spring's binder compares it. `on-profile`, `onProfile` and `on_profile` are the same, except in brackets.
+fn relaxed(key: &str, to: &Destination<'_>) -> String {
+    let mut name = String::new();
+    for part in dotted(key, to).split_inclusive(']') {
+        let (plain, bracketed) = part.split_at(part.find('[').unwrap_or(part.len()));
+        let plain = if bracketed.is_empty() { plain } else { plain.trim_end_matches('.') };
+        name.push_str(&plain.replace(['-', '_'], "").to_ascii_lowercase());
+        name.push_str(bracketed);
+    }
+    name
+}
+
+/// The relaxed name of an item without its index, if it is a setting of Spring.
 fn setting(leaf: &Leaf, to: &Destination<'_>) -> Option<String> {
-    Some(dotted(leaf, to)?.replace(['-', '_'], "").to_lowercase())
+    let start = leaf.key.get(.."spring".len())?;
+    start.eq_ignore_ascii_case("spring").then(|| relaxed(without_index(&leaf.key), to))
 }
 
 /// The name of the group of profiles that an item defines.
 fn group(leaf: &Leaf, to: &Destination<'_>) -> Option<String> {
-    dotted(leaf, to)?.strip_prefix("spring.profiles.group.").map(str::to_owned)
+    if !setting(leaf, to)?.starts_with("spring.profiles.group") {
+        return None;
+    }
+    let key = dotted(without_index(&leaf.key), to);
+    let name = key.splitn(4, ['.', '[']).nth(3)?;
+    Some(name.trim_matches(['[', ']']).to_owned())
 }
 
 /// The items of a list, or of a text with commas.
@@ -122,10 +165,11 @@ fn list(leaf: &Leaf) -> Option<Vec<String>> {
 /// The profiles of the command line or else of the file, with those that they include.
 fn active_profiles<'a>(general: impl Iterator<Item = &'a Leaf>, to: &Destination<'_>) -> BTreeSet<String> {
     let mut lists = BTreeMap::<String, Vec<String>>::new();
-    for (leaf, name) in general.filter_map(|leaf| Some((leaf, dotted(leaf, to)?))) {
+    for (leaf, name) in general.filter_map(|leaf| Some((leaf, setting(leaf, to)?))) {
         let Some(name) = name.strip_prefix("spring.profiles.") else { continue };
-        let known = lists.entry(name.to_owned()).or_default();
-        if !leaf.key.ends_with(']') || leaf.key.ends_with("[0]") {
+        let name = group(leaf, to).map_or_else(|| name.to_owned(), |group| format!("group.{group}"));
+        let known = lists.entry(name).or_default();
+        if without_index(&leaf.key) == leaf.key || leaf.key.ends_with("[0]") {
             known.clear();
         }
         known.extend(list(leaf).unwrap_or_default());
