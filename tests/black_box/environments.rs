@@ -2,6 +2,7 @@
 
 mod commands;
 mod consul;
+mod consul_tokens;
 mod edits;
 mod erasure;
 mod folder;
@@ -12,7 +13,6 @@ mod new_cluster;
 mod plans;
 mod programs;
 mod references;
-mod replays;
 mod secrets;
 mod teams;
 mod writes;
