@@ -86,15 +86,27 @@ impl Resource for Policy {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Protection {
     pub approvals: u32,
+    /// How many of them must be of others than the author.
+    pub approvals_of_others: u32,
     pub requires_stages: bool,
 }
 
 #[cfg(feature = "node")]
 impl Protection {
+    /// The demands of all policies above a namespace.
+    pub fn of(policies: &Policies) -> Protection {
+        Protection {
+            approvals: policies.approvals(),
+            approvals_of_others: policies.approvals_of_others(),
+            requires_stages: policies.required_plan().is_some(),
+        }
+    }
+
     /// The demands of both.
     pub fn and(self, other: Protection) -> Protection {
         Protection {
             approvals: self.approvals.max(other.approvals),
+            approvals_of_others: self.approvals_of_others.max(other.approvals_of_others),
             requires_stages: self.requires_stages || other.requires_stages,
         }
     }
@@ -105,11 +117,6 @@ impl Protection {
 }
 
 impl Policy {
-    #[cfg(feature = "node")]
-    pub(crate) fn protection(&self) -> Protection {
-        Protection { approvals: self.approvals, requires_stages: self.requires_stages() }
-    }
-
     /// The optional fields that are set, for the audit log.
     fn describe_options(&self) -> String {
         let formats = self.checks_formats.map(|checks| format!(", checkFormats: {checks}"));

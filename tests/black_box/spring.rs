@@ -46,9 +46,12 @@ impl Client {
         assert!(body.contains(part), "{path}: {body}");
     }
 
+    /// Only those with properties.
     #[track_caller]
     fn sources(&self, path: &str) -> Vec<Value> {
-        self.get(path, 200).json()["propertySources"].as_array().expect("sources").clone()
+        let mut sources = self.get(path, 200).json()["propertySources"].as_array().expect("sources").clone();
+        sources.retain(|source| source["source"] != json!({}));
+        sources
     }
 
     #[track_caller]
@@ -84,11 +87,17 @@ fn sources_have_the_order_of_spring() {
     assert_eq!(spring.names("-/unknown,in%20valid/default/"), "application");
     assert_eq!(spring.names("t/p/-/a/default"), "t/p/a");
     assert_eq!(spring.names("-/t(_)p(_)a/default"), "t/p/a, application");
-    let mut body = spring.get("-/b/x,y/main", 200).json();
+    let mut body = spring.get("-/b/x/main", 200).json();
     assert!(body["version"].take().is_string());
-    let sources = ["b", "application"].map(|name| json!({ "name": name, "source": { "k": name } }));
+    let sources = json!([
+        { "name": "b/x (b-x)", "source": {} },
+        { "name": "application/x (application-x)", "source": {} },
+        { "name": "b", "source": { "k": "b" } },
+        { "name": "application", "source": { "k": "application" } },
+        { "name": "b/x (inherited)", "source": {} },
+    ]);
     let expected = json!({
-        "name": "b", "profiles": ["x", "y"], "label": "main", "version": null, "state": null, "propertySources": sources
+        "name": "b", "profiles": ["x"], "label": "main", "version": null, "state": null, "propertySources": sources
     });
     assert_eq!(body, expected);
 
@@ -96,12 +105,12 @@ fn sources_have_the_order_of_spring() {
     put(&admin, ("z", "b"), "string", "z");
     inherit(&admin, "a", &["z", "y"]);
     inherit(&admin, "a/eu", &["a"]);
-    assert_eq!(spring.names("-/a/eu"), "a/eu (a-eu), a, application, z, y");
+    assert_eq!(spring.names("-/a/eu"), "a/eu (a-eu), a, application, a/eu (inherited)");
     assert_eq!(spring.text("-/a-eu.properties"), "a: y\nb: z\nk: a/eu\n");
 
     put(&admin, ("paths", "dir"), "string", r"C:\app\");
     put(&admin, ("paths", "k"), "string", r"even\\");
-    assert_eq!(spring.text("-/paths-x.properties"), concat!(r"dir: C:\app\\", "\n", r"k: even\\", "\n"));
+    assert_eq!(spring.text("-/paths-x.properties"), concat!(r"dir: C:\\app\\", "\n", r"k: even\\\\", "\n"));
 
     put(&admin, ("b", "k"), "string", "new");
     assert_eq!(spring.text(&format!("-/{first}/b-x.properties")), "k: b\n");
@@ -126,6 +135,51 @@ fn sources_have_the_order_of_spring() {
 }
 
 #[test]
+fn sources_and_files_agree_on_lists_spellings_and_nulls() {
+    let cluster = Cluster::start(1, "");
+    let (admin, spring) = (User::admin(&cluster), Client::of(&cluster, 1, ADMIN));
+    put(&admin, ("base", "a"), "yaml", "{hosts: [x, y], max-age: 1, size: 1, tls: {port: 1}}");
+    put(&admin, ("shop", "a"), "yaml", "{maxAge: 2, size: 2, tls: {mode: 2}}");
+    put(&admin, ("shop", "spring.profiles.active"), "string", "local");
+    put(&admin, ("shop/prod", "a.hosts%5B1%5D"), "string", "z");
+    put(&admin, ("shop/prod", "a.tls"), "json", "null");
+    inherit(&admin, "shop/prod", &["base"]);
+    let sources = json!([
+        { "name": "shop/prod (shop-prod)", "source": { "a.hosts[0]": "x", "a.hosts[1]": "z", "a.tls": "" } },
+        { "name": "shop", "source": { "a.maxAge": 2, "a.size": 2, "a.tls.mode": 2 } },
+        { "name": "shop/prod (inherited)", "source": { "a.hosts[0]": "x", "a.hosts[1]": "z", "a.max-age": 2 } },
+    ]);
+    assert_eq!(json!(spring.sources("-/shop/prod")), sources);
+    let file = spring.get("-/shop-prod.json", 200).json();
+    assert_eq!(
+        file["a"],
+        json!({ "hosts": ["x", "z"], "max-age": 2, "maxAge": 2, "size": 2, "tls": "", "tls.mode": 2 })
+    );
+    assert_eq!(spring.sources("-/shop/default")[0]["source"]["spring.profiles.active"], "local");
+}
+
+#[test]
+fn the_first_response_has_nothing_that_a_reviewed_profile_may_not_get() {
+    let cluster = Cluster::start(1, "[protocols]\nspringSources = \"reviewed\"\n");
+    let (admin, spring) = (User::admin(&cluster), Client::of(&cluster, 1, ADMIN));
+    for namespace in ["shop", "shop/default", "shop/prod", "application", "other", "config/shop"] {
+        put(&admin, (namespace, "k"), "string", namespace);
+    }
+    run(&cluster, "group split shop/prod");
+    admin.says("policy set shop/prod --approvals 1", 0, "do not get application, shop, shop/default,");
+    assert_eq!(spring.names("-/shop/default"), "");
+    assert_eq!(spring.names("-/shop/dev"), "shop, application");
+    assert_eq!(spring.names("-/other/default"), "other, application");
+    for (self_approval, names) in [(true, ""), (false, "application")] {
+        let policy = json!({ "approvals": 1, "selfApproval": self_approval });
+        admin.send("PUT policies/application", policy).with_status(&[200, 201]).unwrap();
+        assert_eq!(spring.names("-/shop/default"), names);
+    }
+    admin.says("policy set config/shop-prod --approvals 1", 0, "can also get values from config/shop,");
+    assert!(!admin.says("policy set mail/prod --approvals 1", 0, "").contains("Spring"));
+}
+
+#[test]
 fn values_are_flattened_merged_and_nested() {
     let cluster = Cluster::start(1, "");
     let (admin, spring) = (User::admin(&cluster), Client::of(&cluster, 1, ADMIN));
@@ -135,8 +189,8 @@ fn values_are_flattened_merged_and_nested() {
     let value = r#" {"n": 12345678901234567890.10 , "l": [[1], {"q": null}, true], "o": {}, "u": ":\n"}"#;
     put(&admin, ("f", "j"), "json", value);
     put(&admin, ("f", "j.l[2]"), "boolean", "false");
-    expect![[r#"{"j.n":12345678901234567890.10,"j.l[0][0]":1,"j.l[1].q":"","j.l[2]":false,"j.u":":\n","y.b.x":1,"y.b.z":2,"y.c.z":"","y.c.x":1,"y.m[404]":"a","y.e":"","y.s[0]":true,"y.s[1]":8,"y.s[2]":90,"y.s[3]":31,"y.s[4]":1000,"y.s[5]":-0.50,"y.s[6]":"1","y.s[7]":"2","y.s[8]":"1.2.3","y.s[9]":"08"}}]}"#]]
-        .assert_eq(spring.text("-/f/x").split_once(r#""source":"#).expect("a source").1);
+    expect![[r#"{"j.n":12345678901234567890.10,"j.l[0][0]":1,"j.l[1].q":"","j.l[2]":false,"j.u":":\n","y.b.x":1,"y.b.z":2,"y.c.z":"","y.c.x":1,"y.m[404]":"a","y.e":"","y.s[0]":true,"y.s[1]":8,"y.s[2]":90,"y.s[3]":31,"y.s[4]":1000,"y.s[5]":-0.50,"y.s[6]":"1","y.s[7]":"2","y.s[8]":"1.2.3","y.s[9]":"08"}"#]]
+        .assert_eq(spring.text("-/f/x").split(r#"},{"name":"#).find_map(|it| it.strip_prefix(r#""f","source":"#)).expect("a source"));
 
     put(&admin, ("my-app", "l"), "json", "[1, 2, 3]");
     put(&admin, ("my-app/dev", "l"), "yaml", "- q: 1.50\n- [x]");
@@ -197,8 +251,7 @@ fn credentials_grants_and_secrets_hold() {
         put(&admin, (namespace, key), "string", namespace);
     }
     inherit(&admin, "app", &["base"]);
-    let sources =
-        json!([{ "name": "app", "source": { "k": "app" } }, { "name": "base", "source": { "port": "base" } }]);
+    let sources = json!([{ "name": "app", "source": { "k": "app" } }, { "name": "app/dev (inherited)", "source": { "port": "base" } }]);
     assert_eq!(json!(app.sources("-/app/dev")), sources);
     for path in ["-/base/dev", "-/app,base/dev", "-/application/dev", "-/none-dev.yml"] {
         app.refuses(path, 403, "requires reader");

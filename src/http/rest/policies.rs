@@ -22,8 +22,8 @@ use crate::http::request::write::{write, write_checked};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
 use crate::http::{HttpState, spring};
-use crate::model::latest::{Op, Policy};
-use crate::model::{Grants, Key, Namespace, Record, Resource, Role, SchemaSet};
+use crate::model::latest::{Op, Policies, Policy};
+use crate::model::{Grants, Key, Namespace, Protection, Record, Resource, Role, SchemaSet};
 use crate::schema::Schemas;
 use crate::wire::latest::{PolicyCheck, SetPolicyRequest};
 use crate::wire::{self, ResourceList, Slug};
@@ -195,7 +195,8 @@ async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, re
     let SchemaSet { texts, checks_formats } = SchemaSet::of(record);
     let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
     let policy: Policy = record.body();
-    warnings.extend(spring::weaker_sources(state, reader, prefix, policy.protection()).await);
+    let protection = Protection::of(&Policies([(prefix.clone(), (record.revision, policy.clone()))].into()));
+    warnings.extend(spring::policy_warnings(state, reader, prefix, protection).await);
     if policy.has_stages() && is_below_required_stages(state, reader, prefix).await {
         let effect = if policy.requires_stages() { "changes get those too" } else { "these stages are ignored" };
         warnings.push(format!("a policy above {prefix} requires its own stages, so {effect}"));

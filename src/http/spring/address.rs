@@ -13,6 +13,8 @@ limits! {
 
 /// The application whose properties all others share.
 pub(super) const SHARED: &str = "application";
+/// The profile of an application that has none.
+pub(super) const DEFAULT_PROFILE: &str = "default";
 
 #[derive(Clone, Copy)]
 pub(super) enum Format {
@@ -35,9 +37,14 @@ pub(super) struct Named {
     pub name: String,
     /// Whether it is left out for a caller that may not read it.
     pub is_optional: bool,
+    pub is_of_profile: bool,
+    /// Whether its source stays empty, because it needs less of a review than the application.
+    pub is_withheld: bool,
 }
 
 pub(super) struct Address {
+    /// What precedes the applications in their namespaces. It is empty, or ends with a slash.
+    pub parent: String,
     pub name: String,
     pub profiles: Vec<String>,
     pub label: Option<String>,
@@ -80,7 +87,12 @@ impl Address {
         }
         let namespaces = namespaces(&parent, &applications, &profiles);
         let profiles = profiles.into_iter().map(str::to_owned).collect();
-        Ok(Address { name, profiles, label, format, labels, namespaces })
+        Ok(Address { parent, name, profiles, label, format, labels, namespaces })
+    }
+
+    /// Whether Spring's client sends this request before it knows its profiles. It keeps the response under any profile.
+    pub fn is_first_request(&self) -> bool {
+        self.format.is_none() && self.profiles == [DEFAULT_PROFILE]
     }
 }
 
@@ -139,7 +151,8 @@ fn namespaces(parent: &str, applications: &[&str], profiles: &[&str]) -> Vec<Nam
             // Spring's client recognizes the source of a profile by a hyphen before the profile.
             let name = profile.map(|profile| format!("{path} ({application}-{profile})")).unwrap_or(path);
             if all.iter().all(|named| named.namespace != namespace) {
-                all.push(Named { namespace, name, is_optional: !applications.contains(application) });
+                let is_optional = !applications.contains(application);
+                all.push(Named { namespace, name, is_optional, is_of_profile: profile.is_some(), is_withheld: false });
             }
         }
     }

@@ -3,50 +3,57 @@
 use serde_json::json;
 
 use super::address::{Address, Format};
-use super::flatten::Properties;
+use super::flatten::Scalar;
 use super::merge::Merged;
-use super::{BYTES_MAX, DEPTH_MAX};
+use super::property_sources::PropertySource;
+use super::{BYTES_MAX, Budget, DEPTH_MAX};
 use crate::formats::Dialect;
 use crate::formats::keys::Group;
 use crate::formats::nested::{self, Style};
 use crate::http::response::problem::Problem;
 
 /// Spring's `Environment`.
-pub(super) fn environment(address: &Address, version: &str, sources: &[(&str, Properties)]) -> String {
-    let source = |(name, properties): &(&str, Properties)| {
+pub(super) fn environment(address: &Address, version: &str, sources: &[PropertySource<'_>]) -> Result<String, Problem> {
+    check_size(sources.iter().flat_map(|source| source.properties.iter().copied()))?;
+    let source = |PropertySource { name, properties, .. }: &PropertySource<'_>| {
         let members =
             properties.iter().map(|(key, value)| format!("{}:{}", json!(key), value.value_type.as_json(&value.text)));
         format!(r#"{{"name":{},"source":{{{}}}}}"#, json!(name), Vec::from_iter(members).join(","))
     };
-    format!(
+    Ok(format!(
         r#"{{"name":{},"profiles":{},"label":{},"version":{},"state":null,"propertySources":[{}]}}"#,
         json!(address.name),
         json!(address.profiles),
         json!(address.label),
         json!(version),
         Vec::from_iter(sources.iter().map(source)).join(",")
-    )
+    ))
 }
 
-pub(super) fn file(format: Format, properties: Merged) -> Result<String, Problem> {
+/// One value can stand in many sources, or under many spellings of its key.
+fn check_size<'a>(mut properties: impl Iterator<Item = (&'a str, &'a Scalar)>) -> Result<(), Problem> {
+    let mut budget = Budget::full();
+    properties.try_for_each(|(key, value)| budget.spend(key.len() + value.text.len()))
+}
+
+/// A line that `java.util.Properties` reads as this key and value.
+fn property_line(key: &str, value: &str) -> String {
+    let key =
+        ["\\", " ", "\t", "=", ":", "#", "!"].iter().fold(key.to_owned(), |key, c| key.replace(c, &format!("\\{c}")));
+    let start = if value.starts_with([' ', '\t', '\x0c']) { "\\" } else { "" };
+    let line = format!("{key}: {start}{}", value.replace('\\', "\\\\"));
+    line.replace('\n', "\\n").replace('\r', "\\r") + "\n"
+}
+
+pub(super) fn file(format: Format, properties: Merged<'_>) -> Result<String, Problem> {
+    check_size(properties.iter().map(|(key, value)| (*key, *value)))?;
     let mut text = String::new();
     let root = || {
-        let values = properties.iter().map(|(key, value)| (key.as_str(), (value.value_type, value.text.as_str())));
+        let values = properties.iter().map(|(key, value)| (*key, (value.value_type, value.text.as_str())));
         Group::root(values, Dialect::Spring, DEPTH_MAX.get())
     };
     match format {
-        // Spring escapes nothing. A line break would let one value define other properties.
-        Format::Properties => {
-            for (key, value) in &properties {
-                // With these, it would be another key or a comment.
-                let key =
-                    ["\\", " ", "=", "#", "!"].iter().fold(key.clone(), |key, c| key.replace(c, &format!("\\{c}")));
-                text.push_str(&format!("{key}: {}", value.text).replace('\n', "\\n").replace('\r', "\\r"));
-                // So would a last backslash, which continues the line.
-                let backslashes = text.len() - text.trim_end_matches('\\').len();
-                text.push_str(if backslashes % 2 == 1 { "\\\n" } else { "\n" });
-            }
-        }
+        Format::Properties => text.extend(properties.iter().map(|(key, value)| property_line(key, &value.text))),
         Format::Json => nested::json(&mut text, root(), None, BYTES_MAX.get()),
         // The caller refuses a text beyond the limit.
         Format::Yaml => {

@@ -1,89 +1,103 @@
-//! Merges property sources into the properties of a file, and resolves placeholders.
+//! Decides which properties an application gets. Files and property sources both follow from this.
 
 use std::collections::BTreeMap;
 
 use super::flatten::{Properties, Scalar};
-use super::{Budget, DEPTH_MAX};
-use crate::http::response::problem::Problem;
+use super::names;
+use super::sources::Origin;
 use crate::wire::layers::Target;
 use crate::wire::layers::rule::{Form, Place, remaining};
 
-pub(super) type Merged = BTreeMap<String, Scalar>;
+/// The properties of a file.
+pub(super) type Merged<'a> = BTreeMap<&'a str, &'a Scalar>;
 
-/// The sources are strongest first.
-pub(super) fn merged(sources: impl Iterator<Item = Properties>) -> Merged {
+/// The properties of one namespace.
+pub(super) struct Layer<'a> {
+    pub name: &'a str,
+    pub origin: Origin,
+    pub properties: Properties,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Property<'a> {
+    pub key: &'a str,
+    pub value: &'a Scalar,
+    /// The position of the layer that has the key.
+    pub layer: usize,
+}
+
+/// The properties that no stronger layer replaces. Both lists have the strongest first.
+pub(super) fn winners<'a>(layers: &'a [Layer<'_>]) -> Vec<Property<'a>> {
+    let mut all = Vec::new();
     let mut places = Vec::new();
-    let mut properties = Vec::new();
-    for (layer, source) in sources.enumerate() {
-        for (key, value) in source {
-            let form = if value.is_null { Form::Whole } else { Form::Property };
-            places.push(Place { path: Target::Spring.path(&key, None), layer, form });
-            properties.push((key, value));
+    for (layer, Layer { properties, .. }) in layers.iter().enumerate() {
+        for (key, value) in properties {
+            all.push(Property { key, value, layer });
+            places.push(Place { path: Target::Spring.path(&names::uniform(key), None), layer, form: Form::Property });
         }
     }
-    let mut merged = Merged::new();
-    for ((key, value), remains) in properties.into_iter().zip(remaining(&Vec::from_iter(&places))) {
-        if remains {
-            merged.insert(key, value);
-        }
+    let remains = remaining_below_nulls(layers, &all, &mut places);
+    let mut winners = Vec::new();
+    let mut by_key = Merged::new();
+    let mut by_path = Merged::new();
+    for ((property, place), remains) in all.into_iter().zip(&places).zip(remains) {
+        let value = match by_path.get(place.path.as_str()) {
+            _ if by_key.contains_key(property.key) => continue,
+            _ if remains => property.value,
+            // Spring's binder finds the stronger `maxAge` under the name `max-age` too. Placeholders may use either.
+            Some(stronger) if names::list_of(property.key).is_none() => *stronger,
+            _ => continue,
+        };
+        by_key.insert(property.key, value);
+        by_path.entry(&place.path).or_insert(value);
+        winners.push(Property { value, ..property });
     }
-    merged.remove("spring.profiles");
-    merged
+    winners
 }
 
-/// Replaces `${key}` and `${key:default}` by other properties. An unknown placeholder is kept, and `\${` is `${`.
-pub(super) fn resolved(properties: &Merged) -> Result<Merged, Problem> {
-    let (mut budget, mut resolved) = (Budget::full(), Merged::new());
-    for (key, value) in properties {
-        let text = expand(&value.text, properties, 0, &mut budget).map_err(|mut problem| {
-            problem.detail = format!("{key:?}: {}", problem.detail);
-            problem
-        })?;
-        resolved.insert(key.clone(), Scalar { text, ..*value });
-    }
-    Ok(resolved)
+/// The nulls that remove a weaker property below their key.
+///
+/// Spring's client keeps such a property, so the node can only remove it by not sending it. It sends named sources whole,
+/// and it sends what the application inherits before it knows the profiles.
+#[derive(Clone, Copy, PartialEq)]
+enum Nulls {
+    None,
+    OutsideProfiles,
+    All,
 }
 
-/// The result consists of texts that the budget has counted.
-fn expand(text: &str, properties: &Merged, depth: usize, budget: &mut Budget) -> Result<String, Problem> {
-    if depth > DEPTH_MAX.get() {
-        return Err(Problem::invalid(format!("placeholders are circular, or more than {} deep", DEPTH_MAX.get())));
-    }
-    budget.spend(text.len())?;
-    let (mut expanded, mut rest) = (String::new(), text);
-    while let Some((before, after)) = rest.split_once("${") {
-        if let Some(before) = before.strip_suffix('\\') {
-            expanded.extend([before, "${"]);
-            rest = after;
-            continue;
+impl Nulls {
+    fn above(origin: Origin) -> Nulls {
+        match origin {
+            Origin { is_ancestor: false, .. } => Nulls::None,
+            Origin { is_of_profile: false, .. } => Nulls::OutsideProfiles,
+            _ => Nulls::All,
         }
-        let Some(end) = outside_braces(after, b'}') else { break };
-        let inner = &after[..end];
-        let (key, default) =
-            outside_braces(inner, b':').map_or((inner, None), |at| (&inner[..at], inner.get(at + 1..)));
-        let key = expand(key, properties, depth + 1, budget)?;
-        // A key can contain a colon.
-        let found = properties.get(inner).or_else(|| properties.get(&key));
-        expanded.push_str(before);
-        match found.map(|value| value.text.as_str()).or(default) {
-            Some(value) => expanded.push_str(&expand(value, properties, depth + 1, budget)?),
-            None => expanded.extend(["${", inner, "}"]),
-        }
-        rest = &after[end + 1..];
     }
-    Ok(expanded + rest)
+
+    fn include(self, origin: Origin) -> bool {
+        self == Nulls::All || (self == Nulls::OutsideProfiles && !origin.is_of_profile)
+    }
 }
 
-/// The first position of a character that no pair of braces encloses.
-fn outside_braces(text: &str, wanted: u8) -> Option<usize> {
-    let mut open = 0_usize;
-    text.bytes().position(|byte| {
-        let is_found = open == 0 && byte == wanted;
-        match byte {
-            b'{' => open += 1,
-            b'}' => open = open.saturating_sub(1),
-            _ => {}
+/// Returns for each property whether it remains, by the rule of layers.
+fn remaining_below_nulls(layers: &[Layer<'_>], all: &[Property<'_>], places: &mut [Place]) -> Vec<bool> {
+    let mut remains = remaining(&Vec::from_iter(places.iter()));
+    if all.iter().all(|property| !property.value.is_null) {
+        return remains;
+    }
+    for nulls in [Nulls::OutsideProfiles, Nulls::All] {
+        for (place, property) in places.iter_mut().zip(all) {
+            if property.value.is_null && nulls.include(layers[property.layer].origin) {
+                place.form = Form::Whole;
+            }
         }
-        is_found
-    })
+        let with_these = remaining(&Vec::from_iter(places.iter()));
+        for (n, property) in all.iter().enumerate() {
+            if Nulls::above(layers[property.layer].origin) == nulls {
+                remains[n] = with_these[n];
+            }
+        }
+    }
+    remains
 }

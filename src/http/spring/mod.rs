@@ -1,12 +1,17 @@
 //! The API of Spring Cloud Config.
 //!
 //! A path names an environment (`address`). Its namespaces are read (`sources`), and their entries become properties
-//! (`flatten`). A file merges these (`merge`), and nests them again (`document`).
+//! (`flatten`), of which `merge` chooses those that count. The response (`document`) has them as `property_sources`, or as
+//! one file.
 
 mod address;
 mod document;
 mod flatten;
 mod merge;
+mod names;
+mod open_sources;
+mod placeholders;
+mod property_sources;
 mod reviews;
 mod sources;
 
@@ -16,7 +21,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 
 use self::address::{Address, Format};
-pub(super) use self::reviews::weaker_sources;
+use self::merge::{Layer, Merged};
+pub(super) use self::open_sources::policy_warnings;
+use self::property_sources::Client;
 use self::sources::Environment;
 use super::protocol::{Protocol, Route, Visit, reveal};
 use super::response::problem::Problem;
@@ -88,25 +95,40 @@ async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
     }
     // Flattening, aliases and placeholders can make a small input large.
     let bytes = if may_expand || format.is_some() { usize::MAX } else { bytes };
-    let body = state.host().compute(bytes, move || render(&address, &environment, resolves)).await?;
+    let client = client_of(&visit.headers);
+    let body = state.host().compute(bytes, move || render(&address, client, &environment, resolves)).await?;
     Ok(match format {
         None | Some(Format::Json) => shape::json_bytes(StatusCode::OK, None, body.into_bytes()),
         Some(Format::Yaml | Format::Properties) => swagger::file("text/plain; charset=utf-8", body.into()),
     })
 }
 
-fn render(address: &Address, environment: &Environment, resolves: bool) -> Result<String, Problem> {
-    let (mut flattener, mut sources) = (flatten::Flattener::new(), Vec::new());
+/// Spring's own client asks for a media type of its server.
+fn client_of(headers: &HeaderMap) -> Client {
+    let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    if accepted.contains("application/vnd.spring-cloud.config-server.") { Client::Boot } else { Client::Other }
+}
+
+fn render(address: &Address, client: Client, environment: &Environment, resolves: bool) -> Result<String, Problem> {
+    let mut flattener = flatten::Flattener::new();
+    let mut layers = Vec::new();
     for source in &environment.sources {
-        sources.push((source.name.as_str(), flattener.properties(source.entries.values())?));
+        let mut properties = flattener.properties(source.entries.values())?;
+        properties.retain(|(key, _)| !names::is_condition(key));
+        layers.push(Layer { name: &source.name, origin: source.origin, properties });
     }
-    sources.retain(|(_, properties)| !properties.is_empty());
+    let winners = merge::winners(&layers);
+    let merged = || Merged::from_iter(winners.iter().map(|it| (it.key, it.value)));
     let body = match address.format {
-        None => document::environment(address, &environment.version, &sources),
-        Some(format) => {
-            let merged = merge::merged(sources.into_iter().map(|(_, properties)| properties));
-            document::file(format, if resolves { merge::resolved(&merged)? } else { merged })?
+        None => {
+            let sources = property_sources::arrange(address, client, &layers, &winners);
+            document::environment(address, &environment.version, &sources)?
         }
+        Some(format) if resolves => {
+            let resolved = placeholders::resolved(&merged())?;
+            document::file(format, resolved.iter().map(|(key, value)| (key.as_str(), value)).collect())?
+        }
+        Some(format) => document::file(format, merged())?,
     };
     Budget::full().spend(body.len())?;
     Ok(body)

@@ -108,7 +108,7 @@ fn outer_mappings(path: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The starts of a path that an index follows.
-pub(super) fn outer_lists(path: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn outer_lists(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('[').filter(|(at, _)| split_index(&path[*at..]).is_some()).map(|(at, _)| &path[..at])
 }
 

@@ -12,9 +12,9 @@ use crate::api::{
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::{Excerpt, ExcerptKeys};
-use crate::model::latest::{Entry, Policy};
+use crate::model::latest::{Entry, Policies, Policy};
 use crate::model::{
-    ChangeState, Grants, Key, Namespace, Protection, QuotaState, Record, Resource, Role, SchemaSet, Violation,
+    ChangeState, Grant, Grants, Key, Namespace, Protection, QuotaState, Record, Resource, Role, SchemaSet, Violation,
 };
 use crate::wire;
 
@@ -238,13 +238,30 @@ impl Reader<'_> {
             if let Some(Found::Record(policy)) =
                 self.confirmed(self.services.resources.resources(&query, &self.wanted).await)?.1.found.pop()
             {
-                own.insert(prefix, policy.body::<Policy>().protection());
+                own.insert(prefix, (policy.revision, policy.body::<Policy>()));
             }
         }
         let needed = |namespace: &Namespace| {
-            namespace.with_parents().filter_map(|it| own.get(&it).copied()).reduce(Protection::and)
+            let above = namespace.with_parents().filter_map(|it| own.get(&it).cloned().map(|policy| (it, policy)));
+            Protection::of(&Policies(above.collect()))
         };
-        Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace).unwrap_or_default())).collect())
+        Ok(namespaces.iter().map(|namespace| (namespace.clone(), needed(namespace))).collect())
+    }
+
+    /// The prefixes of policies that have one segment more than `top`, whatever the grants are. No response may show them.
+    pub async fn policies_directly_below(&self, top: &Namespace) -> Result<Vec<Namespace>, Refusal> {
+        let grant = Grant { prefix: Some(top.clone()), role: Role::Reader };
+        let grants = Grants::try_from(vec![grant]).expect("a single role is valid");
+        let mut query = ResourceQuery::all::<Policy>(Arc::new(grants), u16::MAX.into());
+        query.after = Some(top.to_string());
+        let mut prefixes = Vec::new();
+        while query.after.is_some() {
+            let page = self.confirmed(self.services.resources.resources(&query, &self.wanted).await)?.1;
+            prefixes.extend(page.found.iter().filter_map(|policy| Namespace::parse(policy.name()).ok()));
+            query.after = page.next;
+        }
+        prefixes.retain(|prefix| prefix.parent().as_ref() == Some(top));
+        Ok(prefixes)
     }
 
     /// The violations in what a namespace would inherit from new parents.

@@ -1,0 +1,140 @@
+//! The warnings of a policy. A Spring application gets more namespaces than that of its profile, and they may need fewer
+//! approvals, or no stages.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::address::{DEFAULT_PROFILE, SHARED};
+use crate::api::{PageRequest, Reader, Refusal};
+use crate::base::limits::limits;
+use crate::http::HttpState;
+use crate::model::{Namespace, Protection};
+
+limits! {
+    /// The number of shared profiles that are looked at, and how long the whole search may take.
+    PROFILES_MAX: usize = 100;
+    LOOK_TIME_MAX: Duration = Duration::from_secs(1);
+}
+
+/// The folder in which Spring Cloud Consul looks by default.
+const CONSUL_FOLDER: &str = "config";
+
+/// The warnings for a policy that gives this protection.
+pub(crate) async fn policy_warnings(
+    state: &HttpState,
+    reader: &Reader<'_>,
+    prefix: &Namespace,
+    needed: Protection,
+) -> Vec<String> {
+    if needed == Protection::default() {
+        return Vec::new();
+    }
+    let search = Search { reader, prefix, needed };
+    let deadline = state.host().clock.now().after(LOOK_TIME_MAX.get());
+    match state.host().until(deadline, search.warnings(state)).await {
+        Some(Ok(warnings)) => warnings,
+        _ => vec!["could not check the sources of Spring: check the policy again later".to_owned()],
+    }
+}
+
+struct Search<'a> {
+    reader: &'a Reader<'a>,
+    prefix: &'a Namespace,
+    needed: Protection,
+}
+
+impl Search<'_> {
+    async fn warnings(&self, state: &HttpState) -> Result<Vec<String>, Refusal> {
+        let Search { prefix, needed, .. } = self;
+        let interfaces = state.interfaces();
+        let lack =
+            if needed.requires_stages { "with fewer approvals or without stages" } else { "with fewer approvals" };
+        let mut warnings = Vec::new();
+        if interfaces.spring
+            && let Some(open) = self.open(self.config_sources().await?).await?
+        {
+            warnings.push(match interfaces.spring_needs_reviews {
+                true => format!(
+                    "Spring applications that read {prefix} do not get {open}, {lack}. That also holds if they run \
+                     without a profile. Set a policy there if they need those values"
+                ),
+                false => format!(
+                    "Spring applications that read {prefix} also get values from {open}, {lack}. Set a policy there, or \
+                     the setting protocols.springSources = \"reviewed\""
+                ),
+            });
+        }
+        if interfaces.consul
+            && let Some(open) = self.open(self.consul_sources()).await?
+        {
+            warnings.push(format!(
+                "with Spring Cloud Consul, applications that read {prefix} can also get values from {open}, {lack}. \
+                 protocols.springSources does not prevent that: set a policy there"
+            ));
+        }
+        Ok(warnings)
+    }
+
+    /// Names the sources that exist and are less protected.
+    async fn open(&self, sources: BTreeSet<String>) -> Result<Option<String>, Refusal> {
+        let mut existing = BTreeSet::new();
+        for source in sources.iter().filter_map(|source| Namespace::parse(source).ok()) {
+            if source.is_within(self.prefix) {
+                continue;
+            }
+            // The admin of a profile may have no grant on its application, and must still hear of it.
+            let may_exist = self.prefix.is_within(&source) && self.reader.require(&source).is_err();
+            if may_exist || self.existing(&source, 1).await?.contains(&source) {
+                existing.insert(source);
+            }
+        }
+        let mut open = self.reader.protections(&existing).await?;
+        open.retain(|_, given| !given.covers(self.needed));
+        Ok((!open.is_empty()).then(|| Vec::from_iter(open.keys().map(Namespace::as_str)).join(", ")))
+    }
+
+    /// What Spring Cloud Config reads besides. The prefix can be a profile, or an application.
+    async fn config_sources(&self) -> Result<BTreeSet<String>, Refusal> {
+        let mut sources = BTreeSet::new();
+        if let Some(application) = self.prefix.parent() {
+            let shared = shared_beside(&application);
+            sources.extend([application.to_string(), format!("{application}/{DEFAULT_PROFILE}")]);
+            sources.extend([last_segment(self.prefix), DEFAULT_PROFILE].map(|profile| format!("{shared}/{profile}")));
+            sources.insert(shared);
+        }
+        let Ok(shared) = Namespace::parse(&shared_beside(self.prefix)) else { return Ok(sources) };
+        // The application can run any profile, also one for which it has no namespace.
+        let profiles = self.existing(&shared, PROFILES_MAX.get()).await?;
+        let profiles = profiles.iter().filter(|it| **it == shared || it.parent().as_ref() == Some(&shared));
+        sources.extend(profiles.map(Namespace::to_string));
+        Ok(sources)
+    }
+
+    /// What Spring Cloud Consul reads besides. It asks for each folder alone, so the node cannot withhold one.
+    fn consul_sources(&self) -> BTreeSet<String> {
+        let Some(folder) = self.prefix.parent().filter(|it| last_segment(it) == CONSUL_FOLDER) else {
+            return BTreeSet::new();
+        };
+        // The folder itself has the profiles with a comma.
+        let mut sources = BTreeSet::from([folder.to_string(), format!("{folder}/{SHARED}")]);
+        let name = last_segment(self.prefix);
+        for (at, _) in name.match_indices('-') {
+            let (application, profile) = name.split_at(at);
+            sources.extend([format!("{folder}/{application}"), format!("{folder}/{SHARED}{profile}")]);
+        }
+        sources
+    }
+
+    async fn existing(&self, top: &Namespace, limit: usize) -> Result<BTreeSet<Namespace>, Refusal> {
+        let found = self.reader.namespaces(top.as_str(), PageRequest { limit, cursor: None }).await?.1;
+        Ok(found.iter().filter_map(|it| Namespace::parse(&it.path).ok()).collect())
+    }
+}
+
+fn shared_beside(application: &Namespace) -> String {
+    application.parent().map_or(SHARED.to_owned(), |above| format!("{above}/{SHARED}"))
+}
+
+fn last_segment(namespace: &Namespace) -> &str {
+    namespace.as_str().rsplit('/').next().unwrap_or_default()
+}
