@@ -56,22 +56,6 @@ fn restore_list(entries: &mut [Value], list: &Value, keys: Keys<'_>) {
     }
 }
 
-/// Removes the properties of Spring that those of a stronger source replace.
-pub fn put_properties(merged: &mut Map<String, Value>, stronger: Map<String, Value>) {
-    let is_within =
-        |key: &str, outer: &str, marks: &[char]| key.strip_prefix(outer).is_some_and(|it| it.starts_with(marks));
-    for (new, value) in &stronger {
-        let list = new.split_once("[0]").map(|(list, _)| list);
-        let whole = list.or(value.is_null().then_some(new.as_str()));
-        merged.retain(|old, old_value| {
-            let old_whole = old.split_once('[').map(|(list, _)| list).or(old_value.is_null().then_some(old.as_str()));
-            !whole.is_some_and(|whole| old == whole || is_within(old, whole, &['.', '[']))
-                && !old_whole.is_some_and(|whole| new == whole || is_within(new, whole, &['.']))
-        });
-    }
-    merged.extend(stronger);
-}
-
 impl Keys<'_> {
     fn names(self, entry: &Value) -> Vec<String> {
         match self {

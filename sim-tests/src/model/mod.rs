@@ -22,7 +22,7 @@
 //! | `erasure/` | erased values |
 //! | `sealing.rs` | which values the nodes may encrypt, and rotations of the keyring |
 //! | `consul.rs`, `tree_delete.rs`, `tree.rs`, `modify_index.rs` | the writes and the reads of Consul's KV API |
-//! | `files.rs`, `layouts.rs`, `spring.rs` | the formats and layouts of files, and Spring's routes |
+//! | `files.rs`, `layouts.rs`, `spring.rs`, `spring_sources.rs` | the formats and layouts of files, and Spring's routes |
 //! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
@@ -68,6 +68,7 @@ mod sealing;
 mod search;
 mod splits;
 mod spring;
+mod spring_sources;
 mod state;
 #[cfg(test)]
 mod tests;

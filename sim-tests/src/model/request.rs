@@ -261,6 +261,9 @@ pub struct Spring {
     pub named: Vec<Source>,
     /// The strongest comes first. An empty one is the current state.
     pub labels: Vec<Vec<LogId>>,
+    /// The list of applications, after their common parent.
+    pub applications: String,
+    pub profiles: String,
     /// The extension of a file. Empty for the property sources.
     pub format: String,
 }

@@ -4,26 +4,23 @@
 use std::collections::BTreeMap;
 
 use confman::base::{GroupId, LogId};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::environments::is_secret;
 use super::erasure::Erased;
-use super::layers::put_properties;
-use super::layouts::{self, flatten, unquoted};
+use super::layouts::{flatten, unquoted};
 use super::pattern::Variables;
 use super::request::{Role, Source, Spring};
+use super::spring_sources::{AT, Layer, merged, property_sources};
 use super::state::{Cut, Id, revision, text};
 use super::{Model, files};
 use crate::model::{Answered, Exchange, versions};
 
-/// The name and the entries of each source, the strongest first.
-type Sources<'a> = Vec<(String, Vec<&'a Value>)>;
+/// The strongest comes first.
+type Sources<'a> = Vec<Layer<'a>>;
 
 /// The state of each group that one label stands for.
 type Cuts = BTreeMap<GroupId, Cut>;
-
-/// The name of a source of a weaker label ends with this text and a version.
-const AT: &str = " at ";
 
 /// A path after `/spring/`.
 pub(super) fn parse_path(path: &str) -> Option<Spring> {
@@ -35,8 +32,15 @@ pub(super) fn parse_path(path: &str) -> Option<Spring> {
         ("", [application, profile, label]) | (_, [label, application, profile]) => (application, profile, *label),
         _ => return None,
     };
-    let named = named(parent, &application.replace("(_)", "/"), profile);
-    Some(Spring { named, labels: labels(label), format: format.to_owned() })
+    let application = application.replace("(_)", "/");
+    let named = named(parent, &application, profile);
+    Some(Spring {
+        named,
+        applications: format!("{parent}{application}"),
+        profiles: profile.to_string(),
+        labels: labels(label),
+        format: format.to_owned(),
+    })
 }
 
 /// The namespaces of two lists, in which the last item wins.
@@ -101,10 +105,10 @@ impl Model {
         let named = Vec::from_iter(spring.named.iter().filter(|it| caller.reads(&it.namespace)));
         let choices = |labels: &[Vec<LogId>]| combinations(labels.iter().map(|it| self.cuts_of(it, &named, exchange)));
         let states = choices(&spring.labels);
-        let possible = Vec::from_iter(states.iter().map(|labels| self.sources_of_labels(&named, labels)));
+        let possible = Vec::from_iter(states.iter().map(|labels| self.sources_of_labels(spring, &named, labels)));
         // For each entry whose secrets the caller may not read: whether it can read as one, or as a plain value.
         let guarded = |sources: &Sources<'_>| {
-            let entries = sources.iter().flat_map(|(_, all)| all);
+            let entries = sources.iter().flat_map(|layer| &layer.entries);
             let entries = entries.filter(|entry| !caller.has(Role::Secrets, Some(text(&entry["namespace"]))));
             Vec::from_iter(entries.map(|entry| self.secrecies(entry, exchange)))
         };
@@ -113,8 +117,9 @@ impl Model {
             let mut all = named.iter().map(|it| it.namespace.as_str());
             all.any(|it| self.may_lack_one_of(&self.states_of_label(label, it, exchange), it, exchange))
         };
-        let erased =
-            |sources: &Sources<'_>| self.has_erased_value(sources.iter().flat_map(|(_, all)| all).copied(), exchange);
+        let erased = |sources: &Sources<'_>| {
+            self.has_erased_value(sources.iter().flat_map(|layer| &layer.entries).copied(), exchange)
+        };
         let erased = Vec::from_iter(possible.iter().map(erased));
         match (told.status.as_u16(), told.slug()) {
             (404, "not-found") | (410, "compacted") if erased.iter().any(|it| *it != Erased::No) => return Ok(()),
@@ -131,16 +136,17 @@ impl Model {
             if guarded(sources).iter().any(|it| !it.contains(&false)) {
                 return Err("it must be refused, because it has a secret".to_owned());
             }
-            match (rendered(&spring.format, sources, exchange.request.resolves), &found) {
+            match (rendered(spring, sources, exchange.request.resolves), &found) {
                 (Some(expected), Some(found)) => Variables::default().check("its properties", &expected, found),
                 (None, None) => Ok(()),
                 (None, Some(_)) => Err("it must be 400, because its placeholders are circular".to_owned()),
                 (Some(_), None) => Err("the status must be 200".to_owned()),
             }
         };
-        for labels in labels_shown(told).map(|labels| choices(&labels)).unwrap_or_default() {
-            check(&self.sources_of_labels(&named, &labels))?;
-        }
+        // Only a weaker `main` leaves a choice.
+        let shown = labels_shown(told).map(|labels| choices(&labels)).unwrap_or_default();
+        let shown = shown.iter().map(|labels| check(&self.sources_of_labels(spring, &named, labels)));
+        shown.reduce(Result::or).transpose()?;
         let mut all = possible.iter().map(check);
         let first = all.next().ok_or("it must be refused, because its label is not in the history")?;
         first.or_else(|what| all.find(Result::is_ok).unwrap_or(Err(what)))
@@ -177,10 +183,10 @@ impl Model {
         combinations(lists).into_iter().map(|cuts| groups.keys().copied().zip(cuts).collect()).collect()
     }
 
-    fn sources_of_labels<'a>(&'a self, named: &[&Source], labels: &'a [Cuts]) -> Sources<'a> {
-        let mut all = self.sources_of(named, &labels[0]);
+    fn sources_of_labels<'a>(&'a self, spring: &Spring, named: &[&Source], labels: &'a [Cuts]) -> Sources<'a> {
+        let mut all = self.sources_of(spring, named, &labels[0]);
         for weaker in &labels[1..] {
-            all.extend(self.sources_of(named, weaker).into_iter().map(|(name, entries)| (name + AT, entries)));
+            all.extend(self.sources_of(spring, named, weaker).into_iter().map(|it| Layer { name: it.name + AT, ..it }));
         }
         all
     }
@@ -208,24 +214,40 @@ impl Model {
         states.is_empty() || states.iter().any(is_gone)
     }
 
-    /// An ancestor has only what its heirs show of it.
-    fn sources_of<'a>(&'a self, named: &[&Source], cuts: &'a Cuts) -> Sources<'a> {
-        let mut names = Vec::from_iter(named.iter().map(|it| (it.namespace.clone(), it.name.clone())));
+    /// An ancestor has only what its descendants show of it. A named source that the caller may not read is empty.
+    fn sources_of<'a>(&'a self, spring: &Spring, readable: &[&Source], cuts: &'a Cuts) -> Sources<'a> {
+        let is_of_profile = |source: &Source| source.name != source.namespace;
+        let mut ancestors = Vec::new();
+        let mut under_any_profile = Vec::new();
         let mut entries = Vec::<&Value>::new();
-        for Source { namespace, .. } in named {
-            let cut = &cuts[&self.logs.owner(namespace)];
-            let lineage = self.state.sources(namespace, cut);
+        for source in readable {
+            let cut = &cuts[&self.logs.owner(&source.namespace)];
+            let lineage = self.state.sources(&source.namespace, cut);
             entries.extend(self.state.winners(&lineage, cut).into_values().flatten());
-            let has_new = entries.iter().any(|entry| names.iter().all(|(known, _)| entry["namespace"] != *known));
-            for ancestor in lineage.into_iter().filter(|_| has_new) {
-                if names.iter().all(|(known, _)| *known != ancestor) {
-                    names.push((ancestor.clone(), ancestor));
+            if !is_of_profile(source) {
+                under_any_profile.extend(lineage.clone());
+            }
+            for ancestor in lineage {
+                if !ancestors.contains(&ancestor) && readable.iter().all(|it| it.namespace != ancestor) {
+                    ancestors.push(ancestor);
                 }
             }
         }
         entries.sort_by_key(|entry| text(&entry["key"]));
-        let own = |of: String| Vec::from_iter(entries.iter().copied().filter(|entry| entry["namespace"] == of));
-        names.into_iter().map(|(namespace, name)| (name, own(namespace))).filter(|it| !it.1.is_empty()).collect()
+        let own = |of: &str| Vec::from_iter(entries.iter().copied().filter(|entry| entry["namespace"] == of));
+        let named = spring.named.iter().map(|source| Layer {
+            name: source.name.clone(),
+            entries: if readable.contains(&source) { own(&source.namespace) } else { Vec::new() },
+            is_ancestor: false,
+            is_of_profile: is_of_profile(source),
+        });
+        let ancestors = ancestors.into_iter().map(|name| Layer {
+            entries: own(&name),
+            is_ancestor: true,
+            is_of_profile: !under_any_profile.contains(&name),
+            name,
+        });
+        named.chain(ancestors).collect()
     }
 }
 
@@ -236,7 +258,7 @@ fn labels_shown(told: &Answered) -> Option<Vec<Vec<LogId>>> {
     let mut all = Vec::from_iter(weaker.map(versions));
     all.dedup();
     all.insert(0, versions(text(&told.body["version"])));
-    all.iter().all(|label| !label.is_empty()).then_some(all)
+    (!all[0].is_empty()).then_some(all)
 }
 
 /// Removes the versions that [`labels_shown`] reads from the names of sources.
@@ -254,10 +276,9 @@ fn found(format: &str, told: &Answered) -> Result<Option<Value>, String> {
     Ok(Some(match format {
         _ if told.status == 400 => return Ok(None),
         "" => without_versions(told.body["propertySources"].clone()),
-        // Only line breaks are escaped, in what clients draw.
         "properties" => {
             let lines = text(&told.body).lines().map(|line| line.split_once(": ").unwrap_or((line, "")));
-            lines.map(|(key, value)| (key, value.replace("\\n", "\n"))).collect()
+            lines.map(|(key, value)| (key, unescaped(value))).collect()
         }
         _ => {
             let mut properties = Map::new();
@@ -267,18 +288,18 @@ fn found(format: &str, told: &Answered) -> Result<Option<Value>, String> {
     }))
 }
 
+fn unescaped(value: &str) -> String {
+    let parts = value.split(r"\\").map(|part| part.replace(r"\n", "\n").replace(r"\r", "\r").replace('\\', ""));
+    Vec::from_iter(parts).join(r"\")
+}
+
 /// `None` if placeholders are circular. Only a file has its placeholders replaced.
-fn rendered(format: &str, sources: &[(String, Vec<&Value>)], resolves: bool) -> Option<Value> {
-    // An entry with a longer key comes later, and overrides a part of a document.
-    let properties = |entries: &[&Value]| Map::from_iter(entries.iter().flat_map(|entry| layouts::properties(entry)));
+fn rendered(spring: &Spring, sources: &[Layer<'_>], resolves: bool) -> Option<Value> {
+    let format = spring.format.as_str();
     if format.is_empty() {
-        return Some(sources.iter().map(|(name, all)| json!({ "name": name, "source": properties(all) })).collect());
+        return Some(property_sources(spring, sources));
     }
-    let mut merged = Map::new();
-    for (_, entries) in sources.iter().rev() {
-        put_properties(&mut merged, entries.iter().flat_map(|entry| layouts::properties_with_nulls(entry)).collect());
-    }
-    let merged = layouts::without_nulls(merged);
+    let merged = merged(sources);
     let shown = |(key, value): (&String, &Value)| {
         let value = match value.as_str() {
             Some(text) if resolves => expanded(text, &merged, &[key])?.into(),
@@ -313,6 +334,8 @@ fn expanded(text: &str, properties: &Map<String, Value>, open: &[&str]) -> Optio
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
