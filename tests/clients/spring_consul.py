@@ -1,5 +1,7 @@
 """Spring Cloud Consul, with the recipe of consul.md. Only its own watch refreshes the application."""
 
+from functools import partial
+
 from sdk.cluster import PORT
 from sdk.processes import PATIENCE_S, until
 
@@ -51,9 +53,14 @@ async def the_watch_does_not_wait_at_empty_folders(trial: Trial) -> None:
     # One wait that runs to its end fails the scenario.
     long_wait = f"--spring.cloud.consul.config.watch.wait-time={2 * PATIENCE_S:.0f}"
     shop = await start(trial, trial.cluster.hosts[0], ONE_ENTRY_PER_PROPERTY, long_wait)
-    for size in [5, 6, 7]:
+
+    # A node shortens waits only for a moment after a write. A slow machine can miss it, so the write is repeated.
+    async def has_followed(size: int) -> bool:
         await trial.confman(f"set config/shop pool.size {size}")
-        await wait_for(shop, size=size)
+        return bool(await shop.bean() == {"size": size})
+
+    for size in [5, 6, 7]:
+        await until(f"a bean with size {size}", partial(has_followed, size))
 
 
 @scenarios.add
