@@ -175,6 +175,8 @@ fn the_first_response_has_nothing_that_a_reviewed_profile_may_not_get() {
         admin.send("PUT policies/application", policy).with_status(&[200, 201]).unwrap();
         assert_eq!(spring.names("-/shop/default"), names);
     }
+    put(&admin, ("other/live", "k"), "string", "open");
+    admin.says("policy set application/live --approvals 1", 0, "their own values, as from other/live,");
     admin.says("policy set config/shop-prod --approvals 1", 0, "can also get values from config/shop,");
     assert!(!admin.says("policy set mail/prod --approvals 1", 0, "").contains("Spring"));
 }

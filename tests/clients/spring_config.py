@@ -108,6 +108,7 @@ async def the_default_profile_stays_out_of_others(trial: Trial) -> None:
     await trial.serve()
     await trial.confman("set shop pool.size 4")
     await trial.confman("set shop/default pool.size 1")
+    await trial.confman("set shop/default spring.profiles.group.test mock")
     await trial.confman("set application/default pool.name laptop")
     await trial.confman("set local pool.hosts localhost")
     await trial.confman("namespaces set shop/default --parent local")

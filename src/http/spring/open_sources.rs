@@ -11,8 +11,8 @@ use crate::http::HttpState;
 use crate::model::{Namespace, Protection};
 
 limits! {
-    /// The number of shared profiles that are looked at, and how long the whole search may take.
-    PROFILES_MAX: usize = 100;
+    /// The number of namespaces in one list, and how long the whole search may take.
+    NAMESPACES_MAX: usize = 500;
     LOOK_TIME_MAX: Duration = Duration::from_secs(1);
 }
 
@@ -64,6 +64,14 @@ impl Search<'_> {
                 ),
             });
         }
+        if interfaces.spring
+            && let Some(open) = self.open(self.applications_of_shared_profile().await?).await?
+        {
+            warnings.push(format!(
+                "Spring applications that read {prefix} also get their own values, as from {open}, {lack}. \
+                 protocols.springSources does not prevent that: set a policy on this profile of each application"
+            ));
+        }
         if interfaces.consul
             && let Some(open) = self.open(self.consul_sources()).await?
         {
@@ -84,7 +92,7 @@ impl Search<'_> {
             }
             // The admin of a profile may have no grant on its application, and must still hear of it.
             let may_exist = self.prefix.is_within(&source) && self.reader.require(&source).is_err();
-            if may_exist || self.existing(&source, 1).await?.contains(&source) {
+            if may_exist || self.existing(source.as_str(), 1).await?.contains(&source) {
                 existing.insert(source);
             }
         }
@@ -104,10 +112,21 @@ impl Search<'_> {
         }
         let Ok(shared) = Namespace::parse(&shared_beside(self.prefix)) else { return Ok(sources) };
         // The application can run any profile, also one for which it has no namespace.
-        let profiles = self.existing(&shared, PROFILES_MAX.get()).await?;
+        let profiles = self.existing(shared.as_str(), NAMESPACES_MAX.get()).await?;
         let profiles = profiles.iter().filter(|it| **it == shared || it.parent().as_ref() == Some(&shared));
         sources.extend(profiles.map(Namespace::to_string));
         Ok(sources)
+    }
+
+    /// For a prefix like `application/prod`, the namespaces like `shop/prod`.
+    async fn applications_of_shared_profile(&self) -> Result<BTreeSet<String>, Refusal> {
+        let Some(shared) = self.prefix.parent().filter(|it| last_segment(it) == SHARED) else {
+            return Ok(BTreeSet::new());
+        };
+        let base = shared.as_str().trim_end_matches(SHARED);
+        let mut found = self.existing(base, NAMESPACES_MAX.get()).await?;
+        found.retain(|it| it.as_str()[base.len()..].split_once('/').unzip().1 == Some(last_segment(self.prefix)));
+        Ok(found.iter().map(Namespace::to_string).collect())
     }
 
     /// What Spring Cloud Consul reads besides. It asks for each folder alone, so the node cannot withhold one.
@@ -125,8 +144,8 @@ impl Search<'_> {
         sources
     }
 
-    async fn existing(&self, top: &Namespace, limit: usize) -> Result<BTreeSet<Namespace>, Refusal> {
-        let found = self.reader.namespaces(top.as_str(), PageRequest { limit, cursor: None }).await?.1;
+    async fn existing(&self, start: &str, limit: usize) -> Result<BTreeSet<Namespace>, Refusal> {
+        let found = self.reader.namespaces(start, PageRequest { limit, cursor: None }).await?.1;
         Ok(found.iter().filter_map(|it| Namespace::parse(&it.path).ok()).collect())
     }
 }

@@ -66,6 +66,7 @@ pub(super) fn arrange<'a>(
         move_activation(&mut sources, client, winners);
     } else if client == Client::Boot {
         sources.iter_mut().filter(|source| source.is_of_profile).for_each(limit_to_default_profile);
+        sources.insert(0, about_profiles(address, layers, winners));
     }
     sources
 }
@@ -114,9 +115,17 @@ fn move_activation<'a>(sources: &mut [PropertySource<'a>], client: Client, winne
     }
 }
 
+/// What [`limit_to_default_profile`] takes from the sources.
+fn about_profiles<'a>(address: &Address, layers: &[Layer<'_>], winners: &[Property<'a>]) -> PropertySource<'a> {
+    let taken = winners.iter().filter(|it| layers[it.layer].origin.is_of_profile && names::is_about_profiles(it.key));
+    let name = format!("{}{}/{DEFAULT_PROFILE} (profiles)", address.parent, address.name);
+    PropertySource { name, properties: taken.map(pair).collect(), is_of_profile: false }
+}
+
 /// Makes Boot skip a source under other profiles. Boot allows no such condition beside properties about profiles.
 fn limit_to_default_profile(source: &mut PropertySource<'_>) {
-    if !source.properties.is_empty() && !source.properties.iter().any(|(key, _)| names::is_about_profiles(key)) {
+    source.properties.retain(|(key, _)| !names::is_about_profiles(key));
+    if !source.properties.is_empty() {
         source.properties.push(("spring.config.activate.on-profile", &ON_DEFAULT_PROFILE));
     }
 }
