@@ -19,7 +19,7 @@ export interface Edit {
   before?: Entry;
   /** Missing for a delete. It needs its `value`, and all labels that the entry is to have. */
   after?: Content;
-  /** The value was not typed, so the review does not ask about its strays. */
+  /** The value was not typed, so the preview does not ask about its strays. */
   isExact?: boolean;
   /** It includes an edit that somebody else has saved in the meantime. */
   isMerged?: boolean;

@@ -97,7 +97,7 @@ export function contentsOf(plan: Plan): Map<string, Content | undefined> {
   );
 }
 
-/** What the review of these edits starts with. */
+/** What the preview of these edits starts with. */
 export function startOf(namespace: string, edits: Edit[]): { wanted: Wanted; choices: Choices } {
   const setOf = ({ key, before, after }: Edit): Schemas["PlanEdit"]["set"] => {
     if (!after) return undefined;

@@ -9,7 +9,7 @@ const KEYS = {
   "Entries and environments": {
     T: "Go to the table",
     F: "Filter",
-    "R Ctrl+Enter": "Review the unsaved edits",
+    "R Ctrl+Enter": "Preview the unsaved edits",
   },
   "In a table": {
     "↑ ↓ ← →": "Move. Also Home, End, Page Up and Page Down",

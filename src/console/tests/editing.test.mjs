@@ -39,7 +39,7 @@ async function click(page, ...names) {
   for (const name of names) await button(page, name).click();
 }
 
-test("typed and pasted values are stored as they were meant, or the review asks", async () => {
+test("typed and pasted values are stored as they were meant, or the preview asks", async () => {
   const pem = "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n";
   const crlf = pem.replaceAll("\n", "\r\n");
   await cluster.set("typed/base", { pin: secret("old") });
@@ -75,7 +75,7 @@ test("typed and pasted values are stored as they were meant, or the review asks"
   await shows(page.getByRole("tree"), "unsaved");
   assert.doesNotMatch(await page.evaluate(() => JSON.stringify({ ...sessionStorage })), /hush/);
   await page.goBack();
-  await click(page, "Review");
+  await click(page, "Preview");
   const question = (text) => page.locator(".notice", { hasText: text });
   await button(question("token ends with a line break"), "Remove it").click();
   await button(question("host has an invisible character, and ends with a space"), "Remove it").click();
@@ -109,7 +109,7 @@ test("an import proposes secrets, and warns, row by row", async () => {
   await page.getByLabel("Store SALT as a secret").check();
   await page.getByLabel("Store CSRF_TOKEN as a secret").uncheck();
   await shows(item("CSRF_TOKEN"), /Line 2: .*credential/);
-  await click(page, "Apply", "Review", "Save");
+  await click(page, "Apply", "Preview", "Save");
   await closed(page);
   const secrets = Object.values(await stored("rows", (it) => it.secret && it.key)).filter(Boolean);
   assert.deepEqual(secrets, ["API_TOKEN", "DB_PASSWORD", "SALT"]);
@@ -134,7 +134,7 @@ test("two edits of different lines are both kept", async () => {
   await click(page, "Take theirs");
   await cluster.set("merge", { old: "2", apart: "a\ntheirs\nc\n", same: "theirs\nb\nc\nd\n" });
   await shows(page, "Merged with somebody else's edit: apart, new.");
-  await click(page, "Keep mine", "Review", "Save");
+  await click(page, "Keep mine", "Preview", "Save");
   await closed(page);
   assert.deepEqual(await stored("merge"), { pin: "2", new: "2", apart: "mine\ntheirs\nc\n", same: "mine\nb\nc\nd\n" });
 });
@@ -159,7 +159,7 @@ test("the author edits a draft in the table, and all else of it remains", async 
   await page.getByRole("link", { name: "Back to the change" }).click();
   await page.getByRole("link", { name: "Edit draft/a unsaved" }).click();
   await cluster.api("PUT config/draft/a/-/token?override=leak", secret("rotated"));
-  await click(page, "Undo the edit of extra", "Keep mine", "Review");
+  await click(page, "Undo the edit of extra", "Keep mine", "Preview");
   await shows(page, "no longer writes extra");
   await cluster.api(
     `PUT ${path}`,
@@ -168,7 +168,7 @@ test("the author edits a draft in the table, and all else of it remains", async 
   );
   await click(page, "Update change");
   await shows(page, "Somebody else was faster");
-  await click(page, "Review");
+  await click(page, "Preview");
   await shows(page, "Keeps 3 other edits");
   await cluster.api(`POST ${path}/comments`, { text: "make it 60" });
   await click(page, "Update change");
@@ -179,9 +179,9 @@ test("the author edits a draft in the table, and all else of it remains", async 
   assert.deepEqual(values, { timeout: "60", token: true, other: "1", late: "1" });
 
   await page.goBack();
-  await click(page, "Undo the edit of token", "Review");
+  await click(page, "Undo the edit of token", "Preview");
   await field(page, "Reason").fill("No rotation");
-  await click(page, "Back", "Review", "Update change");
+  await click(page, "Back", "Preview", "Update change");
   await page.waitForURL(/changes\?id=/);
   const { diff, reason } = await cluster.api(`GET ${path}`);
   assert.deepEqual([diff.length, reason], [3, "No rotation"]);
@@ -197,24 +197,24 @@ test("any save can be scheduled or confirmed, schemas are checked first, and an 
     ["Stages", "5%", "Start rollout", "draft"],
   ]) {
     await type(page, "token", state);
-    await click(page, "Review");
+    await click(page, "Preview");
     await page.getByLabel("Propose a change").check();
     assert.equal(await field(page, "Reason").inputValue(), "");
     await field(page, "Reason").fill(action);
     await page.getByLabel(label).fill(text);
-    await click(page, "Back", "Review", action);
+    await click(page, "Back", "Preview", action);
     await page.waitForURL(/changes\?id=/);
     assert.equal((await cluster.api(`GET changes/${page.url().split("=")[1]}`)).state, state);
     await page.goBack();
   }
   await cluster.api("PUT policies/ways", { approvals: 1, schemas: { limit: { maximum: 9 } } });
   await type(page, "limit", "10");
-  await click(page, "Review");
+  await click(page, "Preview");
   await shows(page.getByRole("dialog").getByRole("alert"), /maximum/);
   assert.equal(await button(page, "Propose change").getAttribute("aria-disabled"), "true");
   await click(page, "Back");
   await type(page, "limit", "9");
-  await click(page, "Review");
+  await click(page, "Preview");
   await page.getByLabel("Override the policy").check();
   await field(page, "Reason for the override").fill("outage");
   await click(page, "Save without approvals");
@@ -250,11 +250,11 @@ test("a service opens its environments side by side", async () => {
   await inspect(page);
   await page.setViewportSize({ width: 375, height: 700 });
   await fitsPhone(page);
-  await click(page.getByRole("region", { name: "Unsaved edits in shop/base" }), "Review");
+  await click(page.getByRole("region", { name: "Unsaved edits in shop/base" }), "Preview");
   await shows(page, /2 inheriting namespaces: shop.prod, shop.staging\. .*precedence in shop.dev/);
   await click(page, "Save");
   await closed(page);
-  await click(page, "Review", "Save");
+  await click(page, "Preview", "Save");
   await closed(page);
   assert.deepEqual(await stored("shop/base"), { level: "warn" });
   assert.equal((await stored("shop/prod", (it) => it.secret)).pin, true);
@@ -270,7 +270,7 @@ test("a service opens its environments side by side", async () => {
   assert.ok(await page.getByLabel("Secret", { exact: true }).isChecked());
 });
 
-test("a few keys lead from a search hit to the review", async () => {
+test("a few keys lead from a search hit to the preview", async () => {
   await cluster.set("keys", Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${100 + at}`, `v${at}`])));
   const page = await cluster.open("entries?ns=keys");
   const press = async (...keys) => {
@@ -281,7 +281,7 @@ test("a few keys lead from a search hit to the review", async () => {
   await page.getByLabel("Filter", { exact: true }).click();
   await focused(page, "input");
   await press("Tab", "?");
-  await shows(page.getByRole("dialog"), "Review the unsaved edits");
+  await shows(page.getByRole("dialog"), "Preview the unsaved edits");
   await press("Escape", "/", ..."k200", "Enter");
   await focused(page, "tr.selected .entries-value");
   await press("Enter", "a", "Enter", "ArrowDown", "Delete", "ArrowDown", "Delete", "u", "End", "e");
@@ -308,7 +308,7 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   const page = await cluster.open("entries?ns=end/app");
   await click(page, "More for pin", "Rename…");
   await field(page, "New key").fill("code");
-  await click(page, "Rename", "Review");
+  await click(page, "Rename", "Preview");
   assert.doesNotMatch(await page.evaluate(() => Object.keys(sessionStorage).join()), /draft/);
   await click(page, "Save");
   await closed(page);
@@ -347,7 +347,7 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   await cluster.api("PUT policies/end", { approvals: 1 });
   await click(page, "More for this namespace", "Delete namespace…");
   await field(page, "Name").fill("end/app");
-  await click(page, "Review the deletion");
+  await click(page, "Preview the deletion");
   await page.getByLabel("Override the policy").check();
   await field(page, "Reason for the override").fill("retired");
   await click(page, "Delete without approvals");
@@ -360,7 +360,7 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
   await click(page, "More for this namespace", "Delete namespace…");
   await shows(page, "delete the empty namespace once");
   await field(page, "Name").fill("end/base");
-  await click(page, "Review the deletion");
+  await click(page, "Preview the deletion");
   await field(page, "Reason").fill("Retire it");
   await click(page, "Propose change");
   await page.waitForURL(/changes\?id=/);
@@ -405,7 +405,7 @@ test("a whole file is shown by lines, and an edit of one line keeps all other by
   await shows(page.getByRole("dialog"), "1 unchanged");
   await page.keyboard.press("Escape");
   await closed(page);
-  await click(page, "Review");
+  await click(page, "Preview");
   await showsOneLine();
   await inspect(page);
   await click(page, "Save");

@@ -27,7 +27,7 @@ async function type(page, key, value) {
 }
 
 async function save(page) {
-  await button(page, "Review").click();
+  await button(page, "Preview").click();
   await button(page, "Save").click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
 }
@@ -179,7 +179,7 @@ test("if somebody else was faster, the user sees both versions and chooses", asy
   await cluster.set("race", { d: "ends the poll" });
   await shows(page, "Not live");
   await cluster.set("race", { c: "their c" });
-  await button(page, "Review").click();
+  await button(page, "Preview").click();
   await shows(conflict(page, "c"), "their c");
   await shows(conflict(page, "c"), "my c");
   await button(page, "Take theirs").click();
@@ -277,7 +277,7 @@ test("under a policy, edits become a change, and new parents need an override", 
   assert.deepEqual([description, owner, parents], [MARKUP, "bob", ["prod/base"]]);
 
   await type(page, "fee", "2");
-  await button(page, "Review").click();
+  await button(page, "Preview").click();
   await field(page, "Reason").fill("higher costs");
   await button(page, "Propose change").click();
   const href = await page.getByRole("link", { name: "Open the change" }).getAttribute("href");

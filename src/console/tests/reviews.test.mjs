@@ -167,7 +167,7 @@ test("the author makes it 60, and the reviewer sees what changed since the comme
   await button(author, "90").click();
   await author.getByLabel("Value of timeout", { exact: true }).fill("60");
   await author.keyboard.press("Enter");
-  for (const name of ["Review", "Update change"]) await button(author, name).click();
+  for (const name of ["Preview", "Update change"]) await button(author, name).click();
   const edited = reviewer.getByRole("region", { name: "What the edit changed" });
   await see(edited, "alice edited it");
   assert.deepEqual(await edited.locator(".diff-lines > div").allTextContents(), ["−90", "+60"]);

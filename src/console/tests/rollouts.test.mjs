@@ -78,7 +78,7 @@ test("a proposal gets stages, and its rollout is advanced, rejected and aborted"
   const page = await cluster.open("entries?ns=shop", { key: writer });
   await page.locator("button.entries-value").click();
   await page.getByLabel("Value of pool", { exact: true }).fill("0");
-  await page.getByRole("button", { name: /^Review/ }).click();
+  await page.getByRole("button", { name: /^Preview/ }).click();
   await page.getByLabel("Propose a change").check();
   await page.getByLabel("Reason").fill("Smaller pool");
   await page.getByLabel("Stages").fill("25:5m");
@@ -132,7 +132,7 @@ test("required stages turn a save into a rollout, and only an override or a repa
   const press = (name) => page.locator("[aria-busy=false]").and(button(dialog, name)).click();
   await page.locator("button.entries-value").click();
   await page.getByLabel("Value of pool", { exact: true }).fill("0");
-  await page.getByRole("button", { name: /^Review/ }).click();
+  await page.getByRole("button", { name: /^Preview/ }).click();
   await see(dialog, "Saving skips the stages");
   await button(dialog, "Back").click();
 
@@ -146,7 +146,7 @@ test("required stages turn a save into a rollout, and only an override or a repa
 
   await show(page, "entries?ns=till");
   await see(page, "Needs stages");
-  await page.getByRole("button", { name: /^Review/ }).click();
+  await page.getByRole("button", { name: /^Preview/ }).click();
   await says(dialog, /A policy requires stages[^]*50%\s+for 1h/);
   await page.getByLabel("Reason").fill("Smaller pool");
   await press("Start rollout");

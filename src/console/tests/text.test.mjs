@@ -64,7 +64,7 @@ test("both import dialogs make the override of a secret a secret, unless the use
     await page.getByLabel("Store b as a secret").uncheck();
     await page.getByText("1 warning").waitFor();
     await button(page, "Apply").click();
-    if (screen === "entries") await button(page, "Review").click();
+    if (screen === "entries") await button(page, "Preview").click();
     const row = (key) => page.locator(".diff").filter({ has: page.getByText(key, { exact: true }) });
     await row("b").locator(".notice.warning").waitFor();
     assert.match(await row("b").innerText(), /secret string → string[^]*open/);
@@ -162,7 +162,7 @@ test("an edit as text changes only what was typed", async () => {
   await retype(editor, next.replace("  port: 81", `  markup: '${MARKUP}'\n  port: 81`));
   await button(page, "Apply").click();
   await page.getByText("2 unsaved edits").waitFor();
-  await page.getByRole("button", { name: /^Review/ }).click();
+  await page.getByRole("button", { name: /^Preview/ }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Save", exact: true }).click();
   await page.getByText("Saved 2 edits.").waitFor();
   const after = await list("text");

@@ -1,4 +1,4 @@
-// Deletes a namespace like `confman namespaces delete --recursive`: first its entries, with a review.
+// Deletes a namespace like `confman namespaces delete --recursive`: first its entries, with a preview.
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
@@ -30,7 +30,7 @@ interface Props {
 export function DeleteNamespace({ details, entries, drafts, needsChange, onClose }: Props): VNode {
   const { path: namespace, parents } = details;
   const { values, bind } = useForm({ name: "", override: "" });
-  const [isReviewing, setReviewing] = useState(false);
+  const [isPreviewing, setPreviewing] = useState(false);
   const { run, busy, error } = useAction();
   const edits = [...entries.values()].filter(own).map((before) => ({ namespace, key: before.key, before }));
   const heirs = heirsOf(namespace);
@@ -46,13 +46,13 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
     await reloadNamespaces();
   };
   const emptied = ({ change, override }: Saved): void => {
-    setReviewing(false);
+    setPreviewing(false);
     if (!change) return run(() => remove(override));
     toast("This change deletes the entries. Delete the empty namespace once it is published.");
     go(link("changes", { id: change }));
   };
-  if (isReviewing) {
-    const back = (): void => setReviewing(false);
+  if (isPreviewing) {
+    const back = (): void => setPreviewing(false);
     return (
       <SaveEdits
         title={`Delete ${namespace}`}
@@ -70,10 +70,10 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
     <Dialog
       title={`Delete ${namespace}?`}
       onClose={onClose}
-      onSubmit={() => (edits.length > 0 ? setReviewing(true) : run(remove))}
+      onSubmit={() => (edits.length > 0 ? setPreviewing(true) : run(remove))}
       actions={
         <Button submit kind="danger" {...{ busy, whyNot }}>
-          {edits.length > 0 ? "Review the deletion" : "Delete"}
+          {edits.length > 0 ? "Preview the deletion" : "Delete"}
         </Button>
       }
     >

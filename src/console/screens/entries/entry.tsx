@@ -121,7 +121,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
       onSubmit={apply}
       actions={
         <>
-          <span class="grow muted">Nothing is saved before the review.</span>
+          <span class="grow muted">Nothing is saved before the preview.</span>
           <Button kind="primary" submit whyNot={whyNot}>
             Apply
           </Button>

@@ -1,4 +1,4 @@
-// What the cluster accepts in the fields of an entry. The dry run of a review has the last word.
+// What the cluster accepts in the fields of an entry. The dry run of a preview has the last word.
 
 import { type Content, promoteWarning } from "../../save/edit";
 import { hasInvisible } from "../../save/strays";

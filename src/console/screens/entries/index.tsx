@@ -1,4 +1,4 @@
-// The entries of a namespace: edit many, review once.
+// The entries of a namespace: edit many, preview once.
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";

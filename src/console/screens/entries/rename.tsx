@@ -54,7 +54,7 @@ export function Rename({ row, entries, drafts, onClose }: Props): VNode {
       {target?.from && <Notice tone="warning">This overrides the entry of {target.from}.</Notice>}
       <p class="muted">
         The entry keeps its value, type and labels{row.content.secret && ", and remains a secret"}. Its history stays
-        with the old key. Nothing is saved before the review.
+        with the old key. Nothing is saved before the preview.
       </p>
     </Prompt>
   );

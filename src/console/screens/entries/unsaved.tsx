@@ -1,4 +1,4 @@
-// The unsaved edits of one namespace: their conflicts, their errors, and the way to their review.
+// The unsaved edits of one namespace: their conflicts, their errors, and the way to their preview.
 
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
@@ -37,7 +37,7 @@ interface Props {
   reload: () => void;
 }
 
-/** The dry run of the review has the last word. */
+/** The dry run of the preview has the last word. */
 async function firstProblem(edits: Edit[], rules?: Rules): Promise<string | undefined> {
   for (const { key, after } of edits) {
     if (after?.value === undefined || after.secret) continue;
@@ -49,29 +49,29 @@ async function firstProblem(edits: Edit[], rules?: Rules): Promise<string | unde
 
 export function Unsaved(props: Props): VNode {
   const { namespace, entries, drafts, rules, change, isNamed, isCovered } = props;
-  const [isReviewing, setReviewing] = useState(false);
+  const [isPreviewing, setPreviewing] = useState(false);
   useLayoutEffect(() => reconcile(drafts, entries), [entries, drafts.all]);
   const edits = [...drafts.unsaved.values()];
   const problem = useLoad(() => firstProblem(edits, rules), [drafts.unsaved, !rules]).data;
   const conflicts = [...drafts.all.values()].filter(({ key, before }) => isOutdated(before, entries.get(key)));
   const merged = edits.filter(({ isMerged }) => isMerged).map(({ key }) => key);
   const heirs = edits.length > 0 ? heirsOf(namespace) : [];
-  const review = {
+  const preview = {
     namespace,
     edits,
-    onClose: () => setReviewing(false),
+    onClose: () => setPreviewing(false),
     onSaved: (result: Saved) => {
-      setReviewing(false);
+      setPreviewing(false);
       drafts.clear();
       props.onSaved(result);
     },
     onConflict: () => {
-      setReviewing(false);
-      toast("Somebody else was faster. Nothing was saved. Review your edits again.");
+      setPreviewing(false);
+      toast("Somebody else was faster. Nothing was saved. Preview your edits again.");
       props.reload();
     },
   };
-  const title = `Review the edits of ${namespace}`;
+  const title = `Preview the edits of ${namespace}`;
   const discard = (): void => {
     if (!confirm(`Discard ${count(edits.length, "edit")}?`)) return;
     drafts.clear();
@@ -80,7 +80,7 @@ export function Unsaved(props: Props): VNode {
   const where = isNamed ? ` in ${namespace}` : "";
   return (
     <>
-      {!isCovered && !isReviewing && conflicts.length > 0 && <Conflicts edits={conflicts} {...{ entries, drafts }} />}
+      {!isCovered && !isPreviewing && conflicts.length > 0 && <Conflicts edits={conflicts} {...{ entries, drafts }} />}
       {(edits.length > 0 || change) && (
         <div class="entries-bar row" role="region" aria-label={`Unsaved edits${where}`}>
           <div class="save-say">
@@ -99,17 +99,17 @@ export function Unsaved(props: Props): VNode {
             kind="primary"
             shortcut="R Control+Enter"
             whyNot={lacks("writer", namespace) ?? (conflicts.length > 0 ? "Resolve the conflicts first." : undefined)}
-            onClick={() => setReviewing(true)}
+            onClick={() => setPreviewing(true)}
           >
-            Review
+            Preview
           </Button>
         </div>
       )}
-      {isReviewing &&
+      {isPreviewing &&
         (change ? (
-          <Revise key={change.revision} change={change} {...review} />
+          <Revise key={change.revision} change={change} {...preview} />
         ) : (
-          <SaveEdits title={title} {...review} />
+          <SaveEdits title={title} {...preview} />
         ))}
     </>
   );

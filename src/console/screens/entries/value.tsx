@@ -155,7 +155,7 @@ function InPlace({ row, drafts, onEditing, onOpen }: Props): VNode {
   };
   const press = (event: KeyboardEvent): void => {
     if (event.isComposing || event.shiftKey || (event.key !== "Enter" && event.key !== "Escape")) return;
-    // With Ctrl, the key goes on to open the review.
+    // With Ctrl, the key goes on to open the preview.
     if (!event.ctrlKey && !event.metaKey) event.preventDefault();
     if (event.key === "Escape") drafts.put([opened.draft ?? { key: row.key }]);
     onDone();

@@ -27,7 +27,7 @@ export function Restore({ target: { namespace, key, at }, ...handlers }: Props):
     [hasSecrets],
   );
   const again = (): void => {
-    toast("Somebody has changed these entries. Review the new preview.");
+    toast("Somebody has changed these entries. Check the new preview.");
     setRound(round + 1);
   };
   const secrets = ({ skipped }: Plan): VNode | undefined => {

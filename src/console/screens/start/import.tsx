@@ -63,7 +63,7 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
           <h2>Import a file</h2>
           <p class="muted">
             Choose or drop a file: YAML, JSON, TOML, INI, .env, .properties, a ConfigMap, or an export of Confman,
-            Consul, etcd or Azure. You review it before it is saved.
+            Consul, etcd or Azure. You preview it before it is saved.
           </p>
         </div>
         <NamespaceField
