@@ -53,12 +53,14 @@ interface Props<T> {
   reveal?: number;
   /** With it, the arrow keys move the focus. */
   cursor?: Cursor;
+  /** In pixels, for rows of several lines. */
+  height?: number;
 }
 
 /** A table of any length. It renders only the visible rows. */
-export function Table<T>({ label, columns, rows, keyOf, classOf, reveal, cursor }: Props<T>): VNode {
-  const { ref, onScroll, start, end } = useWindow(rows.length, ROW, reveal);
-  const handlers = useCursor(ref, rows.length, ROW, cursor);
+export function Table<T>({ label, columns, rows, keyOf, classOf, reveal, cursor, height = ROW }: Props<T>): VNode {
+  const { ref, onScroll, start, end } = useWindow(rows.length, height, reveal);
+  const handlers = useCursor(ref, rows.length, height, cursor);
   const optional = (column: Column<T>): string | undefined => (column.optional ? "optional" : undefined);
   return (
     <div
@@ -81,8 +83,8 @@ export function Table<T>({ label, columns, rows, keyOf, classOf, reveal, cursor 
             ))}
           </tr>
         </thead>
-        <tbody>
-          <tr key="<" aria-hidden="true" style={{ height: `${start * ROW}px` }} />
+        <tbody style={{ "--row": `${height}px` }}>
+          <tr key="<" aria-hidden="true" style={{ height: `${start * height}px` }} />
           {rows.slice(start, end).map((row, at) => (
             <tr key={keyOf(row)} class={classOf?.(row)} aria-rowindex={start + at + 2}>
               {columns.map((column) => (
@@ -90,7 +92,7 @@ export function Table<T>({ label, columns, rows, keyOf, classOf, reveal, cursor 
               ))}
             </tr>
           ))}
-          <tr key=">" aria-hidden="true" style={{ height: `${(rows.length - end) * ROW}px` }} />
+          <tr key=">" aria-hidden="true" style={{ height: `${(rows.length - end) * height}px` }} />
         </tbody>
       </table>
     </div>

@@ -9,6 +9,7 @@ import { namespaces } from "../../api/namespaces";
 import { rulesOf } from "../../api/policies";
 import type { Saved } from "../../save/dialog";
 import { editsIn, readChange } from "../../save/revise";
+import { Below } from "../../ui/below";
 import { Button, Field } from "../../ui/controls";
 import { Badge, count, Empty, NamespaceTabs, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, Loading, messageOf, useLoad } from "../../ui/load";
@@ -45,7 +46,10 @@ export function Entries(): VNode {
   if (namespace && !whyNot) return <NamespaceEntries key={principal} namespace={namespace} />;
   return (
     <Screen title={namespace || "Entries"}>
-      <Empty title={namespace ? "You cannot read this namespace" : "No namespace is selected"}>{whyNot}</Empty>
+      <Empty title={namespace ? "You cannot read this namespace" : "No namespace is selected"}>
+        {whyNot}
+        {namespace && <Below namespace={namespace} />}
+      </Empty>
     </Screen>
   );
 }
@@ -199,7 +203,10 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
       {!entries ? (
         error === undefined && <Loading />
       ) : rows.length === 0 && isComplete ? (
-        <Empty title="No entries yet">{whyNotWrite ?? "Add an entry, paste text, or drop a file here."}</Empty>
+        <Empty title="No entries yet">
+          {whyNotWrite ?? "Add an entry, paste text, or drop a file here."}
+          <Below namespace={namespace} />
+        </Empty>
       ) : (
         <EntryTable {...{ namespace, rows, drafts, isComplete }} onOpen={setOpen} />
       )}

@@ -4,9 +4,11 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { pathOf } from "../../api/client";
 import { type Instance, useInstances } from "../../api/instances";
+import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
 import { Rejections, Tally, Unreachable, worstFirst } from "../../rollout/reports";
 import { labelPairs } from "../../rollout/syntax";
+import { Below } from "../../ui/below";
 import { Field } from "../../ui/controls";
 import { Code, count, Empty, NamespaceTabs, Screen } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
@@ -20,6 +22,7 @@ export function Instances(): VNode {
   const namespace = route.use().params.get("ns") ?? "";
   // The name comes from a link, and goes into a line for a shell.
   const problem = namespaceProblem(namespace);
+  const whyNot = lacks("reader", namespace);
   return problem ? (
     <Screen title="Instances">
       <Empty title="Choose a namespace">{namespace && <p>{problem}</p>}</Empty>
@@ -27,7 +30,14 @@ export function Instances(): VNode {
   ) : (
     <Screen title={namespace} tabs={<NamespaceTabs namespace={namespace} />}>
       <Rolling namespace={namespace} />
-      <Reports namespace={namespace} />
+      {whyNot ? (
+        <Empty title="You cannot read this namespace">
+          {whyNot}
+          <Below namespace={namespace} />
+        </Empty>
+      ) : (
+        <Reports namespace={namespace} />
+      )}
     </Screen>
   );
 }
@@ -47,6 +57,7 @@ function Reports({ namespace }: { namespace: string }): VNode {
             <List items={items} />
           ) : (
             <Empty title="No instance reports">
+              <Below namespace={namespace} />
               <p>
                 Applications appear here while they follow this namespace with{" "}
                 <a href={link("connect", { ns: namespace })}>an SDK</a>, or like this:
