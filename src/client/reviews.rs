@@ -10,7 +10,7 @@ use super::{Client, Deleted, Error, Pages, path};
 use crate::wire::latest::{ChangeRequest, DraftRequest, Hook, Policy, PolicyCheck, SetHookRequest, SetPolicyRequest};
 use crate::wire::{
     AbortRequest, AdvanceRequest, ChangeState, CommentRequest, DigestRequest, EditRequest, HookResponse,
-    PublishRequest, RotateHookRequest, SkipMessageRequest, TxnOp,
+    PublishRequest, RejectRequest, RotateHookRequest, SkipMessageRequest, TxnOp,
 };
 
 /// A kind of replicated resource, as the API shows it.
@@ -54,6 +54,10 @@ pub enum ChangeAction {
     Reject,
     /// Adds a comment.
     Comment { text: String },
+    /// Like `Reject`, with a reason for the author. It needs format level 5.
+    RejectWithReason { reason: String },
+    /// Removes the approval of this client's principal. It needs format level 5.
+    Withdraw,
 }
 
 impl Client {
@@ -164,6 +168,8 @@ impl Client {
             ChangeAction::Confirm => ("confirm", Vec::new()),
             ChangeAction::Revert => ("revert", Vec::new()),
             ChangeAction::Reject => ("reject", Vec::new()),
+            ChangeAction::RejectWithReason { reason } => ("reject", json(&RejectRequest { reason: Some(reason) })),
+            ChangeAction::Withdraw => ("withdraw", Vec::new()),
             ChangeAction::Comment { text } => ("comments", json(&CommentRequest { text })),
         };
         let path = path::of_resource(ChangeRequest::COLLECTION, id, segment)?;

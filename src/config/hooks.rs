@@ -1,10 +1,14 @@
-//! `[hooks]`: the receivers that a node may call.
+//! `[hooks]`: the receivers that a node may call, and the address for its links.
 
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
+use super::is_base_url;
 use super::section::Section;
+
+/// A link must leave room for the events in a message.
+const CONSOLE_URL_BYTES_MAX: usize = 500;
 
 /// See the module. Without targets, hooks are off.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,6 +33,18 @@ pub(super) fn read(top: &Section<'_, '_>) -> HookTargets {
         target
     });
     HookTargets(parsed.collect())
+}
+
+pub(super) fn read_console_url(top: &Section<'_, '_>) -> Option<String> {
+    let rule = "it must be a URL without a query or a fragment, like \"https://example.org/confman/ui\"";
+    top.section("hooks").checked_string("consoleUrl", rule, is_console_url)
+}
+
+fn is_console_url(text: &str) -> bool {
+    let path_start = text.match_indices('/').nth(2).map_or(text.len(), |(at, _)| at);
+    let (origin, path) = text.split_at(path_start);
+    let is_plain_path = path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~%:@".contains(c));
+    is_base_url(origin) && is_plain_path && text.len() <= CONSOLE_URL_BYTES_MAX
 }
 
 fn parse(text: &str) -> Option<(Hosts, Option<u16>)> {
@@ -87,6 +103,16 @@ impl HookTargets {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_url_of_the_console_may_have_a_path_and_nothing_after_it() {
+        for good in ["https://a.example", "http://[::1]:80/", "https://a.example/tools/confman/ui"] {
+            assert!(is_console_url(good), "{good}");
+        }
+        for bad in ["", "a.example/ui", "https://a.example/ui#/", "https://a.example/?a", "https://a.example/a b"] {
+            assert!(!is_console_url(bad), "{bad}");
+        }
+    }
 
     #[test]
     fn only_named_targets_are_allowed_and_a_name_only_at_public_addresses() {

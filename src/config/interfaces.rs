@@ -20,6 +20,8 @@ pub struct Interfaces {
     /// All identity providers, including that of `[auth.oidc]`.
     pub(crate) issuers: Vec<IssuerConfig>,
     pub rollouts: RolloutWaits,
+    /// The setting `hooks.consoleUrl`.
+    pub(crate) console_url: Option<String>,
 }
 
 /// How long rollouts wait for instances to reconnect.
@@ -57,7 +59,18 @@ impl Default for Interfaces {
             sign_in: None,
             issuers: Vec::new(),
             rollouts: RolloutWaits::default(),
+            console_url: None,
         }
+    }
+}
+
+impl Interfaces {
+    /// The URL of the console's page, for links. `node_url` is the setting `http.url`.
+    pub(crate) fn console_page(&self, node_url: &str) -> String {
+        let url = self.console_url.as_deref().unwrap_or(node_url).trim_end_matches('/');
+        // A host may have the name `ui`.
+        let is_page = url.ends_with("/ui") && !super::is_base_url(url);
+        if is_page { url.to_owned() } else { format!("{url}/ui") }
     }
 }
 
@@ -71,5 +84,6 @@ pub(super) fn read(top: &Section<'_, '_>, issuers: Vec<IssuerConfig>) -> Interfa
         sign_in: super::oidc::read_sign_in(top),
         issuers,
         rollouts: RolloutWaits { leader: rollouts.duration("leaderWait"), node: rollouts.duration("nodeWait") },
+        console_url: super::hooks::read_console_url(top),
     }
 }

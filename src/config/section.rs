@@ -57,7 +57,12 @@ impl<'t> LoadContext<'t> {
 
     /// Adds an error at a byte offset of the file.
     pub fn add_error(&self, offset: usize, what: impl Into<String>) {
-        self.errors.borrow_mut().push((Location::Line(self.line(offset)), what.into()));
+        let error = (Location::Line(self.line(offset)), what.into());
+        let mut errors = self.errors.borrow_mut();
+        // Each reader of a section finds its unknown keys.
+        if !errors.contains(&error) {
+            errors.push(error);
+        }
     }
 
     fn record(&self, name: String, value: String, origin: Origin) {

@@ -526,8 +526,15 @@ fn every_setting_outside_lists_has_a_variable() {
     for setting in SETTINGS.iter().filter(|setting| setting.variable().is_some()) {
         let is_file_for_tls = setting.name.contains(".tls.") && matches!(setting.form, Form::Path);
         let optional = is_file_for_tls
-            || ["peer.secret", "peer.secretFile", "tracing.endpoint", "hooks.allow", "secrets.keyFile"]
-                .contains(&setting.name);
+            || [
+                "peer.secret",
+                "peer.secretFile",
+                "tracing.endpoint",
+                "hooks.allow",
+                "hooks.consoleUrl",
+                "secrets.keyFile",
+            ]
+            .contains(&setting.name);
         let effective = loaded.effective.iter().find(|one| one.name == setting.name);
         assert!(optional || effective.is_some(), "{} has no effective value", setting.name);
         let variable = setting.variable().expect("it has one");

@@ -1,5 +1,7 @@
 //! The messages of webhooks: their two formats, and their signatures as the Standard Webhooks specification has them.
 
+mod slack;
+
 use std::time::Duration;
 
 use base64::Engine;
@@ -25,11 +27,6 @@ pub use crate::released::hooks::send;
 limits! {
     /// From resolving the name to the headers of the response.
     TIMEOUT: Duration = Duration::from_secs(10);
-    /// The number of events that a text for people names, and the length of each text of a user in it.
-    LINES_MAX: usize = 20;
-    QUOTED_CHARS_MAX: usize = 300;
-    /// Slack advises 4,000 characters for a text, and cuts it at 40,000.
-    SLACK_BYTES_MAX: usize = 3900;
 }
 
 /// Why a node without receivers sends nothing.
@@ -49,6 +46,8 @@ pub(crate) struct Message {
     pub part: Option<(usize, usize)>,
     /// Whether it lacks values that are no secrets, although its hook wants them.
     pub is_trimmed: bool,
+    /// The URL of the console, for links to change requests.
+    pub console_page: Option<String>,
 }
 
 impl Message {
@@ -91,7 +90,7 @@ fn retry_after(text: &str, now: WallTime) -> Option<Duration> {
 }
 
 fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: WallTime) -> Option<Request<Bytes>> {
-    let Message { revision, records, part, is_trimmed } = message;
+    let Message { revision, records, part, is_trimmed, console_page } = message;
     let events = &Vec::from_iter(records.into_iter().map(AuditEvent::from));
     // These only accompany another event.
     let is_own =
@@ -113,7 +112,7 @@ fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: Wall
         HookFormat::Slack => {
             let part = part.map(|(number, count)| format!("\n(part {number} of {count})")).unwrap_or_default();
             let trimmed = if is_trimmed { "\n(some values were trimmed)" } else { "" };
-            json!({ "text": slack_text(events) + &part + trimmed, "mrkdwn": false })
+            json!({ "text": slack::text(events, console_page.as_deref()) + &part + trimmed, "mrkdwn": false })
         }
     };
     // A repeated message has the same id, and each test has its own.
@@ -136,41 +135,6 @@ fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: Wall
     request.header("webhook-signature", signature).body(body.into()).ok()
 }
 
-fn slack_text(events: &[AuditEvent]) -> String {
-    let line = |event: &AuditEvent| {
-        let subject = [event.namespace.as_str(), event.key.as_deref().unwrap_or_default()].join(" ");
-        let mut line = format!("{}: {} {}", quoted(&event.actor), event.action, escaped(subject.trim()));
-        for (label, text) in
-            [(" = ", &event.new_value), (": ", &event.detail), (", override: ", &event.override_reason)]
-        {
-            line.extend(text.as_deref().map(|text| format!("{label}{}", quoted(text))));
-        }
-        line
-    };
-    let mut lines = Vec::from_iter(events.iter().take(LINES_MAX.get()).map(line));
-    while lines.len() > 1 && lines.iter().map(|line| line.len() + 1).sum::<usize>() > SLACK_BYTES_MAX.get() {
-        lines.pop();
-    }
-    lines.iter_mut().for_each(|line| line.truncate(line.floor_char_boundary(SLACK_BYTES_MAX.get())));
-    match events.len() - lines.len() {
-        0 if lines.is_empty() => lines.push("This is a test of a Confman hook.".to_owned()),
-        0 => {}
-        more => lines.push(format!("and {more} more")),
-    }
-    lines.join("\n")
-}
-
-/// The text of a user on one line, in which Slack finds no mention and no link markup.
-fn quoted(text: &str) -> String {
-    let mut short: String = text.chars().take(QUOTED_CHARS_MAX.get()).collect();
-    short.extend((short.len() < text.len()).then_some('…'));
-    escaped(&short)
-}
-
-fn escaped(text: &str) -> String {
-    text.replace(char::is_control, " ").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -180,10 +144,5 @@ mod tests {
         let now = WallTime::parse("2026-01-02T03:04:05Z").unwrap();
         let seconds = |text| retry_after(text, now).map(|pause| pause.as_secs());
         assert_eq!(["7", "Fri, 02 Jan 2026 03:05:05 GMT", "soon"].map(seconds), [Some(7), Some(60), None]);
-    }
-
-    #[test]
-    fn the_text_of_a_user_mentions_nobody() {
-        assert_eq!(quoted("<!channel> &\n<http://a|b>"), "&lt;!channel&gt; &amp; &lt;http://a|b&gt;");
     }
 }

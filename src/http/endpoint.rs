@@ -42,6 +42,8 @@ pub(super) struct Endpoint {
     pub discloses: bool,
     /// The accepted forms of the request body. Empty if the endpoint takes no body.
     pub body: &'static [Media],
+    /// Whether a request may omit that body.
+    pub is_body_optional: bool,
     /// All responses except problems and 304.
     pub answers: &'static [Answer],
     /// In addition to the problems that follow from the other fields.
@@ -170,6 +172,7 @@ const fn endpoint(
         spans_groups: false,
         discloses: false,
         body: &[],
+        is_body_optional: false,
         answers: &[],
         problems: &[],
     }

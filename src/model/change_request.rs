@@ -48,7 +48,7 @@ pub struct ChangeRequest {
     pub published: Option<(LogId, WallTime)>,
     /// The change request that it reverts.
     pub reverts: Option<String>,
-    /// Why a timer has not done its work.
+    /// Why a timer has not done its work, or why it was aborted or rejected.
     pub notice: Option<String>,
     /// The namespaces for which each approval counts.
     #[serde(skip)]
@@ -119,13 +119,15 @@ pub enum Qualifier {
     NoEvidence,
     /// The number of outcomes that a draft asks of each stage, and what `Plan` would have. Other edits keep the number.
     MinOutcomes(u64, Option<Option<RolloutPlan>>),
+    /// The reason of a rejection.
+    Reason(String),
 }
 
 impl Qualifier {
     fn level(&self) -> Level {
         match self {
             Qualifier::Key(_) | Qualifier::Plan(_) | Qualifier::NoRollout | Qualifier::NoInstances => Level::TEAMS,
-            Qualifier::NoEvidence | Qualifier::MinOutcomes(..) => Level::EVIDENCE,
+            Qualifier::NoEvidence | Qualifier::MinOutcomes(..) | Qualifier::Reason(_) => Level::EVIDENCE,
         }
     }
 }
@@ -143,6 +145,8 @@ pub enum Step {
     Comment(String),
     /// The leader reports that the clocks of a majority have passed this time.
     Fire(WallTime),
+    /// Removes the approval of the actor.
+    Withdraw,
 }
 
 /// A small row for each open change request, for limits, timers and splits.
@@ -202,6 +206,7 @@ impl Resource for ChangeRequest {
             "change.abort",
             "change.no-rollout",
             "change.progress",
+            "change.withdraw",
         ],
     };
 
@@ -277,6 +282,9 @@ impl Review {
 
     /// See [`Op::level`].
     pub(super) fn level(&self) -> Level {
+        if self.step == Step::Withdraw {
+            return Level::EVIDENCE;
+        }
         let of_step = self.qualifier.as_ref().map_or(Level::REVIEWS, Qualifier::level);
         self.draft().map_or(of_step, |draft| draft.txn.level().max(of_step))
     }
@@ -355,13 +363,13 @@ impl ChangeRequest {
     }
 
     /// The revisions that its entries must have for a revert.
-    pub(super) fn left(&self) -> Vec<Compare> {
+    pub(crate) fn left(&self) -> Vec<Compare> {
         let published = self.published.map(|(revision, _)| revision);
         self.effective().map(|(op, _)| compare(op, published.filter(|_| matches!(op, TxnOp::Set { .. })))).collect()
     }
 
     /// The operations that restore what it has replaced.
-    pub(super) fn undoing(&self) -> Vec<TxnOp> {
+    pub(crate) fn undoing(&self) -> Vec<TxnOp> {
         let undo = |(op, base): (&TxnOp, &Option<Entry>)| {
             let (namespace, key) = (op.name().0.clone(), op.name().1.clone());
             let Some(Entry { content, .. }) = base.clone() else { return TxnOp::Delete { namespace, key } };

@@ -22,13 +22,15 @@ pub struct ChangeView {
     /// The change request, without its `terms` and its `rollout`. The fields below have what a reviewer sees of those.
     pub change: ChangeRequest,
     pub approvals_needed: u32,
+    /// The namespaces in which the approvals of its writers count. Only the read of a draft has them.
+    pub(crate) self_approval: Vec<Namespace>,
     /// The namespaces that lack approvals, while the change request is pending.
     pub(crate) missing_approvals: Vec<MissingApprovals>,
     /// The entries that prevent its publishing.
     pub moved: Vec<Moved>,
     /// The descendants that each operation reaches, while the change request is open.
     pub reach: Vec<Reach>,
-    /// The inherited entry that each operation replaces or uncovers, while the change request is pending.
+    /// The inherited entry that each operation replaces or uncovers. After the publishing, only a read has them.
     pub(crate) inherited: Vec<Option<Entry>>,
     pub(crate) rollout: Option<RolloutSummary>,
 }
@@ -83,6 +85,7 @@ impl ChangeView {
             updated_at: record.updated_at,
             change,
             approvals_needed,
+            self_approval: Vec::new(),
             missing_approvals: Vec::new(),
             moved,
             reach,
@@ -137,7 +140,7 @@ impl ChangeView {
         let entries =
             self.change.base.iter().chain(&self.inherited).flatten().chain(live).map(|entry| entry.content.value.len());
         let comments = self.change.comments.iter().map(|comment| comment.text.len());
-        let missing = self.missing_approvals.iter().map(|missing| &missing.namespace);
+        let missing = self.missing_approvals.iter().map(|missing| &missing.namespace).chain(&self.self_approval);
         let namespaces = self.reach.iter().flat_map(|reach| &reach.named).chain(missing).map(|it| it.as_str().len());
         let proposed = self.change.draft.txn.ops().iter().map(TxnOp::value_bytes);
         let edits = self.change.last_edits.as_ref().map(encoded_bytes);

@@ -220,6 +220,7 @@ impl Node {
             Replica::start::<R>(&host, stores.clone(), surroundings).await?;
         served.resume(&host, &raft, &stores.apply);
         if let Some(receivers) = &startup.receivers {
+            services.hooks.set_console_page(startup.interfaces.console_page(&config.http.url));
             services.hooks.set_receivers(receivers.clone());
         }
         services.main().vault().set_master_keys(startup.master_keys.clone());

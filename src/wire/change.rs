@@ -128,6 +128,18 @@ pub struct CommentRequest {
     pub text: String,
 }
 
+/// The rejection of a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RejectRequest {
+    /// The change shows it in its `notice`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["The replica is not ready"])))]
+    pub reason: Option<String>,
+}
+
 /// Where a change is in its life.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -209,7 +221,7 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
     pub reverts: Option<String>,
-    /// Why it was not published or reverted at its time, or why its rollout was aborted.
+    /// Why it was not published or reverted at its time, why its rollout was aborted, or why it was rejected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub notice: Option<String>,
@@ -249,6 +261,14 @@ pub struct ChangeRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub warnings: Vec<PlanNote>,
+    /// Who has edited it, besides its author.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub editors: Vec<String>,
+    /// The namespaces in which the approval of its author or an editor counts. Only in the responses to reads of drafts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub self_approval_in: Vec<String>,
 }
 
 /// The members are sorted by name if the diff has an inherited or erased value, as in all releases.
@@ -296,12 +316,12 @@ pub struct ChangeDiff {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reaches_others: Option<u64>,
-    /// The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after
-    /// 4 MiB of such values.
+    /// The inherited value that a new entry replaces or a delete uncovers. Once the change is published, only reads have
+    /// it, with the value of that time. Absent after 4 MiB of such values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(schema_with = "inlined::<Option<InheritedValue>>", extend("examples" = [])))]
     pub inherited: Option<InheritedValue>,
-    /// Which of `base` and `proposed` have lost their value in an erasure.
+    /// Which of `base`, `proposed` and `inherited` have lost their value in an erasure.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub erased: Vec<String>,

@@ -1,6 +1,7 @@
 //! Changes, policies and hooks, on real nodes.
 
 mod hooks;
+mod reviewers;
 
 use serde_json::json;
 

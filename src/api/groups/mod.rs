@@ -18,6 +18,7 @@ pub(super) mod approvals;
 pub(super) mod audit;
 pub(super) mod audit_search;
 pub(super) mod backup;
+mod change_requests;
 pub(super) mod changes;
 pub(super) mod codec;
 pub(super) mod contacts;

@@ -8,13 +8,12 @@ use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 
-use super::Wanted;
 use super::gateway::Gateway;
 use super::lists::fitting;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
+use super::{Wanted, change_requests};
 use crate::api::latest::{ApiHandle, ReadError};
-use crate::apply::latest::model_view;
 use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
 use crate::base::{GroupId, Level, LogId, VersionVector};
 use crate::host::{StoreError, Work};
@@ -85,7 +84,7 @@ impl ResourceQuery {
         if self.state.is_some_and(|state| ChangeRequest::of(&record, view.summary().restored).state != state) {
             return Ok(None);
         }
-        Ok(Some(Found::Change(home, Box::new(ChangeView::of(&model_view(view), &record)?))))
+        Ok(Some(Found::Change(home, Box::new(change_requests::read(view, &record)?))))
     }
 
     fn read(&self, view: &StateView) -> Result<ResourcePage, StoreError> {

@@ -14,10 +14,9 @@ use crate::api::groups::gateway::Gateway;
 use crate::api::groups::inherited::{InheritedEvents, Inheritors};
 use crate::api::groups::locator::Locator;
 use crate::api::groups::read::EntryReads;
-use crate::api::groups::resources::Resources;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::api::latest::{ApiHandle, Found, ReadError};
-use crate::api::{AuditRecord, Moment, Reader, ResourceFilter, ResourceQuery};
+use crate::api::latest::{ApiHandle, ReadError};
+use crate::api::{AuditRecord, Moment, Reader, ResourceFilter};
 use crate::apply::latest::model_view;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
@@ -25,7 +24,7 @@ use crate::host::{Receivers, StoreError, Work};
 use crate::keys::StateView;
 use crate::metrics::{Metrics, Subject, Trouble};
 use crate::model::latest::{Entry, Hook};
-use crate::model::{ApiKeyName, AuditEvent, EventFilter, Grants, Inheritance, Namespace, Role};
+use crate::model::{AuditEvent, EventFilter, Inheritance, Namespace, Role};
 
 limits! {
     /// The number of events that are read at once. A revision can have more.
@@ -114,6 +113,7 @@ pub(crate) struct Hooks {
     audit: Arc<AuditLog>,
     inherited: Arc<InheritedEvents>,
     receivers: OnceLock<Arc<dyn Receivers>>,
+    console_page: OnceLock<String>,
     /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
     failures: Mutex<BTreeMap<(String, GroupId), u32>>,
     /// The number of paused hooks, if this node leads group 0.
@@ -135,6 +135,7 @@ impl Hooks {
             audit: audit.clone(),
             inherited: inherited.clone(),
             receivers: OnceLock::default(),
+            console_page: OnceLock::default(),
             failures: Mutex::default(),
             paused: AtomicUsize::default(),
         })
@@ -143,6 +144,15 @@ impl Hooks {
     /// Lets hooks call receivers. Without it, they are off.
     pub fn set_receivers(&self, receivers: Arc<dyn Receivers>) {
         self.receivers.get_or_init(|| receivers);
+    }
+
+    pub fn set_console_page(&self, url: String) {
+        self.console_page.get_or_init(|| url);
+    }
+
+    /// The URL of the console, for links in messages.
+    pub fn console_page(&self) -> Option<String> {
+        self.console_page.get().cloned()
     }
 
     pub fn receivers(&self) -> Option<&dyn Receivers> {
@@ -201,20 +211,6 @@ impl Hooks {
     /// See [`View::restored`](crate::model::latest::View::restored), of group 0.
     pub fn restored(&self) -> Option<LogIndex> {
         self.groups.main().shared.backend.state.view().summary().restored
-    }
-
-    /// The hooks that the principal of an API key has set last, as far as this node knows and these grants may see.
-    pub(crate) async fn hooks_of_key(&self, name: &ApiKeyName, grants: Arc<Grants>) -> Vec<String> {
-        let principal =
-            self.groups.main().view().ok().and_then(|view| Some(view.api_keys().get(name)?.principal.clone()));
-        let all = Resources::of_replica(self.groups.main(), ResourceQuery::all::<Hook>(grants, usize::MAX))
-            .await
-            .unwrap_or_default()
-            .1
-            .found;
-        let is_own =
-            |found: &&Found| matches!(found, Found::Record(hook) if Some(&hook.updated_by) == principal.as_ref());
-        all.iter().filter(is_own).map(|hook| hook.name().to_owned()).collect()
     }
 
     /// The newest entry of each group. A new hook begins there.

@@ -2,6 +2,7 @@
 
 mod editor;
 pub(super) mod follow;
+mod objection;
 mod rollout;
 mod text;
 
@@ -21,6 +22,7 @@ use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
 use crate::cli::entries::warnings::Warnings;
 use crate::cli::output::{self, Listing, plain};
+use crate::cli::terminal::times;
 use crate::client::{ChangeAction, Client};
 use crate::wire::latest::{ChangeRequest, DraftRequest};
 use crate::wire::{ChangeState, EditRequest, EntryName, TxnOp, TxnRequest};
@@ -42,8 +44,9 @@ Examples:
   confman change show 19b7d5c1a2e4f09c
   confman change comment 19b7d5c1a2e4f09c 'Make it 60'
   confman change edit 19b7d5c1a2e4f09c
-  confman change reject 19b7d5c1a2e4f09c
+  confman change reject 19b7d5c1a2e4f09c --reason 'The replica is not ready'
   confman change approve 19b7d5c1a2e4f09c
+  confman change withdraw 19b7d5c1a2e4f09c
   confman change publish 19b7d5c1a2e4f09c
   confman change follow 19b7d5c1a2e4f09c
   confman change advance 19b7d5c1a2e4f09c --stage 1
@@ -80,8 +83,16 @@ enum Command {
     },
     /// Approve a change.
     Approve(Decision),
+    /// Withdraw your approval. A scheduled or rolling change that needs it becomes a draft.
+    Withdraw(Step),
     /// Reject a change. It cannot be published afterwards.
-    Reject(Step),
+    Reject {
+        /// Why it is rejected. The change and the audit log show it.
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+        #[command(flatten)]
+        step: Step,
+    },
     /// Publish a change, schedule it if it has a time, or roll it out if it has stages.
     Publish(rollout::Publish),
     /// Show the stages of a rolling change until it is published. Fails if it is aborted.
@@ -169,8 +180,8 @@ struct Content {
     /// Read a transaction in JSON from this file, or from standard input with -, and open no editor.
     #[arg(long, value_name = "FILE")]
     file: Option<String>,
-    /// Publishing schedules the change for this time, like 2026-01-02T03:04:05Z. '' removes the time.
-    #[arg(long, value_name = "TIME")]
+    /// Publishing schedules the change for this time, like 2h or 'tomorrow 6:00'. '' removes the time.
+    #[arg(long, value_name = "TIME", value_parser = times::future_or_empty)]
     publish_at: Option<String>,
     /// Revert the change unless somebody confirms it within this time, like 10m. '' removes the deadline.
     #[arg(long, value_name = "DURATION")]
@@ -282,7 +293,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             rollout::advance(id, *stage, override_reason.as_deref(), options)
         }
         Command::Abort { reason, step: Step { id, options } } => rollout::abort(id, reason, options),
-        Command::Reject(Step { id, options }) => step(options, id, ChangeAction::Reject),
+        Command::Withdraw(Step { id, options }) => objection::withdraw(id, options),
+        Command::Reject { reason: Some(reason), step: Step { id, options } } => objection::reject(id, reason, options),
+        Command::Reject { reason: None, step: Step { id, options } } => step(options, id, ChangeAction::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
         Command::Revert { override_reason, step: Step { id, options } } => step_as(
             options,
@@ -523,6 +536,10 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &Review
             "nothing is reverted until this draft is approved and published. In an emergency, use --override REASON",
         );
     }
+    print_step(format, &step, &change)
+}
+
+fn print_step(format: Format, step: &ChangeAction, change: &ChangeRequest) -> Result<(), Failure> {
     let did = match step {
         ChangeAction::Approve { .. } => "approved",
         ChangeAction::Publish { .. } | ChangeAction::PublishWithoutRollout { .. } => "published",
@@ -531,8 +548,9 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &Review
         ChangeAction::Confirm => "confirmed",
         ChangeAction::Revert if change.state == ChangeState::Draft => "created",
         ChangeAction::Revert => "reverted",
-        ChangeAction::Reject => "rejected",
+        ChangeAction::Reject | ChangeAction::RejectWithReason { .. } => "rejected",
+        ChangeAction::Withdraw => "withdrew the approval of",
         ChangeAction::Comment { .. } => "commented on",
     };
-    output::print_result(format, &change, &text::result(did, &change))
+    output::print_result(format, change, &text::result(did, change))
 }

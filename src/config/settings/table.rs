@@ -327,6 +327,13 @@ pub static SETTINGS: &[Setting] = &[
          public addresses: also list the network of a private receiver.",
     ),
     setting(
+        "hooks.consoleUrl",
+        Form::Text,
+        Other("`http.url` of the node that sends"),
+        "Where people open the console, like `https://example.org/confman/ui`. Messages for Slack \
+         [link](hooks.md#slack) to it. Set it on all nodes if they are behind a proxy.",
+    ),
+    setting(
         "secrets.keyFile",
         Form::Text,
         Other("none: no secrets"),

@@ -105,7 +105,8 @@ fn describe(group: &Group, endpoint: &Endpoint, schemas: &mut Schemas) -> Value 
         "responses": responses(endpoint, schemas),
     });
     if !endpoint.body.is_empty() {
-        operation["requestBody"] = json!({ "required": true, "content": schemas.content(endpoint.body) });
+        operation["requestBody"] =
+            json!({ "required": !endpoint.is_body_optional, "content": schemas.content(endpoint.body) });
     }
     operation
 }

@@ -39,6 +39,24 @@ pub(crate) async fn json_within<T: DeserializeOwned + Send + 'static>(
     parsed.map_err(|error| Problem::invalid(format!("invalid body: {error}. Send one like {example}")))
 }
 
+/// Like [`json`], of a body that may be omitted. Returns the default for all that [`none`] accepts.
+pub(crate) async fn optional_json<T: DeserializeOwned + Default + Send + 'static>(
+    host: &Host,
+    headers: &HeaderMap,
+    body: Body,
+    example: &'static str,
+) -> Result<T, Problem> {
+    let bytes = read(headers, body).await?;
+    if is_empty(&bytes) {
+        return Ok(T::default());
+    }
+    json(host, headers, Body::from(bytes), example).await
+}
+
+fn is_empty(body: &[u8]) -> bool {
+    matches!(body.trim_ascii(), b"" | b"{}")
+}
+
 /// Whether the body is plain text, not JSON.
 pub(crate) fn is_text(headers: &HeaderMap) -> Result<bool, Problem> {
     is(headers, "text/plain")
@@ -54,7 +72,7 @@ pub(crate) async fn plain(headers: &HeaderMap, body: Body) -> Result<String, Pro
 /// Fails if there is a body. `{}` is accepted, because some clients send it instead of no body.
 pub(crate) async fn none(body: Body, instead: &str) -> Result<(), Problem> {
     let says_nothing = match Limited::new(body, 64).collect().await {
-        Ok(collected) => [&b""[..], b"{}"].contains(&collected.to_bytes().trim_ascii()),
+        Ok(collected) => is_empty(&collected.to_bytes()),
         Err(error) if error.is::<LengthLimitError>() => false,
         Err(_) => return Err(incomplete()),
     };

@@ -37,17 +37,19 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
         let reach = reach.next().unwrap_or_default();
         let reaches =
             Vec::from_iter(reach.named.iter().filter(|it| grants.allow(Role::Reader, it)).map(Namespace::to_string));
+        let inherited = inherited.next().flatten();
+        let from_history = inherited.as_ref().filter(|_| change.published.is_some());
         wire::latest::ChangeDiff {
             namespace: namespace.to_string(),
             key: key.to_string(),
-            erased: erased(base.as_ref(), content),
+            erased: erased(base.as_ref(), content, from_history),
             base: base.map(Into::into),
             proposed: content.cloned().map(proposed),
             stale: live.is_some(),
             live: live.flatten().map(Into::into),
             reaches_others: Some(reach.count - reaches.len() as u64).filter(|count| *count > 0),
             reaches,
-            inherited: inherited.next().flatten().map(inherited_value),
+            inherited: inherited.map(inherited_value),
         }
     });
     let compare = change.draft.txn.compare().iter().map(|Compare { namespace, key, revision }| wire::Compare {
@@ -57,6 +59,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
     });
     let approval = |(principal, at): (String, WallTime)| wire::Approval { principal, timestamp: at.to_string() };
     let comments = change.comments.into_iter();
+    let editors = change.writers.into_iter().filter(|writer| *writer != change.author).collect();
     wire::latest::ChangeRequest {
         id,
         state: wire::ChangeState::ALL[change.state as usize],
@@ -93,14 +96,17 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::latest::Chang
         last_progress,
         edited: change.last_edits.map(edited),
         warnings: Vec::new(),
+        editors,
+        self_approval_in: shown.self_approval.iter().map(Namespace::to_string).collect(),
     }
 }
 
 /// The names of the members that have lost their value in an erasure.
-fn erased(base: Option<&Entry>, proposed: Option<&Content>) -> Vec<String> {
+fn erased(base: Option<&Entry>, proposed: Option<&Content>, inherited: Option<&Entry>) -> Vec<String> {
     let base = base.is_some_and(|entry| entry.content.is_erased()).then_some("base");
     let proposed = proposed.is_some_and(Content::is_erased).then_some("proposed");
-    base.into_iter().chain(proposed).map(str::to_owned).collect()
+    let inherited = inherited.is_some_and(|entry| entry.content.is_erased()).then_some("inherited");
+    base.into_iter().chain(proposed).chain(inherited).map(str::to_owned).collect()
 }
 
 fn inherited_value(entry: Entry) -> InheritedValue {

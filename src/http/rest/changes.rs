@@ -28,7 +28,8 @@ use crate::model::latest::{ChangeRequest, ChangeView, Draft, Op, Outcome, Review
 use crate::model::{ChangeState, Digest, Grants, Key, Namespace, Qualifier, Role};
 use crate::wire::latest::DraftRequest;
 use crate::wire::{
-    self, CommentRequest, DigestRequest, EditRequest, EntryName, PublishRequest, ResourceList, Slug, TxnRequest,
+    self, CommentRequest, DigestRequest, EditRequest, EntryName, PublishRequest, RejectRequest, ResourceList, Slug,
+    TxnRequest,
 };
 
 const CHANGES: &str = "/api/v1/changes";
@@ -119,6 +120,13 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         ..step("/api/v1/changes/{id}/approve", Role::Publisher, |s, c| Box::pin(approve(s, c)))
     },
     Endpoint {
+        id: "withdrawApproval",
+        summary: "Withdraw an approval",
+        description: "Removes the approval of the caller from a change that is not published yet. A scheduled or rolling \
+                      change that then lacks an approval becomes a draft.",
+        ..step("/api/v1/changes/{id}/withdraw", Role::Writer, |s, c| Box::pin(make(s, c, Step::Withdraw)))
+    },
+    Endpoint {
         id: "publishChange",
         summary: "Publish a change",
         description: "Writes all of it at one revision, or nothing. A change with `publishAt` is scheduled. One with \
@@ -149,7 +157,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "rejectChange",
         summary: "Reject a change",
         description: "Closes a draft or a scheduled change. Only its author or a publisher may do that.",
-        ..step("/api/v1/changes/{id}/reject", Role::Writer, |s, c| Box::pin(make(s, c, Step::Reject)))
+        body: &[json::<RejectRequest>()],
+        is_body_optional: true,
+        ..step("/api/v1/changes/{id}/reject", Role::Writer, |s, c| Box::pin(reject(s, c)))
     },
     Endpoint {
         id: "commentOnChange",
@@ -178,11 +188,12 @@ async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, found) = resources::find::<ChangeRequest>(&state, &mut call).await?;
     let Found::Change(_, change) = found else { return Err(resources::absent::<ChangeRequest>(version)) };
     let revision = change.revision;
+    let disarmed = state.services().warnings.of_draft(&change.change, &call.caller().rights);
     let mut shown = details(*change, &call.caller().grants);
     // Clients poll a change in its other states, and nobody reviews it then.
     if shown.state == wire::ChangeState::Draft {
         let reader = call.reader(&state);
-        shown.warnings = checks::of_draft(&state, &reader, &shown).await;
+        shown.warnings = checks::of_draft(&state, &reader, &shown, disarmed).await;
         reader.confirm_after_read()?;
     }
     Ok(resources::tagged(resources::respond(&state, StatusCode::OK, version, shown).await, revision))
@@ -295,6 +306,16 @@ async fn publish(state: HttpState, mut call: Call) -> Result<Response, Problem> 
     let (step, (home, change)) = (Step::Publish(digest(&asked.digest)?), locate(&state, &mut call).await?);
     let op = Review { home, id: change.id, step, qualifier: asked.no_rollout.then_some(Qualifier::NoRollout) }.into();
     send(&state, call, op, Secrecy::new()).await
+}
+
+async fn reject(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let body = std::mem::take(&mut call.body);
+    let RejectRequest { reason } =
+        body::optional_json(state.host(), &call.headers, body, r#"{"reason":"..."}"#).await?;
+    let reason = reason.map(|reason| note("reason", reason)).transpose()?;
+    let (home, change) = locate(&state, &mut call).await?;
+    let review = Review { home, id: change.id, step: Step::Reject, qualifier: reason.map(Qualifier::Reason) };
+    send(&state, call, review.into(), Secrecy::new()).await
 }
 
 async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> {

@@ -151,6 +151,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/changes/{id}: 404 404 404 404 404
         PUT /api/v1/changes/{id}: 403 404 404 403 404
         POST /api/v1/changes/{id}/approve: 403 403 404 403 404
+        POST /api/v1/changes/{id}/withdraw: 403 404 404 403 404
         POST /api/v1/changes/{id}/publish: 403 404 404 403 404
         POST /api/v1/changes/{id}/confirm: 403 404 404 403 404
         POST /api/v1/changes/{id}/revert: 403 404 404 403 404

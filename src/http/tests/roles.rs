@@ -69,6 +69,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/changes/{id} [401, 401, 404, 404]
         PUT /api/v1/changes/{id} [401, 401, 403, 404]
         POST /api/v1/changes/{id}/approve [401, 401, 403, 404]
+        POST /api/v1/changes/{id}/withdraw [401, 401, 403, 404]
         POST /api/v1/changes/{id}/publish [401, 401, 403, 404]
         POST /api/v1/changes/{id}/confirm [401, 401, 403, 404]
         POST /api/v1/changes/{id}/revert [401, 401, 403, 404]
@@ -167,6 +168,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/changes GET, HEAD, POST
         /api/v1/changes/{id} GET, HEAD, PUT
         /api/v1/changes/{id}/approve POST
+        /api/v1/changes/{id}/withdraw POST
         /api/v1/changes/{id}/publish POST
         /api/v1/changes/{id}/confirm POST
         /api/v1/changes/{id}/revert POST

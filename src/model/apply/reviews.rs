@@ -5,6 +5,7 @@ mod canaries;
 mod records;
 mod required_stages;
 mod rollouts;
+mod timers;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,7 +22,7 @@ use crate::model::resource::require_all;
 use crate::model::rollout::Rollout;
 use crate::model::{
     ApprovalTerms, CHANGE_BYTES_MAX, CanaryRecords, ChangeState, Comment, Compare, Digest, Edits, Key, Missing,
-    Namespace, Qualifier, Record, Resource, ResourceId, Role, RolloutPlan, Shortcut, Timer, Violation,
+    Namespace, Qualifier, Record, Resource, ResourceId, Role, RolloutPlan, Shortcut, Timer,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -126,7 +127,9 @@ impl<V: View> Transition<'_, V> {
             Step::Approve(_) | Step::Reject => Role::Publisher,
             _ => Role::Writer,
         };
-        if role != Role::Publisher || self.reviewed_part(&changed)?.is_empty() {
+        // An approver may have had the role on only one of the namespaces, or may have lost it since.
+        let is_withdrawal = *step == Step::Withdraw;
+        if !is_withdrawal && (role != Role::Publisher || self.reviewed_part(&changed)?.is_empty()) {
             self.must_have_role(role, &subject)?;
         }
         self.must_meet_condition(&subject)?;
@@ -162,6 +165,7 @@ impl<V: View> Transition<'_, V> {
                 )?;
                 "change.approve"
             }
+            Step::Withdraw => return self.withdraw(subject),
             Step::Publish(digest) => {
                 subject.must_be(&[State::Draft])?;
                 subject.must_have(digest)?;
@@ -205,6 +209,9 @@ impl<V: View> Transition<'_, V> {
             Step::Reject => {
                 subject.must_be(&[State::Draft, State::Scheduled])?;
                 (subject.change.state, subject.change.timer) = (State::Rejected, None);
+                if let Some(Qualifier::Reason(reason)) = qualifier {
+                    return Ok(self.conclude_rejection(subject, reason)?);
+                }
                 "change.reject"
             }
             Step::Comment(text) => {
@@ -346,6 +353,7 @@ impl<V: View> Transition<'_, V> {
             unless((bytes > CHANGE_BYTES_MAX).then_some(Denial::TooLarge))?;
             base.push(entry);
         }
+        self.old_values_must_fit(draft, &base)?;
         Ok(base)
     }
 
@@ -384,6 +392,7 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn must_be_revertible(&self, change: &ChangeRequest) -> Stepped<(), V> {
+        self.old_values_must_fit(&change.draft, &change.base)?;
         // Its revert would restore a value that nobody has confirmed, and that nothing reverts any more.
         if self.has_teams()
             && change.draft.confirm_within.is_some()
@@ -425,6 +434,7 @@ impl<V: View> Transition<'_, V> {
     fn revert(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
         let ops = subject.change.undoing();
         self.must_be_current(subject, subject.change.left())?;
+        self.old_values_must_fit(&subject.change.draft, &subject.change.base)?;
         unless(match subject.change.state {
             // A required key that it has created goes too.
             ChangeState::Unconfirmed => self.refused_values(&ops, subject.source())?,
@@ -438,53 +448,8 @@ impl<V: View> Transition<'_, V> {
         (change.state, change.timer, change.notice) = (ChangeState::Reverted, None, None);
         Ok("change.revert")
     }
-
-    /// Does what a timer is for, if both log time and the clocks of a majority have reached its time.
-    fn fire(&mut self, subject: &mut Subject, agreed: WallTime) -> Stepped<&'static str, V> {
-        let timer = subject.change.timer.filter(|timer| timer.due <= agreed.min(self.effects.log_time));
-        let Some(Timer { due, .. }) = timer else { return refuse(Outcome::None) };
-        let is_scheduled = subject.change.state == ChangeState::Scheduled;
-        let why = if is_scheduled && agreed > due.after(LATE_MAX) {
-            "it was more than 15 minutes late".to_owned()
-        } else {
-            let done = match is_scheduled {
-                true => self.may_publish(subject).and_then(|()| self.roll_or_publish(subject)),
-                false => self.revert(subject),
-            };
-            match done {
-                Err(Stop::Refused(outcome)) if *outcome != Outcome::Unchecked => why_refused(&outcome),
-                other => return other,
-            }
-        };
-        Ok(subject.fail(&why))
-    }
-
-    pub(super) fn give_up_timer(&mut self, id: &str) -> Result<Outcome, V::Error> {
-        let subject = self.view.resource(ChangeRequest::KIND.byte, id)?.map(|record| self.subject(record));
-        let is_due = |subject: &Subject| subject.change.timer.is_some_and(|timer| timer.due <= self.effects.log_time);
-        let Some(mut subject) = subject.filter(is_due) else { return Ok(Outcome::None) };
-        let action = subject.fail("one of its secrets was lost with the master key");
-        self.conclude(&subject, action, subject.change.notice.clone(), &subject.change.draft.changed(), false)
-    }
 }
 
 fn too_many(what: &str, count: usize, max: usize) -> Option<Denial> {
     (count >= max).then(|| Denial::TooMany { what: what.to_owned(), max })
-}
-
-/// It names no entry, because the readers of each namespace of a change request see it.
-fn why_refused(outcome: &Outcome) -> String {
-    match outcome {
-        Outcome::Denied(denial) => match &**denial {
-            Denial::ApprovalMissing { has, needs } => format!("it has {has} of the {needs} approvals that it needs"),
-            Denial::Violations(all) if all.iter().any(|it| it.message == Violation::REQUIRED) => {
-                "it would delete a required key".to_owned()
-            }
-            Denial::ChangeConflict { why } => why.clone(),
-            Denial::Violations(_) => "a schema refuses one of the values".to_owned(),
-            _ => "an entry has changed in the meantime".to_owned(),
-        },
-        Outcome::QuotaExceeded { .. } => "it would exceed a quota".to_owned(),
-        _ => "its namespaces are in different groups".to_owned(),
-    }
 }

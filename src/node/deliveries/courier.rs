@@ -107,7 +107,7 @@ impl Courier {
                 false => (events.iter().map(bare).collect(), self.hook.has_values),
             };
             let sizes = Vec::from_iter(records.iter().map(AuditRecord::bytes));
-            let message = Message { revision, records, part, is_trimmed };
+            let message = Message { revision, records, part, is_trimmed, console_page: services.hooks.console_page() };
             let is_large = message.bytes() > PART_BYTES.get() && self.hook.format == HookFormat::Json;
             let hook = services.hook_credentials.open_hook(&self.record).await;
             let (attempt, retry_after) = hooks::send_message(host, services.hooks.receivers(), hook, message).await;

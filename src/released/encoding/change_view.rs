@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::{LogId, WallTime};
 use crate::model::latest::{ChangeRequest, ChangeView, Moved};
-use crate::model::{Comment, Edits, MissingApprovals, Reach, RolloutSummary};
+use crate::model::{Comment, Edits, MissingApprovals, Namespace, Reach, RolloutSummary};
 
 /// The fields of format level 3. Level 4 continues three of its lists:
 ///
@@ -27,6 +27,9 @@ pub(crate) struct ChangeViewForm {
 struct Appendix {
     rollout: Option<RolloutSummary>,
     edits: Option<Edits>,
+    /// Older nodes ignore it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    self_approval: Vec<Namespace>,
 }
 
 impl From<ChangeView> for ChangeViewForm {
@@ -37,13 +40,14 @@ impl From<ChangeView> for ChangeViewForm {
             updated_at,
             mut change,
             approvals_needed,
+            self_approval,
             missing_approvals,
             moved,
             mut reach,
             inherited,
             rollout,
         } = view;
-        let appendix = Appendix { rollout, edits: change.last_edits.take() };
+        let appendix = Appendix { rollout, edits: change.last_edits.take(), self_approval };
         if appendix != Appendix::default() {
             let text = serde_json::to_string(&appendix).expect("plain data with string keys");
             change.comments.push(Comment { author: String::new(), at: updated_at, text });
@@ -59,7 +63,7 @@ impl From<ChangeView> for ChangeViewForm {
 impl From<ChangeViewForm> for ChangeView {
     fn from(form: ChangeViewForm) -> ChangeView {
         let ChangeViewForm { id, revision, updated_at, mut change, approvals_needed, moved, mut reach } = form;
-        let Appendix { rollout, edits } = take_appendix(&mut change.comments).unwrap_or_default();
+        let Appendix { rollout, edits, self_approval } = take_appendix(&mut change.comments).unwrap_or_default();
         change.last_edits = edits;
         let operations = change.draft.txn.ops().len();
         let inherited = change.base.split_off(operations.min(change.base.len()));
@@ -73,6 +77,7 @@ impl From<ChangeViewForm> for ChangeView {
             updated_at,
             change,
             approvals_needed,
+            self_approval,
             missing_approvals,
             moved,
             reach,

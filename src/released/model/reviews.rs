@@ -71,6 +71,8 @@ pub enum Step {
 
 twin_enums!(Step {
     Create(it: convert), Edit(it: convert), Approve(it), Publish(it), Confirm, Revert, Reject, Comment(it), Fire(it),
+} to_released {
+    Self::Withdraw => Step::Comment("I withdraw my approval.".to_owned()),
 });
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

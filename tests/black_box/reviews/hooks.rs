@@ -295,3 +295,24 @@ fn a_hook_hears_what_it_inherits_and_its_credentials_are_encrypted_and_rotated()
     admin.ask("DELETE hooks/ci").expect(204);
     wait_for("its end", || receiver.messages().pop().unwrap().such_that(|it| it.body["type"] == "hook.delete"));
 }
+
+#[test]
+fn a_message_for_slack_ends_with_a_link_to_its_change() {
+    for setting in ["", "consoleUrl = \"https://proxy.example/confman/\"\n"] {
+        let receiver = Receiver::start();
+        let cluster = Cluster::start(1, &(receiver.allowed() + setting));
+        let admin = User::admin(&cluster);
+        let change = admin.propose(draft(&[set("app", "fee", "2")]));
+        let id = text(&change["id"]);
+        let hook = json!({ "url": receiver.hook()["url"], "format": "slack", "actions": ["change.*"] });
+        admin.send("PUT hooks/chat", hook).expect(201);
+        admin.send(&format!("POST changes/{id}/reject"), json!({ "reason": "No\n<!channel>" })).expect(200);
+
+        let message = wait_for("a message", || receiver.messages().pop().ok_or_else(|| "none".to_owned()));
+        let (event, link) = text(&message.body["text"]).split_once('\n').expect("two lines");
+        assert!(event.ends_with(": No &lt;!channel&gt;"), "{event}");
+        let status = admin.get("cluster");
+        let base = if setting.is_empty() { text(&status["nodes"][0]["url"]) } else { "https://proxy.example/confman" };
+        assert_eq!(link, format!("{base}/ui#/changes?id={id}"));
+    }
+}

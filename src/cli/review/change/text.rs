@@ -137,10 +137,11 @@ fn difference(item: &ChangeDiff) -> String {
     let (replaced, uncovered) =
         if item.proposed.is_some() { (inherited.as_ref(), None) } else { (None, inherited.as_ref()) };
     let base = base.or(replaced.and_then(|it| it.content.value.as_deref()));
-    let of_ancestor = |what: &str, InheritedValue { from, content }: &InheritedValue| {
-        heading(&format!("{what} from {from}"), content.value_type, content.labels.as_ref(), content.value.is_none())
-    };
     let is_erased = |name: &str| erased.iter().any(|it| it == name);
+    let of_ancestor = |what: &str, InheritedValue { from, content }: &InheritedValue| {
+        let is_secret = content.value.is_none() && !is_erased("inherited");
+        heading(&format!("{what} from {from}"), content.value_type, content.labels.as_ref(), is_secret)
+    };
     // Long values show as the lines that differ from the base.
     let excerpt = |value: Option<&str>, sign: char| {
         let lines = diff::of_long(base?, value?)?;
@@ -176,7 +177,7 @@ fn difference(item: &ChangeDiff) -> String {
     }
     text.extend(uncovered.map(|it| of_ancestor("then inherited", it) + &whole(it.content.value.as_deref(), '+')));
     text.extend(erased.iter().map(|name| format!("  the {name} value was erased\n")));
-    if proposed.is_some() && replaced.is_some_and(|it| it.content.value.is_none()) {
+    if proposed.is_some() && replaced.is_some_and(|it| it.content.value.is_none()) && !is_erased("inherited") {
         text += "  warning: this plain value overrides a secret\n";
     }
     let others = item.reaches_others.map(|others| count(others as usize, "other namespace", "other namespaces"));

@@ -1,11 +1,11 @@
-//! Gives approvals, and takes those of revoked API keys back.
+//! Gives and withdraws approvals, and voids those of revoked API keys.
 
 use std::collections::BTreeSet;
 
-use super::{COMMENTS_MAX, Stepped, Subject, too_many, unless};
+use super::{COMMENTS_MAX, Stepped, Subject, refuse, too_many, unless};
 use crate::model::apply::Transition;
 use crate::model::approvals::Terms;
-use crate::model::latest::{ChangeRequest, Denial, OpenChange, Policies, View};
+use crate::model::latest::{ChangeRequest, Denial, OpenChange, Outcome, Policies, View};
 use crate::model::{ApiKeyState, ApprovingKey, ChangeState, Credential, Namespace, Resource, Role};
 
 impl<V: View> Transition<'_, V> {
@@ -36,6 +36,28 @@ impl<V: View> Transition<'_, V> {
             subject.change.terms.0.insert(actor.clone(), Terms { namespaces, key });
         }
         Ok(())
+    }
+
+    /// Removes the approval of the actor. A schedule or a rollout ends if it has needed that approval.
+    pub(super) fn withdraw(&mut self, mut subject: Subject) -> Stepped<Outcome, V> {
+        subject.must_be(&[ChangeState::Draft, ChangeState::Scheduled])?;
+        let actor = self.command.actor.clone();
+        let change = &mut subject.change;
+        let Some(own) = change.approvals.iter().position(|(principal, _)| *principal == actor) else {
+            return refuse(Denial::change_conflict(format!("the change has no approval of {actor}")));
+        };
+        change.approvals.remove(own);
+        change.terms.0.remove(&actor);
+
+        let namespaces = change.draft.changed();
+        let is_still_approved = change.terms.shortfalls(self.view, change)?.is_empty();
+        if change.state == ChangeState::Draft || is_still_approved {
+            return Ok(self.conclude(&subject, "change.withdraw", None, &namespaces, false)?);
+        }
+        self.record_step(&subject, "change.withdraw", None, &namespaces);
+        let why = format!("{actor} has withdrawn an approval that it needs");
+        let action = if subject.change.is_rolling() { subject.abort(&why).0 } else { subject.fail(&why) };
+        Ok(self.conclude(&subject, action, subject.change.notice.clone(), &namespaces, false)?)
     }
 
     /// In group 0. The leaders of the other groups follow.

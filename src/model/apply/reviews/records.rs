@@ -29,6 +29,20 @@ impl<V: View> Transition<'_, V> {
         self.store(subject, created)
     }
 
+    /// Stores a rejected change request. The reason becomes its notice.
+    pub(super) fn conclude_rejection(&mut self, mut subject: Subject, reason: &str) -> Result<Outcome, V::Error> {
+        let notice = format!("rejected by {}: {reason}", self.command.actor);
+        subject.change.notice = Some(notice.clone());
+        let draft = &subject.change.draft;
+        let detail = if draft.namespaces().len() > 1 {
+            self.record_reason(&subject.id.name, draft, &notice);
+            None
+        } else {
+            Some(notice)
+        };
+        self.conclude(&subject, "change.reject", detail, &draft.changed(), false)
+    }
+
     pub(super) fn record_step(
         &mut self,
         Subject { id, change, .. }: &Subject,
@@ -40,7 +54,7 @@ impl<V: View> Transition<'_, V> {
         // Only who may read all its namespaces may read its texts.
         let is_private = namespaces.len() > 1 || change.draft.namespaces().len() > 1;
         if is_private && self.has_teams() && matches!(action, "change.create" | "change.edit") {
-            self.record_reason(&id.name, &change.draft);
+            self.record_reason(&id.name, &change.draft, &change.draft.reason);
         }
         self.notes.detail = match detail {
             Some(notice) if action != "change.comment" => Some(notice),
@@ -93,12 +107,12 @@ impl<V: View> Transition<'_, V> {
     }
 
     /// Records a reason for those who may read all namespaces of a draft: in the innermost one that contains them.
-    fn record_reason(&mut self, id: &str, draft: &Draft) {
+    fn record_reason(&mut self, id: &str, draft: &Draft, reason: &str) {
         let (all, routes) = (draft.namespaces(), &self.view.registry().routes);
         let above = all.first().into_iter().flat_map(Namespace::with_parents);
         let common = above.filter(|top| all.iter().all(|it| it.is_within(top))).max();
         let common = common.filter(|common| routes.group_of(common) == self.view.group());
-        self.notes.detail = Some(draft.reason.clone());
+        self.notes.detail = Some(reason.to_owned());
         let action = ChangeRequest::KIND.action("change.reason");
         self.record(ChangeDetails::bare(action, common.as_ref(), Key::parse(id).ok().as_ref()));
     }

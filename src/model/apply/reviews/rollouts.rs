@@ -30,7 +30,7 @@ impl Subject {
     }
 
     /// Makes it a draft again. Returns the action and the detail of the audit event.
-    fn abort(&mut self, why: &str) -> (&'static str, Option<String>) {
+    pub(super) fn abort(&mut self, why: &str) -> (&'static str, Option<String>) {
         let notice = Some(format!("the rollout was aborted at {}: {why}", self.stage_text()));
         (self.change.state, self.change.timer, self.change.notice) = (ChangeState::Draft, None, notice.clone());
         ("change.abort", notice)

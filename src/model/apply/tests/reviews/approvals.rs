@@ -98,3 +98,29 @@ fn a_revert_needs_no_approval_before_the_confirmation_or_with_the_override_of_an
          ben admin:n: revert override -> reverted",
     );
 }
+
+#[test]
+fn a_withdrawal_ends_a_schedule_only_if_that_needs_the_approval() {
+    check(
+        "policy n 1; create a=1 at 50; ben: approve; cy: approve; publish
+         ben: withdraw -> scheduled; approvals -> cy
+         cy: withdraw -> draft; publish -> has 0 of 1
+         notice -> not published: cy has withdrawn an approval that it needs",
+    );
+}
+
+#[test]
+fn the_publisher_of_one_namespace_can_withdraw() {
+    check(
+        "policy n 1; create a=1 m/b=1; ben reader publisher:n: approve
+         ben reader publisher:n: withdraw -> draft; approvals -> none",
+    );
+}
+
+#[test]
+fn a_withdrawal_aborts_a_rollout_that_needs_the_approval() {
+    check(
+        "policy n 1 stages 1; create a=1; ben: approve; publish -> picking 1; ben: withdraw -> draft
+         notice -> the rollout was aborted at stage 1 of 1: ben has withdrawn an approval that it needs",
+    );
+}

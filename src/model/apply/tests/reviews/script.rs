@@ -163,6 +163,7 @@ impl Scene {
             "edit" => Step::Edit(words.draft()),
             "approve" => Step::Approve(digest),
             "publish" => Step::Publish(digest),
+            "withdraw" => Step::Withdraw,
             "confirm" => Step::Confirm,
             "revert" => Step::Revert,
             "reject" => Step::Reject,
