@@ -43,7 +43,8 @@ impl Looks {
     pub fn after_write(&mut self, write: &Operation, at: Option<u64>) {
         let kinds = match write.kind.as_str() {
             "set" | "consulSet" if at.is_some() => return,
-            "propose" | "edit" | "approve" | "reject" | "comment" | "confirm" | "setHook" | "deleteHook" => return,
+            "propose" | "edit" | "approve" | "withdraw" | "rejectWithReason" | "reject" | "comment" | "confirm"
+            | "setHook" | "deleteHook" => return,
             "ticket" => &["watch"],
             "skipMessage" | "rotateHook" => &["hook"],
             kind => kinds_after(kind),
@@ -101,7 +102,9 @@ fn kinds_after(write: &str) -> &'static [&'static str] {
         "setNamespace" | "deleteNamespace" | "shortLived" => &["namespace", "namespaces", "list", "tree"],
         "createKey" | "rotateKey" | "revokeKey" => &["keys", "get", "watch"],
         "setPolicy" | "deletePolicy" => &["policy", "changes", "set"],
-        "propose" | "edit" | "approve" | "reject" | "comment" | "confirm" => &["change", "changes"],
+        "propose" | "edit" | "approve" | "withdraw" | "rejectWithReason" | "reject" | "comment" | "confirm" => {
+            &["change", "changes"]
+        }
         "setHook" | "deleteHook" => &["hook"],
         _ => OF_ENTRIES,
     }

@@ -184,7 +184,8 @@ impl Http<'_> {
                     "publish" => Step::Publish(string("digest")?),
                     "confirm" => Step::Confirm,
                     "revert" => Step::Revert,
-                    "reject" => Step::Reject,
+                    "reject" => Step::Reject(string("reason")),
+                    "withdraw" => Step::Withdraw,
                     "comments" => Step::Comment(string("text")?),
                     _ => return None,
                 };

@@ -162,7 +162,9 @@ pub enum Step {
     Abort(String),
     Confirm,
     Revert,
-    Reject,
+    /// With a reason.
+    Reject(Option<String>),
+    Withdraw,
     Comment(String),
 }
 

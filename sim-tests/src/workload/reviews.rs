@@ -78,6 +78,11 @@ pub const REVIEW_KINDS: &[Kind] = &[
         1 => Plain::get("/api/v1/hooks").asking("limit", d.limit()),
         _ => Plain::post(d.hook() + "/test", None),
     }),
+    ("withdraw", 2, |d| d.step("withdraw", |it| it.is_pending() && it.approvals > 0)),
+    ("rejectWithReason", 1, |d| match d.change(KnownChange::is_pending) {
+        Some(change) => Plain::post(format!("/api/v1/changes/{}/reject", change.id), Some(json!({ "reason": d.id }))),
+        None => d.propose(),
+    }),
 ];
 
 impl Draw<'_> {
@@ -92,13 +97,14 @@ impl Draw<'_> {
     pub(super) fn with_review_options(&mut self, mut drawn: Drawn) -> Drawn {
         let is_of = |resource| drawn.plain.path.split(['/', '?']).nth(3) == Some(resource);
         let is_of_hook = is_of("hooks");
+        let is_of_reviewer = ["/approve", "/withdraw"].iter().any(|it| drawn.plain.path.ends_with(it));
         let is_of_resource = is_of("policies") || is_of_hook || drawn.plain.path.starts_with("/api/v1/changes/");
         if drawn.plain.method != Method::GET && (is_of("config") || is_of("txn")) {
             let (is_dry_run, overrides) = (self.has_option(Share::DryRun), self.has_option(Share::Override));
             let overrides = overrides && !drawn.plain.path.ends_with("/erase");
             drawn.plain = drawn.plain.asking("dryRun", is_dry_run.then_some(true));
             drawn.plain = drawn.plain.asking("override", overrides.then_some(self.id));
-        } else if is_of("changes") && self.one_in(6) != drawn.plain.path.ends_with("/approve") {
+        } else if is_of("changes") && self.one_in(6) != is_of_reviewer {
             let reviewer = self.recent(&self.memory.reviewers);
             drawn.secret = self.own_secret().or(reviewer).unwrap_or(drawn.secret);
         }

@@ -192,6 +192,8 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     };
     shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
     rollouts::show(&mut shown, state, cut);
+    let editors = BTreeSet::from_iter(items(&change["writers"]).iter().filter(|it| **it != change["author"]).map(text));
+    shown["editors"] = json!(Some(editors).filter(|all| !all.is_empty()));
     (shown["terms"], shown["reviewed"]) = (Value::Null, Value::Null);
     shown["edited"] = is_pending.then(|| change["edited"].clone()).into();
     for item in shown["edited"].get_mut("entries").and_then(Value::as_array_mut).into_iter().flatten() {
@@ -201,6 +203,60 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     }
     (shown["stale"], shown["home"], shown["writers"]) = (json!(!moved.is_empty()), Value::Null, Value::Null);
     shown
+}
+
+/// What a read shows of it. That is more than the response to a step has.
+pub fn read(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &Cut) -> Value {
+    let mut shown = shown(change, caller, state, logs, cut);
+    let mut lenient = changed(change);
+    lenient.retain(|it| Policies::above(state, cut, [*it]).allow_self_approval());
+    if is_in(change, &["draft"]) && !lenient.is_empty() {
+        shown["selfApprovalIn"] = json!(lenient);
+    }
+    let Ok(published) = text(&change["publishedRevision"]).parse::<LogId>() else { return shown };
+
+    let home = text(&change["home"]);
+    let group = logs.owner(home);
+    // The cut lacks a group that is not split off yet.
+    let index = cut.0.get(&group).copied().unwrap_or(cut.index(GroupId::MAIN));
+    if logs.floor(group, index) >= published.index.0 {
+        return shown;
+    }
+    for item in shown["diff"].as_array_mut().into_iter().flatten() {
+        let is_set = item["proposed"].is_object();
+        if is_set && item["base"].is_object() {
+            continue;
+        }
+        let (namespace, key) = name(item);
+        let then = logs.cut(published.group(), published.index.0 - u64::from(is_set));
+        let sources = state.sources(&namespace, &then);
+        let mut entries =
+            sources.iter().skip(1).filter_map(|it| state.row(&Id::Entry((it.clone(), key.clone())), &then));
+        let Some(entry) = entries.next() else { continue };
+        if sources.iter().all(|it| logs.owner(it) == logs.owner(home)) {
+            show_once_inherited(item, entry, state, cut);
+        } else {
+            // It is shown until the split that separates them.
+            item["inherited"] = any();
+            item["erased"] = any();
+        }
+    }
+    shown
+}
+
+/// Adds an earlier entry of an ancestor to an item. Its value may have become a secret, or may be erased.
+fn show_once_inherited(item: &mut Value, entry: &Value, state: &State, cut: &Cut) {
+    let is_erased = state.erasure_of(entry).is_some_and(|erasure| cut.has(erasure.at));
+    let is_secret_now = state.row(&Id::Entry(name(entry)), cut).is_some_and(is_secret);
+    item["inherited"] = json!({ "from": entry["namespace"], "type": entry["type"], "labels": entry["labels"] });
+    if is_erased || is_secret_now || is_secret(entry) {
+        item["inherited"]["secret"] = true.into();
+    } else {
+        item["inherited"]["value"] = entry["value"].clone();
+    }
+    if is_erased {
+        super::steps::push(&mut item["erased"], "inherited".into());
+    }
 }
 
 /// A quota, a policy, an open change request or an heir that these routes would cut through, at an entry of group 0.

@@ -46,7 +46,7 @@ pub(super) fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl
 
 impl Reading<'_> {
     fn show(&self, id: &Id, row: &Value, cut: &Cut) -> Value {
-        if let Id::Change(_) = id { changes::shown(row, self.caller, self.state, self.logs, cut) } else { row.clone() }
+        if let Id::Change(_) = id { changes::read(row, self.caller, self.state, self.logs, cut) } else { row.clone() }
     }
 
     /// Checks the status of a read of one row. Returns the state that it shows, unless the row was not found.
@@ -186,7 +186,7 @@ impl Model {
             if changes::is_in(row, &["scheduled"]) {
                 stopped["state"] = "draft".into();
             }
-            changes::shown(&stopped, &Caller::leader(), state, &self.logs, cut)
+            changes::read(&stopped, &Caller::leader(), state, &self.logs, cut)
         });
         let found = restored.changes.iter().rev().filter(|change| changes::is_open(change)).cloned();
         self.learned.variables.check("its open changes", &open.collect(), &found.collect())?;

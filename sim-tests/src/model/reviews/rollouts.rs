@@ -261,7 +261,7 @@ impl Writing<'_> {
         }
     }
 
-    fn abort(&self, change: &mut Value) -> &'static str {
+    pub(super) fn abort(&self, change: &mut Value) -> &'static str {
         enter(change, "draft");
         change["notice"] = variable(format_args!("notice {}", self.stamp.at));
         "change.abort"

@@ -70,7 +70,7 @@ impl Writing<'_> {
         let (actor, now, mut change) = (json!(self.stamp.actor), self.stamp.time(), before.clone());
         let role = match step {
             Step::Approve(_) | Step::Advance(_) => Role::Publisher,
-            Step::Reject if change["author"] != actor => Role::Publisher,
+            Step::Reject(_) if change["author"] != actor => Role::Publisher,
             _ => Role::Writer,
         };
         let covered = Vec::from_iter(changed(&before).into_iter().filter(|it| self.caller.has(role, Some(it))));
@@ -79,6 +79,7 @@ impl Writing<'_> {
         let allow_own = Vec::from_iter(reviewed.map(|policies| policies.allow_self_approval()));
         require(
             covered.len() == changed(&before).len()
+                || *step == Step::Withdraw
                 || (role == Role::Publisher && !allow_own.is_empty() && !matches!(step, Step::Advance(_))),
             403,
             "forbidden",
@@ -155,9 +156,15 @@ impl Writing<'_> {
                 }
                 self.revert(&mut change)?
             }
-            Step::Reject => {
+            Step::Withdraw => return self.withdraw(&before),
+            Step::Reject(reason) => {
                 must_be(&change, &["draft", "scheduled"])?;
                 change["state"] = "rejected".into();
+                if let Some(reason) = reason {
+                    let notice = json!(format!("rejected by {}: {reason}", self.stamp.actor));
+                    change["notice"] = notice.clone();
+                    return Ok(self.store(change, "change.reject", Some(notice), &before));
+                }
                 "change.reject"
             }
             Step::Comment(comment) => {
@@ -172,6 +179,23 @@ impl Writing<'_> {
         let stored = self.store(change, action, None, &before);
         self.state.note(first, "override", overridden.into());
         Ok(stored)
+    }
+
+    /// A schedule or a rollout ends if it then lacks an approval.
+    fn withdraw(&mut self, before: &Value) -> Result<Expected, Expected> {
+        must_be(before, &["draft", "scheduled"])?;
+        let mut change = before.clone();
+        let actor = json!(self.stamp.actor);
+        change["approvals"] =
+            items(&before["approvals"]).iter().filter(|it| it["principal"] != actor).cloned().collect();
+        require(change != *before, 409, "change-conflict")?;
+        let withdrawn = self.store(change.clone(), "change.withdraw", None, before);
+        if is_in(&change, &["draft"]) || changes::missing(&change, self.state, &self.now()).is_empty() {
+            return Ok(withdrawn);
+        }
+        let action = if is_rolling(&change) { "change.abort" } else { "change.publish-failed" };
+        self.abort(&mut change);
+        Ok(self.store(change, action, None, before))
     }
 
     /// The leader reports that the clocks of a majority have passed `agreed`. Returns the time of a fired timer.
@@ -387,12 +411,19 @@ impl Writing<'_> {
         let (mut told, at) = (&changed(before) | &changed(&change), self.stamp.at);
         told.retain(|namespace| action != "change.revert" || self.logs.owners(namespace, false, at) == [at.group()]);
         let all = namespaces(&change);
-        if (told.len() > 1 || all.len() > 1) && ["change.create", "change.edit"].contains(&action) {
+        let reason = match action {
+            "change.create" | "change.edit" => Some(change["reason"].clone()),
+            "change.reject" => comment.clone(),
+            _ => None,
+        };
+        if (told.len() > 1 || all.len() > 1)
+            && let Some(reason) = reason
+        {
             let common =
                 all.iter().flat_map(|it| with_parents(it)).filter(|top| all.iter().all(|it| is_within(it, top))).max();
             let common = common.filter(|it| self.logs.owners(it, false, at) == [at.group()]).unwrap_or_default();
             self.state.change(self.stamp, "change.reason", common, Id::Event(Some(id.to_string())), None);
-            self.state.note(first, "detail", change["reason"].clone());
+            self.state.note(first, "detail", reason);
         }
         for namespace in &told {
             self.state.change(self.stamp, action, namespace, id.clone(), Some(change.clone()));

@@ -1,6 +1,6 @@
 //! The body of a message: JSON with the events of a revision, or a text for Slack.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use confman::base::LogId;
@@ -161,7 +161,8 @@ impl Model {
         has_low_limit || rows.map(|row| text(&row["value"]).len()).sum::<usize>() > LARGE_BYTES
     }
 
-    /// The lines must name the first events of one revision. `order.rs` checks that each revision arrives.
+    /// The lines must name the first events of one revision, and link to their change requests.
+    /// `order.rs` checks that each revision arrives.
     fn check_text(&self, hook: &Value, message: &Message) -> Result<(), String> {
         let text = text(&message.body["text"]);
         if text.chars().count() > SLACK_CHARS_MAX {
@@ -171,17 +172,29 @@ impl Model {
         if lines > SLACK_EVENTS_MAX || (hook["values"] == false && text.contains(" = ")) {
             return Err("it names too many events, or has a value".to_owned());
         }
+        let links =
+            BTreeSet::from_iter(text.lines().skip(lines).filter_map(|it| Some(it.split_once("/ui#/changes?id=")?.1)));
         let is_named = |changes: &[Change]| {
             let mut line = 0;
+            let mut ids = BTreeSet::new();
             for change in changes {
                 match self.wants(hook, change) {
                     Some(false) => {}
-                    _ if line < lines && names(message, line, change) => line += 1,
+                    _ if line < lines && names(message, line, change) => {
+                        line += 1;
+                        ids.extend(
+                            change
+                                .notes
+                                .iter()
+                                .rfind(|(member, _)| *member == "change")
+                                .and_then(|(_, id)| id.as_str()),
+                        );
+                    }
                     Some(true) if line < lines || !text.contains(" more") => return false,
                     _ => {}
                 }
             }
-            line == lines
+            line == lines && ids == links
         };
         let revisions = self.state.changes.chunk_by(|one, next| one.stamp.at == next.stamp.at);
         let mut candidates = revisions.filter(|changes| changes.iter().any(|change| names(message, 0, change)));

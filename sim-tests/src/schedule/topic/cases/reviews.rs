@@ -223,6 +223,24 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "withdrawn approvals",
+        &[Reviews, Rollouts],
+        &[
+            "requireApprovals revokeKey createKey+spanning propose+small+spanning approve+ownKey withdraw+ownKey \
+             withdraw+ownKey publish rejectWithReason change audit",
+            "requireApprovals revokeKey createKey+spanning propose+small+scheduled approve+ownKey approve publish \
+             withdraw+ownKey withdraw change audit rejectWithReason",
+            "revokeKey createKey+spanning poll propose+small+rollout approve+ownKey approve publish withdraw+ownKey \
+             withdraw poll change audit rejectWithReason",
+        ],
+    ),
+    quick(
+        "published overrides",
+        &[Reviews, Parents, Secrets, Erasure],
+        &["inherit ^set+small+override delete+override propose+small publish change ^set+override|^set+sealed change \
+           ^erase change ^delete+override disinherit changes"],
+    ),
+    quick(
         "void approvals",
         &[Reviews],
         &[
