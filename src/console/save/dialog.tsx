@@ -15,7 +15,7 @@ import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
 import { checkChange, checkOverride, checkWrites, type Requirement, requirementOf, slugOf, TXN_QUERY } from "./check";
 import { type Edit, own } from "./edit";
-import { Notes, Skipped } from "./notes";
+import { keysText, Notes, Skipped, withNamespace } from "./notes";
 import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
@@ -54,6 +54,8 @@ interface Props {
   onSaved: (result: Saved) => void;
   /** An entry has changed since it was read. */
   onConflict?: () => void;
+  /** The plan is the revert of this published change, and has nothing to save. */
+  onRevertsChange?: (id: string) => Promise<void>;
 }
 
 /** Saves the edits of the moment when it opens: what is written is what was shown. */
@@ -62,19 +64,30 @@ export function SaveEdits(props: Omit<Props, "wanted"> & { namespace: string; ed
   return <SaveDialog {...props} {...fixed} />;
 }
 
+/** Names the plans that bring back earlier values. */
+function repairVerb({ revert, rollback }: Wanted): string | undefined {
+  if (revert) return "Revert";
+  return rollback && "Roll back";
+}
+
 export function SaveDialog(props: Props): VNode {
   const { title, verb, wanted, choices, edits, options, onClose, onSaved, onConflict } = props;
   const planning = usePlan(wanted, choices, edits);
   const { plan, shown } = planning;
-  const form = useUnsent(title, { reason: "", wantsChange: false, ...NO_TERMS });
+  const isRevert = wanted.revert !== undefined;
+  const repair = repairVerb(wanted);
+  const namespaces = [...new Set(shown?.steps.map(({ namespace }) => namespace))];
+  const form = useUnsent(title, { reason: isRevert ? title : "", wantsChange: false, ...NO_TERMS });
   const { reason, wantsChange } = form.values;
   const [requirement, setRequirement] = useState<Requirement>();
   const [requiredStages, setRequiredStages] = useState<Rollout>();
   const rules = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]).data;
-  const mayRepair = requirement === "stages" && wanted.rollback !== undefined;
+  const mayRepair = requirement === "stages" && repair !== undefined;
   const [wantsOverride, setWantsOverride] = useState(false);
   const overrides = requirement !== undefined && wantsOverride;
   const proposes = requirement ? !overrides : wantsChange;
+  // Required stages make a revert a change, which is published in the same step.
+  const revertsAtOnce = isRevert && mayRepair && proposes;
   const { terms, problem, fields } = termsIn(form, requiredStages);
   const action = useAction();
   /** A second click continues with the same key, unless the cluster has refused the request. */
@@ -87,6 +100,7 @@ export function SaveDialog(props: Props): VNode {
   const check = useLoad(
     async (signal) => {
       if (!plan) return undefined;
+      if (plan.change && plan.problems.length === 0) return props.onRevertsChange?.(plan.change);
       if (edits && isOutrun(plan, edits)) {
         onConflict?.();
         throw new Error("Somebody has changed these entries.");
@@ -126,7 +140,7 @@ export function SaveDialog(props: Props): VNode {
       noticeConflict(error);
     }
     if (change && isStarted) await publish(change, mayRepair);
-    else toast(`${change ? "Proposed" : "Saved"} ${count(steps.length, "edit")}.`);
+    else toast(`${change ? "Proposed" : isRevert ? "Reverted" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
     if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
     forgetUnsent(title);
@@ -137,7 +151,9 @@ export function SaveDialog(props: Props): VNode {
   // A promotion copies what it can of a selection.
   const isLeftOut = ({ kind }: Note): boolean => wanted.promote !== undefined && ["missing", "secret"].includes(kind);
   const [problems, leftOut] = [all.filter((it) => !isLeftOut(it)), [...skipped, ...all.filter(isLeftOut)]];
-  const nothing = leftOut.length > 0 ? "All that differs is skipped." : "Nothing differs.";
+  const named = (notes: Note[]): Note[] => (isRevert ? notes.map(withNamespace) : notes);
+  const same = isRevert ? "Nothing is left to revert." : "Nothing differs.";
+  const nothing = leftOut.length > 0 ? "All that differs is skipped." : same;
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
   const invalid = planning.whyNot ?? (proposes ? problem : undefined);
   const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
@@ -148,7 +164,7 @@ export function SaveDialog(props: Props): VNode {
     else action.run(() => save(plan, isStarted));
   };
   const summary = [
-    steps.length > 0 && `${count(steps.length, "edit")} in ${wanted.namespace}`,
+    steps.length > 0 && `${count(steps.length, "edit")} in ${keysText(namespaces)}`,
     unchanged > 0 && count(unchanged, "unchanged", "unchanged"),
     warnings.length > 0 && count(warnings.length, "warning"),
   ];
@@ -157,7 +173,7 @@ export function SaveDialog(props: Props): VNode {
       wide
       title={title}
       onClose={onClose}
-      onSubmit={(button) => submit(button === "start")}
+      onSubmit={(button) => submit(button === "start" || revertsAtOnce)}
       actions={
         <>
           <span class="grow muted" role="status">
@@ -170,14 +186,16 @@ export function SaveDialog(props: Props): VNode {
             kind={overrides || verb ? "danger" : "primary"}
             {...{ whyNot, busy }}
           >
-            {proposes ? "Propose change" : `${verb ?? "Save"}${overrides ? ` without ${requirement}` : ""}`}
+            {proposes && !revertsAtOnce
+              ? "Propose change"
+              : `${verb ?? repair ?? "Save"}${overrides ? ` without ${requirement}` : ""}`}
           </Button>
-          {proposes && requirement !== "approvals" && (
+          {proposes && !revertsAtOnce && requirement !== "approvals" && (
             <Button submit name="start" {...{ whyNot, busy }}>
               {terms.publishAt
                 ? "Schedule"
                 : mayRepair
-                  ? "Restore"
+                  ? repair
                   : terms.rollout || requirement || rules?.hasStages
                     ? "Start rollout"
                     : "Publish now"}
@@ -189,16 +207,19 @@ export function SaveDialog(props: Props): VNode {
       <Failure error={planning.error} retry={planning.reload} />
       <Failure error={check.error} retry={slugOf(check.error) === "schema-violation" ? undefined : planning.reload} />
       <Failure error={action.error} />
-      <Notes tone="danger" notes={problems} />
+      <Notes tone="danger" notes={named(problems)} />
+      {problems.some(({ kind }) => kind === "changed") && (
+        <p class="muted">Revert the later revisions first, or roll back in the History of the namespace.</p>
+      )}
       <Questions of={planning} />
-      {!requirement && shown && (
+      {!requirement && !isRevert && shown && (
         <Checkbox
           label="Propose a change: for a review, a schedule, a rollout, or a revert unless confirmed"
           checked={wantsChange}
           onInput={(wantsChange) => form.set({ wantsChange })}
         />
       )}
-      {!requirement && !proposes && rules?.hasStages && !rules.requiresStages && rules.approvals === 0 && (
+      {!requirement && !proposes && !isRevert && rules?.hasStages && !rules.requiresStages && rules.approvals === 0 && (
         <Notice tone="warning">Saving skips the stages of a policy. Propose a change to roll this out.</Notice>
       )}
       {(proposes || overrides) && (
@@ -216,19 +237,19 @@ export function SaveDialog(props: Props): VNode {
           }
         />
       )}
-      {requirement && !lacks("admin", wanted.namespace) && (
+      {requirement && namespaces.every((namespace) => !lacks("admin", namespace)) && (
         <Checkbox label="Override the policy as an admin" checked={wantsOverride} onInput={setWantsOverride} />
       )}
-      {proposes && fields}
+      {proposes && !isRevert && fields}
       {transactions.length > 1 && (
         <Notice tone="warning">
           This takes {transactions.length} transactions. Readers see the states in between.
         </Notice>
       )}
       {shown ? options?.(shown) : planning.error === undefined && <Loading />}
-      <Skipped notes={leftOut} />
+      <Skipped notes={named(leftOut)} />
       {shown && steps.length === 0 && problems.length === 0 && <p class="muted">{nothing}</p>}
-      <Steps of={planning} />
+      <Steps of={planning} showsNamespaces={isRevert} />
     </Dialog>
   );
 }

@@ -160,7 +160,7 @@ function marked({ text, partner }: Line): ComponentChildren {
 }
 
 /** A reviewer must see control characters, and those that reorder text. */
-function visible(text: string): string {
+export function visible(text: string): string {
   const escaped = (char: string): string => `\\u{${char.codePointAt(0)?.toString(16)}}`;
   return text.replace(/(?![\t\u200d])[\p{Cc}\p{Cf}]/gu, (char) => ({ "\r": "␍", "\n": "⏎" })[char] ?? escaped(char));
 }

@@ -13,6 +13,11 @@ export function noteText({ kind, key, message }: Note): string {
   return key === undefined || kind === "file" ? message : `${key}: ${message}`;
 }
 
+/** Puts the namespace before the key, for a plan that can have several. */
+export function withNamespace(note: Note): Note {
+  return note.namespace && note.key ? { ...note, key: `${note.namespace}/${note.key}` } : note;
+}
+
 /** Shows nothing without notes. */
 export function Notes({ tone, notes }: { tone: "warning" | "danger"; notes: Note[] }): VNode | null {
   if (notes.length === 0) return null;

@@ -6,7 +6,10 @@ import { useLoad } from "../ui/load";
 import { type Content, type Edit, labelsText, own } from "./edit";
 import { type Strays, straysIn } from "./strays";
 
-export type Wanted = Schemas["PlanRequest"];
+export type Wanted = Schemas["PlanRequest"] & {
+  /** With `revert`: the other revisions of the same import. */
+  earlier?: string[];
+};
 export type Step = Schemas["PlanStep"];
 export type Note = Schemas["PlanNote"];
 /** Whether the value of a key is stored as a secret. */
@@ -29,15 +32,33 @@ function isSecretByDefault({ before }: Step, { file }: Wanted): boolean {
   return before?.secret ?? (file !== undefined && !own(before));
 }
 
-/** The plan has one namespace. `cleaned` replaces the values of its keys. */
+function ask(body: Schemas["PlanRequest"], signal?: AbortSignal): Promise<Schemas["Plan"]> {
+  return request("POST", "plans", { body, signal, isRead: true });
+}
+
+/** A revert brings back exactly what was stored, so it has no offers. */
+async function planRevert(revert: Schemas["PlanRevert"], earlier: string[], signal?: AbortSignal): Promise<Plan> {
+  const plan = await ask({ revert }, signal);
+  for (const revision of earlier) {
+    const part = await ask({ revert: { ...revert, revision } }, signal);
+    if (plan.change ?? part.change) throw new Error("These revisions include a change. Revert them one by one.");
+    plan.steps.push(...part.steps);
+    plan.transactions.push(...part.transactions);
+    plan.unchanged += part.unchanged;
+    for (const notes of ["warnings", "problems", "skipped"] as const) plan[notes].push(...part[notes]);
+  }
+  return { ...plan, offers: new Map(), suspects: new Set() };
+}
+
+/** Only a revert can have several namespaces. `cleaned` replaces the values of its keys. */
 export async function planOf(
   wanted: Wanted,
   choices: Choices,
   signal?: AbortSignal,
   cleaned?: Map<string, string>,
 ): Promise<Plan> {
-  const ask = (body: Wanted): Promise<Schemas["Plan"]> => request("POST", "plans", { body, signal, isRead: true });
-  let plan = await ask(wanted);
+  if (wanted.revert) return planRevert(wanted.revert, wanted.earlier ?? [], signal);
+  let plan = await ask(wanted, signal);
   const suspects = new Set(plan.warnings.filter(({ kind }) => OFFERS.includes(kind)).map(({ key }) => key));
   const isChosen = (step: Step): boolean =>
     choices.get(step.key) ?? (suspects.has(step.key) && isSecretByDefault(step, wanted));
@@ -48,7 +69,7 @@ export async function planOf(
       key,
       set: set && { ...set, value: cleaned?.get(key) ?? set.value, secret: offers.get(key) || set.secret },
     }));
-    const { steps, warnings, problems, transactions } = await ask({ namespace: wanted.namespace, edits });
+    const { steps, warnings, problems, transactions } = await ask({ namespace: wanted.namespace, edits }, signal);
     // Only the first plan has read the file.
     const lines = new Map<string | undefined, number | undefined>(plan.steps.map(({ key, line }) => [key, line]));
     const placed = <T extends Step | Note>(items: T[]): T[] => items.map((it) => ({ ...it, line: lines.get(it.key) }));

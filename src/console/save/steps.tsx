@@ -9,13 +9,13 @@ import { keysText, Notes, Offer, warningsByKey } from "./notes";
 import type { Planning, Step } from "./plan";
 
 /** Steps with warnings or a choice come first, because a long list shows only its start. */
-export function Steps({ of }: { of: Planning }): VNode | null {
+export function Steps({ of, showsNamespaces }: { of: Planning; showsNamespaces?: boolean }): VNode | null {
   if (!of.shown) return null;
   const { steps, suspects } = of.shown;
   const { byKey, others } = warningsByKey(of.shown);
   const itemOf = (step: Step): DiffItem => {
     const { key, before, after, deletes, reaches = [] } = step;
-    const notes = byKey.get(key) ?? [];
+    const notes = (byKey.get(key) ?? []).filter(({ namespace }) => !namespace || namespace === step.namespace);
     const footer = (notes.length > 0 || suspects.has(key)) && (
       <>
         {notes.map(({ message }) => (
@@ -31,7 +31,7 @@ export function Steps({ of }: { of: Planning }): VNode | null {
         {reaches.length > 0 && <span>Reaches {keysText(reaches)}.</span>}
       </>
     );
-    return { key, before, after, deletes, note, footer };
+    return { namespace: showsNamespaces ? step.namespace : undefined, key, before, after, deletes, note, footer };
   };
   const items = steps.map(itemOf).sort((a, b) => Number(!a.footer) - Number(!b.footer) || (a.key < b.key ? -1 : 1));
   return (
@@ -49,7 +49,9 @@ const REACHES_MIN = 10;
 /** Shows nothing unless the namespace is a parent. */
 function Reach({ steps }: { steps: Step[] }): VNode | null {
   const reached = new Set(steps.flatMap(({ reaches = [] }) => reaches));
-  const spared = steps[0] ? heirsOf(steps[0].namespace).filter((it) => !reached.has(it)) : [];
+  const written = new Set(steps.map(({ namespace }) => namespace));
+  const heirs = new Set([...written].flatMap(heirsOf));
+  const spared = [...heirs].filter((it) => !reached.has(it) && !written.has(it));
   if (reached.size + spared.length === 0) return null;
   const mayBeCut = spared.length > 0 && reached.size >= REACHES_MIN;
   return (

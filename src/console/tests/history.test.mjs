@@ -19,7 +19,7 @@ async function enter(page, label, text) {
 }
 
 async function save(page) {
-  await button(page, "Save").click();
+  await button(page, "Roll back").click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
 }
 
@@ -28,7 +28,7 @@ async function stored(namespace) {
   return items.map(({ key, value, type, labels, secret }) => ({ key, value, type, labels, secret }));
 }
 
-test("shows, compares and restores moments", async () => {
+test("shows, compares and rolls back to moments", async () => {
   const first = await cluster.set("shop", {
     banner: MARKUP,
     constructor: { value: "a", labels: { team: "web" } },
@@ -72,7 +72,7 @@ test("shows, compares and restores moments", async () => {
 
   await follow(page, "limits");
   await hasCount(revisions(page), 2);
-  await button(page, "Restore this key").click();
+  await button(page, "Roll back this key").click();
   await shows(diffKeys(page.getByRole("dialog")), ["limits"]);
   await save(page);
   assert.deepEqual(
@@ -82,18 +82,18 @@ test("shows, compares and restores moments", async () => {
 
   await enter(page, "Key", "");
   await enter(page, "Revision or time", first.revision);
-  await button(page, "Restore this moment").click();
+  await button(page, "Roll back to here").click();
   await shows(diffKeys(page.getByRole("dialog")), ["added", "banner", "constructor", "timeout"]);
   // The button waits for the dry run, which would otherwise find the conflict first.
-  await button(page, "Save").click({ trial: true });
+  await button(page, "Roll back").click({ trial: true });
   await cluster.set("shop", { constructor: "faster" });
-  await button(page, "Save").click();
+  await button(page, "Roll back").click();
   await page.getByRole("dialog").getByText("faster").waitFor();
   await save(page);
   assert.deepEqual(await stored("shop"), original);
 });
 
-test("restores secrets only with the right, and proposes under a policy", async () => {
+test("rolls back secrets only with the right, and proposes under a policy", async () => {
   const secret = (value) => ({ value, secret: true });
   const { revision } = await cluster.set("vault", { host: "a", password: secret("old-text"), token: "plain" });
   await cluster.set("vault", { host: "b", password: secret("new-text"), token: secret("hidden") });
@@ -101,9 +101,9 @@ test("restores secrets only with the right, and proposes under a policy", async 
   const values = async () => (await stored("vault")).map(({ value, secret }) => (secret ? `(${value})` : value));
 
   let page = await cluster.open(screen, { key: bob });
-  await button(page, "Restore this moment").click();
+  await button(page, "Roll back to here").click();
   await page.getByRole("region", { name: "Skipped" }).getByText("password, token").waitFor();
-  await page.getByText("You cannot restore secrets.").waitFor();
+  await page.getByText("You cannot include secrets.").waitFor();
   await inspect(page);
   await save(page);
   assert.deepEqual(await values(), ["a", "(new-text)", "(hidden)"]);
@@ -118,7 +118,7 @@ test("restores secrets only with the right, and proposes under a policy", async 
         .catch(String),
     ),
   );
-  await button(page, "Restore this moment").click();
+  await button(page, "Roll back to here").click();
   await page.getByLabel("Include secrets").waitFor();
   assert.doesNotMatch((await Promise.all(bodies)).join(), /old-text|new-text/);
   await page.getByLabel("Include secrets").check();
@@ -131,7 +131,7 @@ test("restores secrets only with the right, and proposes under a policy", async 
   await cluster.api(`PUT config/vault/-/host?override=${encodeURIComponent(MARKUP)}`, { value: "c" });
   await revisions(page).first().getByText(MARKUP).waitFor();
   await page.getByText(`Written without approvals: ${MARKUP}`).waitFor();
-  await page.getByRole("button", { name: /^Restore host to/ }).click();
+  await page.getByRole("button", { name: /^Roll back host to/ }).click();
   await page.getByLabel("Reason").fill(MARKUP);
   await button(page, "Propose change").click();
   await page.waitForURL(/changes\?id=/);
@@ -166,7 +166,7 @@ test("includes what is inherited, under the reason of its change", async () => {
     });
     await route.abort();
   });
-  await page.getByRole("button", { name: /^Restore timeout to/ }).click();
+  await page.getByRole("button", { name: /^Roll back timeout to/ }).click();
   await page.getByText(/^The node does not respond\.$/).waitFor();
 });
 
@@ -227,7 +227,7 @@ test("the node filters the audit log, and verifies its chain once", async () => 
   await reader.getByRole("dialog").getByRole("link").click();
   // The revision of 512 entries spans two pages.
   await shows(revisions(reader).locator(".history-keys .badge"), ["+85", "+509"]);
-  assert.ok(await button(reader, "Restore this moment").isDisabled());
+  assert.ok(await button(reader, "Roll back to here").isDisabled());
 });
 
 test("explains compacted history", async () => {

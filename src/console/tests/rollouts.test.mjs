@@ -167,9 +167,9 @@ test("required stages turn a save into a rollout, and only an override or a repa
   await button(page, "Revert…").waitFor();
 
   await show(page, `history?ns=till&at=${revision}`);
-  await button(page, "Restore this moment").click();
+  await button(page, "Roll back to here").click();
   await page.getByLabel("Reason").fill("It was no false alarm");
-  await press("Restore");
+  await press("Roll back");
   await eventually(async () => assert.equal((await cluster.api("GET config/till/-/pool")).value, "10"));
 });
 

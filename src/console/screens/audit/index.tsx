@@ -2,9 +2,11 @@ import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
+import { Below } from "../../ui/below";
 import { Field, NamespaceField } from "../../ui/controls";
 import { Badge, count, Empty, Notice, Screen, type Tone } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
+import { isPhone } from "../../ui/phone";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { Chain } from "./chain";
@@ -16,7 +18,7 @@ import "./style.css";
 /** The search goes on until it has this many events, and as many again for each click. */
 const STEP = 50;
 const ACTIONS =
-  "config config.set config.delete config.erase change change.approve change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group member backup override".split(
+  "config config.set config.delete config.erase change change.approve change.withdraw change.reject change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group member backup override".split(
     " ",
   );
 
@@ -25,33 +27,50 @@ function toneOf(action: AuditEvent["action"]): Tone | undefined {
   return /delete|revoke|failed|reject|abort/.test(action) ? "danger" : undefined;
 }
 
+function timeCell({ id, timestamp }: AuditEvent): VNode {
+  return <a href={linkWith({ event: id })}>{timeText(timestamp)}</a>;
+}
+
+function actionCell({ action }: AuditEvent): VNode {
+  return <Badge tone={toneOf(action)}>{action}</Badge>;
+}
+
+function detailCell(event: AuditEvent): VNode {
+  if (event.override !== undefined)
+    return (
+      <>
+        <Badge tone="warning">override</Badge> {event.override}
+      </>
+    );
+  return <span class="muted">{detailOf(event)?.slice(0, 200) ?? <code>{event.newValue?.slice(0, 200)}</code>}</span>;
+}
+
+function phoneCell(event: AuditEvent): VNode {
+  return (
+    <>
+      <div class="audit-when">
+        {timeCell(event)} {actionCell(event)}
+      </div>
+      <div class="clip">
+        <strong>{event.actor}</strong>
+      </div>
+      <div class="clip">
+        <span>{event.namespace}</span> <code class="muted">{event.key}</code>
+      </div>
+    </>
+  );
+}
+
 const COLUMNS: Column<AuditEvent>[] = [
-  {
-    title: "Time",
-    width: "168px",
-    cell: ({ id, timestamp }) => <a href={linkWith({ event: id })}>{timeText(timestamp)}</a>,
-  },
-  { title: "Actor", width: "11%", optional: true, cell: ({ actor }) => actor },
-  {
-    title: "Action",
-    width: "140px",
-    cell: ({ action }) => <Badge tone={toneOf(action)}>{action}</Badge>,
-  },
-  { title: "Namespace", width: "13%", optional: true, cell: ({ namespace }) => namespace },
+  { title: "Time", width: "168px", cell: timeCell },
+  { title: "Actor", width: "11%", cell: ({ actor }) => actor },
+  { title: "Action", width: "140px", cell: actionCell },
+  { title: "Namespace", width: "13%", cell: ({ namespace }) => namespace },
   { title: "Key", cell: ({ key }) => <code>{key}</code> },
-  {
-    title: "Detail",
-    optional: true,
-    cell: (event) =>
-      event.override !== undefined ? (
-        <>
-          <Badge tone="warning">override</Badge> {event.override}
-        </>
-      ) : (
-        <span class="muted">{detailOf(event)?.slice(0, 200) ?? <code>{event.newValue?.slice(0, 200)}</code>}</span>
-      ),
-  },
+  { title: "Detail", cell: detailCell },
 ];
+/** On a phone, an event has three lines. */
+const PHONE_LAYOUT = { columns: [{ title: "Time, actor and namespace", cell: phoneCell }], height: 72 };
 
 export function Audit(): VNode {
   const { params } = route.use();
@@ -83,13 +102,25 @@ export function Audit(): VNode {
         <Field label="Since" {...bindTime("since")} />
         <Field label="Until" {...bindTime("until")} />
       </div>
-      {whyNot ? <Empty title="Choose a namespace">{whyNot}</Empty> : <Events namespace={namespace} params={params} />}
+      {whyNot ? (
+        <Empty title="Choose a namespace">
+          {whyNot}
+          {namespace ? (
+            <Below namespace={namespace} />
+          ) : (
+            <a href={link("start")}>Show recent changes in all that you may read</a>
+          )}
+        </Empty>
+      ) : (
+        <Events namespace={namespace} params={params} />
+      )}
     </Screen>
   );
 }
 
 function Events({ namespace, params }: { namespace: string; params: URLSearchParams }): VNode {
   const [filter, id] = [useFilter(params), params.get("event")];
+  const layout = isPhone.use() ? PHONE_LAYOUT : { columns: COLUMNS };
   const isFiltered = Object.values(filter).some(Boolean);
   const log = useLog(
     namespace,
@@ -112,8 +143,9 @@ function Events({ namespace, params }: { namespace: string; params: URLSearchPar
                 <a href={link("audit", { ns: namespace })}>Clear the filters</a>
               </p>
             )}
+            {!events.some(({ action }) => action.startsWith("config.")) && <Below namespace={namespace} />}
             {events.length > 0 ? (
-              <Table label="Events" columns={COLUMNS} rows={events} keyOf={(it) => it.id} />
+              <Table label="Events" {...layout} rows={events} keyOf={(it) => it.id} />
             ) : (
               <Empty title={log.busy ? "Searching…" : "No events"}>{hasMore && "Older events may match."}</Empty>
             )}

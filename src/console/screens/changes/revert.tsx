@@ -68,7 +68,7 @@ export function Revert(props: StepProps): VNode {
           <div class="stack">
             <p>
               This change has replaced <code>{keysText(secrets)}</code>. An old secret may have leaked, or no longer
-              work. To keep the current ones, restore the other entries in History.
+              work. To keep the current ones, revert its revision in History.
             </p>
             <Checkbox
               label="Bring back the old secrets"

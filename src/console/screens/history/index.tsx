@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
+import { Below } from "../../ui/below";
 import { Button } from "../../ui/controls";
 import { count, Empty, NamespaceTabs, Notice, Screen, Tabs } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
@@ -8,7 +9,8 @@ import { go, link, linkWith, route } from "../../ui/route";
 import { Progress, timeText, useLog } from "../audit/log";
 import { useReason } from "../changes/title";
 import { EnterField, isRevision, MomentField, momentProblem, momentText, previous } from "./moment";
-import { Restore } from "./restore";
+import { RevertRevisions } from "./revert";
+import { Rollback } from "./rollback";
 import { revisionsOf, Timeline } from "./timeline";
 import { Difference, Snapshot, type Target } from "./views";
 import "./style.css";
@@ -27,7 +29,14 @@ export function History(): VNode {
   const whyNot = namespace ? lacks("reader", namespace) : "Each namespace has its own history.";
   return (
     <Screen title={namespace || "History"} tabs={namespace && <NamespaceTabs namespace={namespace} />}>
-      {whyNot ? <Empty title="Choose a namespace">{whyNot}</Empty> : <Panes namespace={namespace} params={params} />}
+      {whyNot ? (
+        <Empty title="Choose a namespace">
+          {whyNot}
+          <Below namespace={namespace} />
+        </Empty>
+      ) : (
+        <Panes namespace={namespace} params={params} />
+      )}
     </Screen>
   );
 }
@@ -39,7 +48,8 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
   // Without a key, new parents are revisions too.
   const filter = { effective: true, key, action: key && "config" };
   const log = useLog(namespace, filter, (events, round) => revisionsOf(events, key, true).length > STEP * round);
-  const [restoring, setRestoring] = useState<Target>();
+  const [rollingBack, setRollingBack] = useState<Target>();
+  const [reverting, setReverting] = useState<string>();
   const { events = [], cursor } = log.data ?? {};
   const revisions = revisionsOf(events, key, Boolean(cursor));
   const shown = revisions.slice(0, STEP * log.round);
@@ -52,8 +62,12 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
   const end = view === "compare" ? to : "";
   const [target, problem] = [{ namespace, key, at }, momentProblem(at) ?? momentProblem(end)];
   const saved = ({ change }: { change?: string }): void => {
-    setRestoring(undefined);
+    setRollingBack(undefined);
     go(change ? link("changes", { id: change }) : link("history", { ns: namespace, key }));
+    log.reload();
+  };
+  const closeRevert = (): void => {
+    setReverting(undefined);
     log.reload();
   };
   return (
@@ -71,7 +85,9 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
         <Loaded of={log}>
           {() => (
             <>
-              {shown.length > 0 && <Timeline namespace={namespace} revisions={shown} at={at} to={end} />}
+              {shown.length > 0 && (
+                <Timeline namespace={namespace} revisions={shown} at={at} to={end} onRevert={setReverting} />
+              )}
               <Progress
                 log={log}
                 found={count(shown.length, "revision")}
@@ -96,8 +112,8 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
                   </p>
                 )}
               </div>
-              <Button icon="undo" whyNot={lacks("writer", namespace)} onClick={() => setRestoring(target)}>
-                {key ? "Restore this key" : "Restore this moment"}
+              <Button icon="history" whyNot={lacks("writer", namespace)} onClick={() => setRollingBack(target)}>
+                {key ? "Roll back this key" : "Roll back to here"}
               </Button>
             </div>
             {event?.override !== undefined && (
@@ -112,16 +128,16 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
               }))}
             />
             {view === "changed" && (
-              <Difference target={{ ...target, at: previous(at) }} to={at} onRestore={setRestoring} />
+              <Difference target={{ ...target, at: previous(at) }} to={at} onRollBack={setRollingBack} />
             )}
-            {view === "snapshot" && <Snapshot target={target} onRestore={setRestoring} />}
+            {view === "snapshot" && <Snapshot target={target} onRollBack={setRollingBack} />}
             {view === "compare" && (
               <>
                 <div class="history-fields">
                   <MomentField label="From" placeholder="Newest revision" name="at" value={at} />
                   <MomentField label="To" placeholder="Now" name="to" value={to} />
                 </div>
-                <Difference target={target} to={to} newest={events[0]?.revision} onRestore={setRestoring} />
+                <Difference target={target} to={to} newest={events[0]?.revision} onRollBack={setRollingBack} />
               </>
             )}
           </>
@@ -131,11 +147,13 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
               {cursor
                 ? "Load older events to search further."
                 : `No write${key && ` of ${key}`} has reached this namespace.`}
+              <Below namespace={namespace} />
             </Empty>
           )
         )}
       </div>
-      {restoring && <Restore target={restoring} onClose={() => setRestoring(undefined)} onSaved={saved} />}
+      {reverting && <RevertRevisions revisions={[reverting]} onClose={closeRevert} />}
+      {rollingBack && <Rollback target={rollingBack} onClose={() => setRollingBack(undefined)} onSaved={saved} />}
     </div>
   );
 }

@@ -5,6 +5,7 @@ import { go, link, linkWith } from "../../ui/route";
 import type { AuditEvent } from "../audit/log";
 import { useReason } from "../changes/title";
 import { indexOf, isRevision } from "./moment";
+import { whyNotRevert } from "./revert";
 
 /** The events of one revision. They share all but action, key and values. */
 export type Revision = [AuditEvent, ...AuditEvent[]];
@@ -36,9 +37,10 @@ interface Props {
   revisions: Revision[];
   at: string;
   to: string;
+  onRevert: (revision: string) => void;
 }
 
-export function Timeline({ namespace, revisions, at, to }: Props): VNode {
+export function Timeline({ namespace, revisions, at, to, onRevert }: Props): VNode {
   const compare = ({ revision, timestamp }: AuditEvent): void => {
     const isOlder = isRevision(at) ? indexOf(revision) < indexOf(at) : Date.parse(timestamp) < Date.parse(at);
     go(linkWith({ view: "compare", at: isOlder ? revision : at, to: isOlder ? at : revision }));
@@ -83,14 +85,24 @@ export function Timeline({ namespace, revisions, at, to }: Props): VNode {
                 </div>
               )}
             </div>
-            {revision !== at && (
+            <div class="history-actions">
               <Button
                 kind="quiet"
-                icon="compare"
-                label={`Compare with ${revision}`}
-                onClick={() => compare(events[0])}
-              />
-            )}
+                label={`Revert ${revision}`}
+                whyNot={whyNotRevert(events.flatMap((it) => it.namespace ?? []))}
+                onClick={() => onRevert(revision)}
+              >
+                Revert
+              </Button>
+              {revision !== at && (
+                <Button
+                  kind="quiet"
+                  icon="compare"
+                  label={`Compare with ${revision}`}
+                  onClick={() => compare(events[0])}
+                />
+              )}
+            </div>
           </li>
         );
       })}

@@ -5,6 +5,7 @@ import { type Entry, getAll, pathOf, type Query, type Schemas } from "../../api/
 import { lacks } from "../../api/me";
 import { type DiffItem, Diffs } from "../../save/diff";
 import { labelsText, own } from "../../save/edit";
+import { Below } from "../../ui/below";
 import { Button } from "../../ui/controls";
 import { Badge, Code, count, Empty } from "../../ui/layout";
 import { useLoad } from "../../ui/load";
@@ -13,7 +14,7 @@ import { type Column, Table } from "../../ui/table";
 import { Preview } from "../entries/value";
 import { momentText, Past } from "./moment";
 
-/** What to read or restore. The empty key stands for all. */
+/** What to read or roll back. The empty key stands for all. */
 export interface Target {
   namespace: string;
   key: string;
@@ -22,7 +23,7 @@ export interface Target {
 
 interface Props {
   target: Target;
-  onRestore: (target: Target) => void;
+  onRollBack: (target: Target) => void;
 }
 
 /** The effective entries that differ between `at` and `query.to`, or now. Secrets are masked. */
@@ -39,20 +40,20 @@ async function readDiff(
   return items.filter((item) => !key || item.key === key);
 }
 
-function RestoreKey({ target, onRestore }: Props): VNode {
-  const label = `Restore ${target.key} to ${momentText(target.at)}`;
+function RollBackKey({ target, onRollBack }: Props): VNode {
+  const label = `Roll back ${target.key} to ${momentText(target.at)}`;
   return (
     <Button
       kind="quiet"
-      icon="undo"
+      icon="history"
       label={label}
       whyNot={lacks("writer", target.namespace)}
-      onClick={() => onRestore(target)}
+      onClick={() => onRollBack(target)}
     />
   );
 }
 
-/** An inherited entry is restored in the namespace that stores it. */
+/** An inherited entry is rolled back in the namespace that stores it. */
 function Source({ from, entry, at }: { from: string; entry: string; at: string }): VNode {
   return (
     <span class="muted history-source">
@@ -61,7 +62,7 @@ function Source({ from, entry, at }: { from: string; entry: string; at: string }
   );
 }
 
-export function Snapshot({ target, onRestore }: Props): VNode {
+export function Snapshot({ target, onRollBack }: Props): VNode {
   const { namespace, key, at } = target;
   const load = useLoad(
     async (signal) => {
@@ -102,14 +103,16 @@ export function Snapshot({ target, onRestore }: Props): VNode {
     {
       title: "",
       width: "44px",
-      cell: ({ key, from }) => !from && <RestoreKey target={{ ...target, key }} onRestore={onRestore} />,
+      cell: ({ key, from }) => !from && <RollBackKey target={{ ...target, key }} onRollBack={onRollBack} />,
     },
   ];
   return (
     <Past of={load}>
       {(entries) =>
         entries.length === 0 ? (
-          <Empty title={key ? "The entry did not exist" : "The namespace had no entries"} />
+          <Empty title={key ? "The entry did not exist" : "The namespace had no entries"}>
+            <Below namespace={namespace} />
+          </Empty>
         ) : (
           <>
             <p class="muted">
@@ -126,7 +129,7 @@ export function Snapshot({ target, onRestore }: Props): VNode {
 }
 
 /** Without `to`, it compares with now, and loads again when `newest` changes. */
-export function Difference({ target, to, newest, onRestore }: Props & { to: string; newest?: string }): VNode {
+export function Difference({ target, to, newest, onRollBack }: Props & { to: string; newest?: string }): VNode {
   const load = useLoad(
     (signal) => readDiff(target, to ? { to } : { minVersion: newest }, signal),
     [target.key, target.at, to || newest, !to],
@@ -139,7 +142,7 @@ export function Difference({ target, to, newest, onRestore }: Props & { to: stri
       <>
         {before?.from && <span>Overrides the entry of {before.from}.</span>}
         {after?.from && <span>Inherits the entry of {after.from} again.</span>}
-        <RestoreKey target={{ ...target, key }} onRestore={onRestore} />
+        <RollBackKey target={{ ...target, key }} onRollBack={onRollBack} />
       </>
     );
     return { key, before, after, note };

@@ -1,4 +1,4 @@
-// What needs an operator: the findings of the cluster, and hooks that deliver nothing.
+// What is wrong now: instances, rollouts and timers, the findings of the cluster, and hooks that deliver nothing.
 
 import type { VNode } from "preact";
 import { get, getAll, type Schemas } from "../../api/client";
@@ -9,6 +9,9 @@ import { messageOf, useLoad } from "../../ui/load";
 import { link } from "../../ui/route";
 import { type Finding, findingsOf } from "../cluster/findings";
 import { failureOf, type Hook, resultOf } from "../hooks/state";
+import { useProblems } from "./feed";
+import { Problems } from "./problems";
+import type { OnRevert } from "./revision";
 
 const REFRESH_MS = 5000;
 
@@ -26,7 +29,13 @@ function unknown(screen: string, error: unknown): Trouble[] {
   return error === undefined ? [] : [{ href: link(screen), tone: "warning", title, detail: messageOf(error) }];
 }
 
-export function Health(): VNode {
+export function Health({ onRevert }: { onRevert: OnRevert }): VNode {
+  const recent = useProblems();
+  const { problems = [], missing = [] } = recent.data ?? {};
+  const gaps =
+    recent.error === undefined
+      ? missing
+      : [`The state of instances and rollouts is unknown. ${messageOf(recent.error)}`];
   const cluster = useLoad((signal) => get<Schemas["Cluster"]>("cluster", {}, signal), [], REFRESH_MS);
   const hooks = useLoad(
     async (signal) => (lacks("admin") ? [] : (await getAll<Hook>("hooks", {}, signal)).items),
@@ -41,10 +50,20 @@ export function Health(): VNode {
   ];
   return (
     <section class="stack start-health" aria-label="Health" aria-live="polite">
-      {troubles.length === 0 && (
+      <Problems problems={problems} onRevert={onRevert} />
+      {gaps.map((gap) => (
+        <Notice tone="warning">
+          <Icon name="warning" />
+          <p class="grow">{messageOf(gap)}</p>
+        </Notice>
+      ))}
+      {problems.length + gaps.length + troubles.length === 0 && (
         <p class="muted">
-          {cluster.data
-            ? [<Icon name="check" />, " All nodes respond, and none reports an alarm."]
+          {cluster.data && recent.data && hooks.data
+            ? [
+                <Icon name="check" />,
+                " All nodes respond, and none reports an alarm. No instance rejects its values or crashes.",
+              ]
             : "Asking the nodes…"}
         </p>
       )}

@@ -14,8 +14,10 @@ import { isApproved } from "../changes/steps";
 import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
+import { RevertRevisions, type Revisions } from "../history/revert";
 import { Health } from "./health";
 import { Import } from "./import";
+import { Recent } from "./recent";
 import "./style.css";
 
 const [NAMESPACES_SHOWN, CHANGES_SHOWN] = [24, 5];
@@ -23,6 +25,7 @@ const [NAMESPACES_SHOWN, CHANGES_SHOWN] = [24, 5];
 export function Start(): VNode {
   const all = namespaces.use();
   const [namespace, setNamespace] = useState("");
+  const [reverting, setReverting] = useState<Revisions>();
   const isEmpty = all?.length === 0;
   const welcome = lacks("reader", "") ? "The namespaces that you may read do not exist yet." : "This cluster is empty.";
   return (
@@ -30,17 +33,23 @@ export function Start(): VNode {
       title={isEmpty ? "Get started" : "Overview"}
       subtitle={isEmpty ? welcome : all && count(all.length, "namespace")}
     >
-      <Health />
-      {all ? (
-        <div class="stack start">
-          <OpenChanges />
-          {!isEmpty && <TopLevel all={all} />}
-          <Import namespace={namespace} onNamespace={setNamespace} />
-          {isEmpty && <Commands namespace={namespaceProblem(namespace) ? "shop/prod" : namespace} />}
-        </div>
-      ) : (
-        <Loading />
-      )}
+      <div class="stack start">
+        <Health onRevert={setReverting} />
+        {all ? (
+          <div class={isEmpty ? undefined : "start-columns"}>
+            {!isEmpty && <Recent onRevert={setReverting} />}
+            <div class="stack start-side">
+              <OpenChanges />
+              {!isEmpty && <TopLevel all={all} />}
+              <Import namespace={namespace} onNamespace={setNamespace} />
+              {isEmpty && <Commands namespace={namespaceProblem(namespace) ? "shop/prod" : namespace} />}
+            </div>
+          </div>
+        ) : (
+          <Loading />
+        )}
+      </div>
+      {reverting && <RevertRevisions revisions={reverting} onClose={() => setReverting(undefined)} />}
     </Screen>
   );
 }

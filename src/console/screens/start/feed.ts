@@ -1,0 +1,76 @@
+// Reads what has changed in all that the caller may read, and what is wrong now.
+
+import { useEffect, useMemo } from "preact/hooks";
+import { get, type Schemas, writes } from "../../api/client";
+import { clusterNow } from "../../api/clock";
+import { type Load, useLoad } from "../../ui/load";
+
+export type Revision = Schemas["RecentRevision"];
+/** One revision, or those of an import that took several transactions. Newest first. */
+export type Write = [Revision, ...Revision[]];
+type List = Schemas["RecentList"];
+
+/** How many writes are shown at first, and how many each click adds. */
+const STEP = 20;
+/** A page can be short, or be filled by one import. */
+const REQUESTS_PER_STEP_MAX = 5;
+const PAUSE_PER_REQUEST_MS = 4000;
+
+interface Writes {
+  items: Write[];
+  hasMore: boolean;
+}
+
+export interface Feed extends Load<Writes> {
+  busy: boolean;
+  more: () => void;
+}
+
+/** A hook: the first page of everything, for its problems. A filter of the feed must not hide them. */
+export function useProblems(): Load<List> {
+  const load = useLoad((signal) => get<List>("recent", { limit: 1 }, signal), [], PAUSE_PER_REQUEST_MS);
+  useReloadAfterWrites(load);
+  return load;
+}
+
+/**
+ * A hook: keeps reading all writes that are shown, because a slow group can add one anywhere, and an erasure removes
+ * values. A long list is read less often. An empty namespace and a period of 0 stand for all.
+ */
+export function useFeed(namespace: string, periodMs: number): Feed {
+  const extent = useMemo(() => ({ steps: 1, stepsRead: 0, requests: 1 }), [namespace, periodMs]);
+  const read = async (signal: AbortSignal): Promise<Writes> => {
+    const { steps } = extent;
+    const wanted = steps * STEP;
+    const since = periodMs > 0 ? new Date(Math.max(0, clusterNow() - periodMs)).toISOString() : undefined;
+    const items: Write[] = [];
+    let cursor: string | null | undefined;
+    let requests = 0;
+    // Only the write after the last one shows that the last one is complete.
+    do {
+      const page: List = await get("recent", { namespace, since, cursor, limit: STEP + 1 }, signal);
+      for (const revision of page.items) append(items, revision);
+      cursor = page.pagination.nextCursor;
+      requests += 1;
+    } while (cursor && items.length <= wanted && requests < steps * REQUESTS_PER_STEP_MAX);
+    Object.assign(extent, { stepsRead: steps, requests });
+    return { items: items.slice(0, wanted), hasMore: Boolean(cursor) || items.length > wanted };
+  };
+  const load = useLoad(read, [extent], extent.requests * PAUSE_PER_REQUEST_MS);
+  useReloadAfterWrites(load);
+  const more = (): void => {
+    extent.steps += 1;
+    load.reload();
+  };
+  return { ...load, more, busy: extent.stepsRead < extent.steps && load.error === undefined };
+}
+
+function append(items: Write[], revision: Revision): void {
+  const last = items.at(-1);
+  if (last && revision.continues) last.push(revision);
+  else items.push([revision]);
+}
+
+function useReloadAfterWrites({ data, reload }: Load<object>): void {
+  useEffect(() => data && reload(), [writes.use()]);
+}
