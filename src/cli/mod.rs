@@ -29,7 +29,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use self::access::{key, keyring, profile, tls};
+use self::access::{key, keyring, profile, tls, whoami};
 use self::applications::{instances, render, run, watch};
 use self::backups::{backup, inspect, restore};
 use self::bulk::{export, folder, import, promote};
@@ -38,7 +38,7 @@ use self::entries::{history, search, txn};
 use self::help::completions;
 use self::namespaces::quota;
 use self::nodes::{configuration, dev, serve};
-use self::review::{audit, change, hook, policy};
+use self::review::{audit, change, hook, policy, recent};
 use self::terminal::{detached, input, order, output, progress, signals};
 use crate::base::{Level, with_short_quotes};
 
@@ -91,6 +91,8 @@ enum Command {
     History(history::History),
     /// Compare two namespaces, or one at two revisions or times.
     Diff(history::Diff),
+    /// Take back what one revision wrote.
+    Revert(entries::revert::Arguments),
     /// Roll an entry or a namespace back to an earlier revision.
     Rollback(history::Rollback),
     /// Erase the earlier values of an entry for good.
@@ -115,6 +117,8 @@ enum Command {
     Render(render::Arguments),
     /// Show which instances run the current values of a namespace.
     Instances(instances::Arguments),
+    /// Show what is wrong now, and what has changed.
+    Recent(recent::Arguments),
     /// Show who changed what and when.
     Audit(audit::Arguments),
     /// List, create, update and delete namespaces.
@@ -139,6 +143,8 @@ enum Command {
     Login(profile::Login),
     /// Remove a saved cluster.
     Logout(profile::Logout),
+    /// Show your principal, your grants and the cluster.
+    Whoami(whoami::Arguments),
     /// Run one node.
     Serve(serve::Arguments),
     /// Run a local cluster for development.
@@ -191,6 +197,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Txn(arguments) => txn::run(&arguments),
         Command::History(arguments) => history::history(&arguments),
         Command::Diff(arguments) => history::diff(&arguments),
+        Command::Revert(arguments) => entries::revert::run(&arguments),
         Command::Rollback(arguments) => history::rollback(&arguments),
         Command::Erase(arguments) => entries::erase::run(&arguments),
         Command::Promote(arguments) => promote::run(&arguments),
@@ -204,6 +211,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Run(arguments) => run::run(&arguments),
         Command::Instances(arguments) => instances::run(&arguments),
         Command::Render(arguments) => render::run(&arguments),
+        Command::Recent(arguments) => recent::run(&arguments),
         Command::Audit(arguments) => audit::run(&arguments),
         Command::Namespaces(arguments) => namespaces::run(&arguments),
         Command::Quota(arguments) => quota::run(&arguments),
@@ -216,6 +224,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Cluster(arguments) => members::run(arguments),
         Command::Login(arguments) => profile::login(&arguments),
         Command::Logout(arguments) => profile::logout(&arguments),
+        Command::Whoami(arguments) => whoami::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments),
         Command::Dev(arguments) => dev::run(&arguments),
         Command::Bench(arguments) => bench::run(&arguments),

@@ -68,6 +68,11 @@ impl Error {
             && (problem.members.contains_key("unknownParameter") || is_of_old_node)
     }
 
+    /// Whether the request needs a value that was erased.
+    pub(crate) fn is_erased(&self) -> bool {
+        matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.members.contains_key("erased"))
+    }
+
     /// For [`Slug::Compacted`]: the oldest revision whose state is still available. A watch that resumes from there
     /// misses changes. To miss none, read the current entries, and watch from the revision of that read.
     pub fn oldest(&self) -> Option<&str> {

@@ -76,6 +76,13 @@ impl<T: DeserializeOwned> Pages<T> {
         }
     }
 
+    /// Adds a filter of the list, by its name in the REST API.
+    #[cfg(feature = "program")]
+    pub(crate) fn with_filter(mut self, name: &'static str, value: Option<&str>) -> Pages<T> {
+        self.query.extend(value.map(|value| (name, value.to_owned())));
+        self
+    }
+
     pub(super) fn showing(self, shows: Shows) -> Pages<T> {
         Pages { shows, ..self }
     }
@@ -102,6 +109,20 @@ impl<T: DeserializeOwned> Pages<T> {
     /// Continues after an earlier page of the same list.
     pub fn after(self, cursor: String) -> Pages<T> {
         Pages { next: Next::After(cursor), ..self }
+    }
+
+    /// Like [`Pages::next_page`], but a page with an erased value comes without the values of secrets.
+    #[cfg(feature = "program")]
+    pub(crate) async fn next_page_despite_erasure(&mut self) -> Result<Option<Page<T>>, Error> {
+        match self.next_page().await {
+            Err(error) if error.is_erased() && !self.client.is_masked => {
+                self.client.is_masked = true;
+                let page = self.next_page().await;
+                self.client.is_masked = false;
+                page
+            }
+            page => page,
+        }
     }
 
     /// Reads the next page. `None` after the last one. After an error, the same page can be requested again.

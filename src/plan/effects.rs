@@ -213,8 +213,12 @@ impl Plan {
     /// The plan as `POST /api/v1/plans` returns it.
     pub fn into_wire(self) -> wire::Plan {
         let steps = self.steps.iter().map(|step| self.shown(step)).collect();
-        let transactions = self.direct(false).batches().map(|batch| self.transaction(batch)).collect();
-        let super::Notes { warnings, problems, skipped, unchanged, format, .. } = self.notes;
-        wire::Plan { steps, warnings, problems, skipped, unchanged, format: format.map(str::to_owned), transactions }
+        let transactions = match self.notes.change {
+            Some(_) => Vec::new(),
+            None => self.direct(false).batches().map(|batch| self.transaction(batch)).collect(),
+        };
+        let super::Notes { warnings, problems, skipped, unchanged, format, change, .. } = self.notes;
+        let format = format.map(str::to_owned);
+        wire::Plan { steps, warnings, problems, skipped, unchanged, format, transactions, change, written: None }
     }
 }

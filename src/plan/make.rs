@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use futures_util::future::try_join_all;
 
 use super::state::{State, Stored};
-use super::{Pace, Plan, Wanted, kind, wishes};
-use crate::wire::{Entry, Namespace, PlanEdit, PlanPromotion, PlanRollback};
+use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
+use crate::base::LogId;
+use crate::wire::{AuditEvent, Entry, Namespace, PlanEdit, PlanPromotion, PlanRollback};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -23,7 +24,7 @@ pub trait Source: Sync {
 
     fn namespace(&self, path: &str) -> impl Future<Output = Result<Option<Namespace>, Self::Error>> + Send;
 
-    /// The entries of a namespace, with masked secrets. An empty `at` means now.
+    /// The entries of a namespace, with masked secrets. An erased value reads as one. An empty `at` means now.
     fn entries(
         &self,
         namespace: &str,
@@ -39,7 +40,23 @@ pub trait Source: Sync {
         at: &str,
     ) -> impl Future<Output = Result<Option<Entry>, Self::Error>> + Send;
 
+    /// The events of a revision. An unknown one has none.
+    fn events(&self, revision: LogId) -> impl Future<Output = Result<Events, Self::Error>> + Send;
+
+    /// The events that set or delete a namespace, newest first. Only [`Revert::writes_settings`] needs them.
+    fn namespace_events(&self, _path: &str) -> impl Future<Output = Result<Vec<AuditEvent>, Self::Error>> + Send {
+        async { Ok(Vec::new()) }
+    }
+
+    /// The revision that published a change request. `None` unless it is live.
+    fn live_since(&self, change: &str) -> impl Future<Output = Result<Option<LogId>, Self::Error>> + Send;
+
     fn is_forbidden(error: &Self::Error) -> bool;
+
+    /// Whether a read needs a state or a value that is no longer kept.
+    fn is_compacted(error: &Self::Error) -> bool;
+
+    fn is_erased(error: &Self::Error) -> bool;
 
     /// Runs work whose time grows with the plan.
     fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> impl Future<Output = T> + Send;
@@ -59,6 +76,7 @@ pub enum Wish {
     Edits(String, Vec<PlanEdit>),
     Promotion(String, PlanPromotion),
     Rollback(String, PlanRollback),
+    Revert(Revert),
     /// No entries.
     Emptiness(String),
     /// The same, for a caller that deletes the namespace afterwards.
@@ -70,6 +88,8 @@ pub enum Wish {
 pub enum Unplanned<E> {
     Unread(E),
     NoNamespace(String),
+    /// It does not exist, has changed nothing, or the caller may read nothing of it.
+    NoRevision(LogId),
 }
 
 impl<E> From<E> for Unplanned<E> {
@@ -124,6 +144,13 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
             copy_secrets(source, &mut wanted, &at).await?;
             (state, wanted)
         }
+        Wish::Revert(revert) => {
+            let wanted = revert::wanted(source, &mut state, &revert).await?;
+            if wanted.notes.change.is_some() {
+                return Ok((state, wanted));
+            }
+            (state, wanted)
+        }
         Wish::Emptiness(namespace) | Wish::Removal(namespace) => {
             load(source, &mut state, vec![namespace.clone()]).await?;
             must_exist(&state, &namespace)?;
@@ -175,7 +202,7 @@ async fn with<S: Source, T: Send + 'static>(
 }
 
 /// Whether a namespace exists, and the caller may read it.
-async fn find<S: Source>(source: &S, state: &mut State, path: &str) -> Result<bool, S::Error> {
+pub(super) async fn find<S: Source>(source: &S, state: &mut State, path: &str) -> Result<bool, S::Error> {
     if !state.is_listed && !state.namespaces.contains_key(path) {
         match source.namespace(path).await {
             Err(error) if S::is_forbidden(&error) => {}
@@ -186,7 +213,7 @@ async fn find<S: Source>(source: &S, state: &mut State, path: &str) -> Result<bo
 }
 
 /// Reads the entries of these namespaces and of their ancestors.
-async fn load<S: Source>(source: &S, state: &mut State, mut open: Vec<String>) -> Result<(), S::Error> {
+pub(super) async fn load<S: Source>(source: &S, state: &mut State, mut open: Vec<String>) -> Result<(), S::Error> {
     let mut unread = BTreeSet::new();
     while let Some(namespace) = open.pop() {
         if state.stored.get(&namespace).is_some_and(|stored| !stored.is_hidden) || unread.contains(&namespace) {

@@ -1,16 +1,17 @@
 //! Plans: from what a cluster has and what somebody wants to steps, warnings and transactions.
 //!
-//! `import`, `apply`, `promote`, `rollback --to`, `namespaces delete` and `POST /api/v1/plans` only say what they want.
+//! `import`, `apply`, `promote`, `rollback --to`, `revert`, `namespaces delete` and `POST /api/v1/plans` only say what they want.
 //! A plan is about effective namespaces, because those are what applications see. It first adds (parents, then entries)
 //! and then removes (entries, then parents), so a key that exists before and after it is never missing.
 //!
-//! Only `make.rs` reads, through [`Source`]. Nothing here writes: `client/plans/` does.
+//! Only `make.rs` and `revert/` read, through [`Source`]. Nothing here writes: `client/plans/` does.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `make.rs` | reads what a wish needs |
 //! | `state.rs`, `family.rs` | what is: entries, and parents |
 //! | `files.rs`, `wishes.rs` | what files want; what edits, promotions and rollbacks want |
+//! | `revert/` | what a revert wants |
 //! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
 //! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
@@ -33,6 +34,7 @@ mod make;
 mod nesting;
 mod references;
 mod replaced_keys;
+mod revert;
 mod route;
 mod state;
 #[cfg(all(test, feature = "node"))]
@@ -55,11 +57,12 @@ pub use self::family::is_within;
 #[cfg(feature = "node")]
 pub use self::files::{File, FileOptions};
 pub use self::make::{Listed, Source, Unplanned, Wish, make};
+pub use self::revert::{Events, Revert, writes_entry};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
 pub use self::types::Typing;
 pub use self::warnings::overrides_own_secret;
-use crate::wire::{Entry, Namespace, NewValue, PlanNote, Settings};
+use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// The values of [`PlanNote::kind`].
 pub mod kind {
@@ -87,7 +90,14 @@ pub mod kind {
     pub const NEW_NAMESPACE: &str = "new-namespace";
     pub const ASSIGNMENT: &str = "assignment";
     pub const SECRET_REFERENCE: &str = "secret-reference";
+    pub const DISARMS_REVERT: &str = "disarms-revert";
     pub const UNCHECKED: &str = "unchecked";
+    pub const NO_ENTRIES: &str = "no-entries";
+    pub const CHANGED: &str = "changed";
+    pub const ERASED: &str = "erased";
+    pub const FORBIDDEN: &str = "forbidden";
+    pub const IRREVERSIBLE: &str = "irreversible";
+    pub const OUTSIDE: &str = "outside";
 
     /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value would be wrong.
     pub const DENIABLE: &[&str] = &[
@@ -101,9 +111,10 @@ pub mod kind {
         OVERRIDES_SECRET,
         CREDENTIAL,
         ROUND_TRIP,
+        NO_ENTRIES,
     ];
     /// The warnings that refuse nothing.
-    const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE];
+    const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE, DISARMS_REVERT];
     const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, REPLACED_KEYS, UNCHECKED];
 
     /// All kinds of warnings.
@@ -159,6 +170,10 @@ pub struct Notes {
     pub unlisted: usize,
     /// The namespaces whose files have Kubernetes Secrets.
     pub with_credentials: BTreeSet<String>,
+    /// The first event of each revision that it reverts.
+    pub reverted: Vec<AuditEvent>,
+    /// The change request to revert. The steps then only show what that does, and must not be written.
+    pub change: Option<String>,
     /// The format of the last file.
     pub format: Option<&'static str>,
     /// The options that would help with the files.
@@ -271,6 +286,10 @@ impl Plan {
 
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty() && self.settings.is_empty()
+    }
+
+    pub fn is_revert(&self) -> bool {
+        !self.notes.reverted.is_empty()
     }
 
     fn changes(&self, namespace: &str) -> bool {

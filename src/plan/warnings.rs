@@ -59,6 +59,9 @@ impl Plan {
             evidence.map(|why| {
                 step.note(kind::CREDENTIAL, format!("it looks like a credential ({why}), and is not a secret"))
             })
+        } else if self.notes.change.is_some() {
+            // The plan has not read this secret.
+            None
         } else if credentials::is_empty(new.value_type, &new.value) {
             Some(step.note(kind::EMPTY_SECRET, "the secret gets an empty value"))
         } else {

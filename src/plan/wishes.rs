@@ -80,10 +80,22 @@ pub(super) fn rollback(state: &State, namespace: &str, then: &Stored, rollback: 
         if old.map(|it| &it.revision) == state.own(namespace, key).map(|it| &it.revision) {
             wanted.notes.unchanged += 1;
         } else if *keep_secrets && old.into_iter().chain(state.effective(namespace, key)).any(|it| it.secret) {
-            wanted.notes.skipped.push(note(kind::SECRET, namespace, Some(key), "it is a secret"));
+            let is_secret = state.effective(namespace, key).is_some_and(|entry| entry.secret);
+            let why = if is_secret { "it is a secret" } else { "it was a secret, or its earlier value was erased" };
+            wanted.notes.skipped.push(note(kind::SECRET, namespace, Some(key), why));
         } else {
             wanted.steps.push(copy(state, namespace, key, old));
         }
+    }
+    if let Some(current) = state.namespaces.get(namespace)
+        && then.entries.is_empty()
+        && !wanted.steps.is_empty()
+    {
+        let why = format!(
+            "{namespace} had no entries at {}, so this rollback only deletes. It was created at {}",
+            rollback.to, current.created_at
+        );
+        wanted.notes.warnings.push(note(kind::NO_ENTRIES, namespace, None, why));
     }
     wanted
 }
@@ -95,13 +107,23 @@ pub(super) fn emptiness(state: &State, namespace: &str) -> Wanted {
 
 /// Makes an entry equal to `origin`, or deletes it. A secret remains one, also an inherited one.
 fn copy(state: &State, namespace: &str, key: &str, origin: Option<&Entry>) -> Step {
+    let mut step = exact_copy(namespace, key, origin);
+    if let Some(new) = &mut step.new
+        && state.effective(namespace, key).is_some_and(|entry| entry.secret)
+    {
+        new.secret = Some(true);
+    }
+    step
+}
+
+/// Like [`copy`], whatever the namespace inherits.
+pub(super) fn exact_copy(namespace: &str, key: &str, origin: Option<&Entry>) -> Step {
     let Some(mut origin) = origin.cloned() else { return Step::new(namespace, key, None) };
-    let is_secret = origin.secret || state.effective(namespace, key).is_some_and(|entry| entry.secret);
     let new = NewValue {
         value: std::mem::take(&mut origin.value),
         value_type: origin.value_type,
         labels: Some(origin.labels.clone().unwrap_or_default()),
-        secret: is_secret.then_some(true),
+        secret: origin.secret.then_some(true),
     };
     Step { origin: Some(Box::new(origin)), ..Step::new(namespace, key, Some(new)) }
 }

@@ -23,6 +23,7 @@ mod history;
 mod hook;
 mod identity;
 pub(crate) mod instance;
+mod key_leftovers;
 mod keyring;
 #[doc(hidden)]
 pub mod layers;
@@ -36,6 +37,7 @@ mod plan;
 mod policy;
 pub(crate) mod problem;
 mod quota;
+mod recent;
 pub(crate) mod rollout;
 mod search;
 mod slug;
@@ -49,11 +51,12 @@ pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain
 pub use basic_entry::{Entry, NewValue, SetRequest};
 pub use change::{
     Approval, ChangeState, Comment, CommentRequest, DigestRequest, EditRequest, EntryName, InheritedValue,
-    MissingApprovals, Proposed,
+    MissingApprovals, Proposed, RejectRequest,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
+pub use key_leftovers::KeyLeftovers;
 
 pub use entry::Labels;
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
@@ -76,10 +79,14 @@ pub use namespace::Settings;
 pub use namespace::{Namespace, NamespaceList, NamespaceSettings, SetNamespaceRequest};
 pub use object::from_json;
 pub use op::TxnOp;
-pub use plan::{Plan, PlanEdit, PlanFile, PlanNote, PlanPromotion, PlanRequest, PlanRollback, PlanStep, PlanValue};
+pub use plan::{
+    Plan, PlanEdit, PlanEvents, PlanFile, PlanNote, PlanPromotion, PlanRequest, PlanRevert, PlanRollback, PlanStep,
+    PlanValue,
+};
 pub use policy::{ResourceList, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
+pub use recent::{RecentDiff, RecentList, RecentProblem, RecentRevision};
 pub use rollout::{AbortRequest, AdvanceRequest, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::object::{some, some_object, some_objects};
-use super::{DiffChange, Entry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+use super::{AuditEvent, DiffChange, Entry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
 #[cfg(feature = "node")]
 use crate::base::limits::TXN_OPS_MAX;
 
@@ -13,13 +13,14 @@ const ANY: &str = "^";
 #[cfg(feature = "node")]
 pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 
-/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback` and `check`.
+/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert` and `check`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
 pub struct PlanRequest {
     /// The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none.
+    /// It limits a `revert` to this namespace and those below it.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub namespace: Option<String>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
@@ -38,6 +39,9 @@ pub struct PlanRequest {
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = TXN_OPS_MAX), extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
     pub check: Option<Vec<TxnOp>>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    pub revert: Option<PlanRevert>,
 }
 
 /// A file, with the options of `confman import`.
@@ -128,6 +132,34 @@ pub struct PlanRollback {
     pub keep_secrets: bool,
 }
 
+/// A revert, with the options of `confman revert`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRevert {
+    /// The revision to take back.
+    pub revision: String,
+    /// Also take back what it did to secrets. Otherwise they are skipped.
+    #[serde(default)]
+    pub secrets: bool,
+    /// Return only `written`, for a client that makes the plan itself.
+    #[serde(default)]
+    pub events_only: bool,
+}
+
+/// What one revision did.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanEvents {
+    /// Those of its events that the key may read, in their order, without values.
+    pub events: Vec<AuditEvent>,
+    /// Whether it also wrote entries that the key may not read.
+    pub incomplete: bool,
+}
+
 /// What would change, and the transactions that do it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -138,7 +170,7 @@ pub struct Plan {
     pub steps: Vec<PlanStep>,
     /// What is probably a mistake. No message quotes a value.
     pub warnings: Vec<PlanNote>,
-    /// What cannot be written, and has no step. With a problem, a file deletes nothing.
+    /// What cannot be written, and has no step. With a problem, a file deletes nothing, and a revert has no steps.
     pub problems: Vec<PlanNote>,
     /// What is left alone on purpose.
     pub skipped: Vec<PlanNote>,
@@ -149,6 +181,14 @@ pub struct Plan {
     pub format: Option<String>,
     /// To send in this order. Each fails if an entry has changed since the plan. They contain the plain text of secrets.
     pub transactions: Vec<TxnRequest>,
+    /// The change that a reverted revision has published. There are no transactions then: revert that change.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
+    /// The response to `eventsOnly`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written: Option<PlanEvents>,
 }
 
 /// The change of one entry. It has no value of a secret.
@@ -212,9 +252,9 @@ pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
     /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
     /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`,
-    /// `secret-reference`, `unchecked`, `round-trip`, `layout`, `replaced-keys`.
-    /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped:
-    /// `promote-never`, `secret`, `settings`. Later versions may add kinds.
+    /// `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`.
+    /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`,
+    /// `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
     pub kind: String,
     /// A sentence for people. It repeats neither `key` nor `line`.

@@ -149,6 +149,14 @@ fn a_bad_value_and_a_good_one_as_the_page_says() {
 }
 
 #[test]
+fn an_incident_as_the_page_says() {
+    let Some(tried) = Tried::pages(&["src/docs/incidents.md"], true) else { return };
+    tried.says("the shop has crashed");
+    tried.says("+ pool.size: 10");
+    tried.says("pool 10, log debug");
+}
+
+#[test]
 fn plans_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/plans.md"], true) else { return };
     let shown = include_str!("../../src/docs/plans.md").split("```\n").nth(2).expect("the output of the dry run");

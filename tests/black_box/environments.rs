@@ -12,9 +12,12 @@ mod nesting;
 mod new_cluster;
 mod plans;
 mod programs;
+mod recent;
 mod references;
+mod revert;
 mod secrets;
 mod teams;
+mod timers;
 mod writes;
 
 use std::io::Write;

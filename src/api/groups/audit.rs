@@ -20,7 +20,7 @@ use crate::audit::{Break, with_values};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::StateView;
-use crate::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry};
+use crate::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry, Role};
 
 /// The place of an event in the common order. The term in its id orders the groups.
 type Place = (WallTime, EventId);
@@ -127,6 +127,40 @@ impl AuditLog {
         let needed = registry.groups.values().map(|state| state.birth).chain(revisions.get(GroupId::MAIN)).max();
         let next_cursor = Cursor::of_next_page(&self.groups.main().view()?, needed, next, &query)?;
         Ok((revisions, AuditAnswer { records, next_cursor }, until))
+    }
+
+    /// All events of one revision, in their order. An unknown revision has none.
+    pub(in crate::api) async fn events_of(
+        &self,
+        revision: LogId,
+        wanted: &Wanted,
+    ) -> Result<Vec<AuditEvent>, ReadError> {
+        let group = revision.group();
+        let is_known = || group == GroupId::MAIN || self.groups.registry().groups.contains_key(&group);
+        let mut events = Vec::new();
+        if !is_known() {
+            self.groups.main().fresh(&wanted.of(GroupId::MAIN)).await?;
+            if !is_known() {
+                return Ok(events);
+            }
+        }
+        // Within one group, the id alone is the place of an event.
+        let any_time = WallTime(0);
+        let grants = Arc::new(Grants::everywhere(Role::Reader));
+        let mut before = EventId { revision, n: u32::MAX };
+        let mut limit = 1;
+        while before.n > 0 {
+            let place = Some((any_time, before));
+            let query = AuditQuery { namespace: None, grants: grants.clone(), until: any_time, before: place, limit };
+            let mut records = self.gateway.ask(group, wanted, query).await?.records;
+            records.retain(|record| record.event.id.revision == revision);
+            let Some(oldest) = records.last() else { break };
+            before = oldest.event.id;
+            limit = before.n as usize;
+            events.extend(records.into_iter().map(|record| record.event));
+        }
+        events.reverse();
+        Ok(events)
     }
 
     /// Moves a cursor on to the events at or before a time that is earlier than its last event.

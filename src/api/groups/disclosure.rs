@@ -144,6 +144,11 @@ impl Disclosure {
         Ok(Some(plain))
     }
 
+    /// Like [`Disclosure::plain`], for one of many entries. Without the values of secrets, it needs no erased one.
+    pub(crate) fn plain_in_list(&self, entry: &Entry) -> Result<Option<String>, Hidden> {
+        if self.audience.reveal { self.plain(entry) } else { Ok(None) }
+    }
+
     fn decrypt(&self, entry: &Entry) -> Result<String, Hidden> {
         if !self.audience.rights.allow(Role::Secrets, &entry.namespace) {
             return Err(Hidden::Forbidden(entry.namespace.clone()));
@@ -154,7 +159,7 @@ impl Disclosure {
 
     /// An entry as a client sees it in the namespace `heir`.
     pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
-        let plain = self.plain(&entry)?;
+        let plain = self.plain_in_list(&entry)?;
         Ok(wire::Entry::from(entry).inherited_by(heir.as_str()).revealed(plain))
     }
 

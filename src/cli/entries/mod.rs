@@ -5,6 +5,7 @@ pub(super) mod erase;
 pub(super) mod history;
 mod nesting;
 pub(super) mod references;
+pub(super) mod revert;
 pub(super) mod search;
 pub(super) mod set;
 pub(super) mod txn;
@@ -16,10 +17,12 @@ use serde_json::json;
 
 use self::warnings::Warnings;
 use crate::cli::connection::{Format, ReadOptions, WriteOptions};
+use crate::cli::namespaces::below;
 use crate::cli::output::{self, Listing, Screen, plain};
 use crate::cli::progress::Progress;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
+use crate::cli::terminal::times;
 use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Deleted, Page};
 use crate::wire::{Entry, TxnOp, TxnRequest, ValueType, latest};
@@ -31,8 +34,8 @@ pub(super) struct Get {
     namespace: String,
     /// The key, like db.url.
     key: String,
-    /// Read the entry at a revision, like 5:42, or at a time, like 2026-01-02T03:04:05Z.
-    #[arg(long, value_name = "REVISION|TIME")]
+    /// Read the entry at a revision, like 5:42, or at a time, like 1h or 'today 19:16'.
+    #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time)]
     at: Option<String>,
     /// Leave out what the namespace inherits.
     #[arg(long)]
@@ -50,7 +53,7 @@ Prints the value unchanged. On a terminal, a line break follows.
 Examples:
   confman get payments db.url
   confman get payments db.url --output json
-  confman get payments db.url --at 2026-01-02T03:04:05Z
+  confman get payments db.url --at 'yesterday 19:16'
   confman get teams/payments ca.pem > ca.pem
   DB_URL=$(confman get payments db.url) || exit
   confman get payments db.url --consistency linearizable
@@ -173,6 +176,9 @@ pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at:
         entries.extend(completed(client, namespace, page).await?);
         progress.show(entries.len());
     }
+    if entries.is_empty() {
+        below::note(client, namespace).await;
+    }
     if entries.is_empty() && client.namespace(namespace).await?.is_none() {
         return Err(namespaces::not_found(namespace));
     }
@@ -202,9 +208,9 @@ pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
     let format = options.format()?;
     let entry = options.run(async |client| {
         let client = resolving(inheriting(client, *own), *resolve);
-        Ok(client.entry(namespace, key, at.as_deref()).await?)
+        let entry = client.entry(namespace, key, at.as_deref()).await?;
+        below::note_if_missing(&client, namespace, entry.ok_or_else(|| not_found(namespace, key))).await
     })?;
-    let entry = entry.ok_or_else(|| not_found(namespace, key))?;
     if *resolve {
         references::note_left(&[Entry::from(entry.clone())]);
     }
@@ -235,7 +241,10 @@ pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
     }
     let deleted = options.run(async |client| {
         let warnings = Warnings::of(&client, &[op()]).await;
-        let deleted = staged::unless_required(review.writer(client).delete(namespace, key).await)?;
+        let deleted = staged::unless_required(review.writer(client.clone()).delete(namespace, key).await)?;
+        if matches!(deleted, Some(None)) {
+            below::note(&client, namespace).await;
+        }
         warnings.print();
         Ok(deleted)
     })?;
@@ -281,6 +290,9 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
         }
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));
+        }
+        if listing.is_empty {
+            below::note(&client, namespace).await;
         }
         Ok(())
     })?;

@@ -2,6 +2,7 @@
 
 mod advice;
 pub(super) mod completions;
+mod time_of_day;
 
 use std::fmt::Write;
 
@@ -9,12 +10,16 @@ use clap::Command;
 
 /// Each heading, the folder in `cli/` that has its code, and its commands.
 const HEADINGS: &[(&str, &str, &[&str])] = &[
-    ("Entries", "entries", &["get", "set", "delete", "list", "txn", "history", "diff", "rollback", "erase", "search"]),
+    (
+        "Entries",
+        "entries",
+        &["get", "set", "delete", "list", "txn", "history", "diff", "revert", "rollback", "erase", "search"],
+    ),
     ("Many entries at once", "bulk", &["export", "import", "pull", "apply", "promote"]),
     ("Applications", "applications", &["run", "render", "instances", "watch"]),
     ("Namespaces", "namespaces", &["namespaces", "quota"]),
-    ("Review and audit", "review", &["change", "policy", "audit", "hook"]),
-    ("Access and encryption", "access", &["login", "logout", "key", "secrets", "tls"]),
+    ("Review and audit", "review", &["change", "policy", "recent", "audit", "hook"]),
+    ("Access and encryption", "access", &["login", "logout", "whoami", "key", "secrets", "tls"]),
     ("Cluster", "cluster", &["status", "debug", "cluster", "group", "bench"]),
     ("Nodes", "nodes", &["dev", "serve", "config"]),
     ("Backups", "backups", &["backup", "restore", "inspect"]),

@@ -135,7 +135,7 @@ pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest) -> Resul
 }
 
 /// Publishes a change if it is a draft, and waits for its publication.
-pub(super) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
+pub(in crate::cli) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     let (id, digest) = (change.id.clone(), change.digest.clone());
     output::note(&format!("a policy requires stages: this write is change {id}"));
     let advice = format!("The change may still be published: see `confman change follow {id}`");

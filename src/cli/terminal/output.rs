@@ -234,7 +234,7 @@ impl Listing {
         let mut left = limit.unwrap_or(usize::MAX);
         let mut pages = pages.with_page_size(left.clamp(1, PAGE_ITEMS_MAX));
         while left > 0 {
-            let Some(mut page) = pages.next_page().await.map_err(&refused)? else { break };
+            let Some(mut page) = pages.next_page_despite_erasure().await.map_err(&refused)? else { break };
             note_withheld(&page.withheld);
             page.items.truncate(left);
             left -= page.items.len();

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | here | the client as the source of a plan, and the requests of its writes |
 //! | `check.rs` | the warnings of a single write |
+//! | `past.rs` | the events of a revision, and lists with erased values |
 //! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
 
 #[cfg(feature = "program")]
 mod check;
 mod execution;
+mod past;
 mod rehearsal;
 
 use std::pin::pin;
@@ -23,8 +25,13 @@ pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, path};
-use crate::plan::{Listed, Source};
-use crate::wire::{Entry, FailedCompare, Group, Namespace, NamespaceSettings, SetNamespaceRequest, Settings, Slug};
+use crate::base::LogId;
+use crate::plan::{Events, Listed, Source};
+use crate::wire::latest::ChangeRequest;
+use crate::wire::{
+    AuditEvent, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, SetNamespaceRequest, Settings,
+    Slug,
+};
 
 /// How long a list over groups may take before the client asks whether all of them work.
 const GROUPS_CHECK_EVERY: Duration = Duration::from_millis(300);
@@ -53,7 +60,11 @@ impl Source for Client {
     async fn entries(&self, namespace: &str, at: &str, is_effective: bool) -> Result<Listed, Error> {
         let client = Client { is_effective, ..self.masked() };
         let (mut pages, mut listed) = (client.list_at(namespace, "", at)?, Listed::default());
-        while let Some(mut page) = pages.next_page().await? {
+        while let Some(page) = pages.next_page().await.transpose() {
+            let mut page = match page {
+                Err(error) if error.is_erased() => return client.list_around_erased(namespace, at).await,
+                page => page?,
+            };
             listed.revision = page.revision.unwrap_or_default();
             listed.entries.append(&mut page.items);
         }
@@ -62,6 +73,28 @@ impl Source for Client {
 
     async fn secret(&self, namespace: &str, key: &str, at: &str) -> Result<Option<Entry>, Error> {
         self.get_at(namespace, key, at).await
+    }
+
+    async fn events(&self, revision: LogId) -> Result<Events, Error> {
+        self.events_of(revision).await
+    }
+
+    async fn namespace_events(&self, path: &str) -> Result<Vec<AuditEvent>, Error> {
+        self.settings_events(path).await
+    }
+
+    async fn live_since(&self, change: &str) -> Result<Option<LogId>, Error> {
+        let found = self.resource::<ChangeRequest>(change).await?;
+        let live = found.filter(|it| matches!(it.state, ChangeState::Published | ChangeState::Unconfirmed));
+        Ok(live.and_then(|change| change.published_revision?.parse().ok()))
+    }
+
+    fn is_compacted(error: &Error) -> bool {
+        error.slug() == Some(Slug::Compacted)
+    }
+
+    fn is_erased(error: &Error) -> bool {
+        error.is_erased()
     }
 
     fn is_forbidden(error: &Error) -> bool {

@@ -316,8 +316,7 @@ pub(crate) fn compacted(oldest: LogId, current: LogId) -> Problem {
 
 /// The request needs the value that an entry got at this revision. A watch can continue from there.
 pub(crate) fn erased(name: &str, revision: &str) -> Problem {
-    let detail =
-        format!("the value that {name} got at {revision} was erased: use a later state, or leave this key out");
+    let detail = format!("the value that {name} got at {revision} was erased: use a later state");
     Problem::new(Slug::Compacted, detail).member("erased", name).member("oldest", revision)
 }
 

@@ -9,7 +9,9 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::checks;
 use super::past::parse_moment;
+use crate::api::latest::Found;
 use crate::api::{EntryQuery, Moment, PageRequest, ReadOptions, Reader};
+use crate::base::LogId;
 use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
 use crate::formats::{self, Unreadable};
 use crate::host::Work;
@@ -19,9 +21,10 @@ use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Key, Labels, Namespace, Role};
-use crate::plan::{self, File, FileOptions, Listed, Pace, Secrets, Source, Unplanned, Wish, kind};
-use crate::wire::{self, PlanFile, PlanNote, PlanRequest, Slug, TxnOp};
+use crate::model::latest::ChangeRequest;
+use crate::model::{ChangeState, Key, Labels, Namespace, Role};
+use crate::plan::{self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind};
+use crate::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
 
 limits! {
     /// The number of plans that a node makes at the same time. Each has all its entries in memory.
@@ -45,7 +48,7 @@ limits! {
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "plan",
     summary: "Plan a change of many entries",
-    description: "Compares a file, edits, a promotion or a rollback with the latest state. It returns the effective \
+    description: "Compares a file, edits, a promotion, a rollback or a revert with the latest state. It returns the effective \
                   entries before and after, warnings, and the transactions to send. It writes nothing, and requires \
                   reader on the namespaces in the request. A plan reads at most 100,000 entries or 64 MiB.",
     // Its transactions have the secrets of the request.
@@ -77,6 +80,13 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
     }
+    if let Some(revert) = &request.revert {
+        let revision = reverted_revision(&request, revert)?;
+        if revert.events_only {
+            let plan = wire::Plan { written: Some(reader.events_of(revision).await?), ..wire::Plan::default() };
+            return Ok(shape::json(StatusCode::OK, None, &plan));
+        }
+    }
     let turn = host.until(host.clock.now().after(TURN_TIMEOUT.get()), state.plans().acquire()).await;
     let _turn =
         turn.ok_or_else(|| Problem::new(Slug::Overloaded, "this node is busy with other plans").retry_later())?;
@@ -87,6 +97,9 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let source = Node { state: &state, reader, used: Default::default() };
     let plan = plan::make(&source, wish, Pace::Atomic).await.map_err(|unplanned| match unplanned {
         Unplanned::Unread(problem) => problem,
+        Unplanned::NoRevision(revision) => {
+            Problem::new(Slug::NotFound, format!("no revision {revision} has changed anything that this key may read"))
+        }
         Unplanned::NoNamespace(path) => Problem::new(Slug::NotFound, format!("the namespace {path} does not exist")),
     })?;
     let json = host.offload(Work::Compute, move || encode(plan)).await?;
@@ -105,6 +118,17 @@ fn take_check(request: &mut PlanRequest) -> Result<Option<Vec<TxnOp>>, Problem> 
     Ok(Some(ops))
 }
 
+fn reverted_revision(request: &PlanRequest, revert: &PlanRevert) -> Result<LogId, Problem> {
+    if !matches!(request, PlanRequest { file: None, edits: None, promote: None, rollback: None, .. }) {
+        return Err(not_one_wish());
+    }
+    revert.revision.parse().map_err(|_| Problem::invalid("`revision` is one revision, like 5:42"))
+}
+
+fn not_one_wish() -> Problem {
+    Problem::invalid(format!("send one of file, edits, promote, rollback, revert and check, like {EXAMPLE}"))
+}
+
 fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
     let max = RESPONSE_BYTES_MAX.get();
     let bytes = plan.json_bytes(max).ok_or_else(|| {
@@ -119,7 +143,15 @@ fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
 }
 
 fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
-    let PlanRequest { namespace, file, edits, promote, rollback, check: _ } = request;
+    if let Some(revert) = &request.revert {
+        return Ok(Ok(Wish::Revert(Revert {
+            revisions: [reverted_revision(&request, revert)?].into(),
+            within: request.namespace,
+            includes_secrets: revert.secrets,
+            ..Revert::default()
+        })));
+    }
+    let PlanRequest { namespace, file, edits, promote, rollback, check: _, revert: _ } = request;
     let target = || namespace.clone().ok_or_else(|| Problem::invalid("invalid body: missing field `namespace`"));
     Ok(Ok(match (file, edits, promote, rollback) {
         (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
@@ -137,11 +169,7 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
         (None, None, Some(promotion), None) => Wish::Promotion(target()?, promotion),
         (None, None, None, Some(rollback)) if rollback.to.is_empty() => return Err(Problem::invalid("`to` is empty")),
         (None, None, None, Some(rollback)) => Wish::Rollback(target()?, rollback),
-        _ => {
-            return Err(Problem::invalid(format!(
-                "send one of file, edits, promote, rollback and check, like {EXAMPLE}"
-            )));
-        }
+        _ => return Err(not_one_wish()),
     }))
 }
 
@@ -288,6 +316,28 @@ impl Source for Node<'_> {
         let Some(entry) = self.reader.entry(&namespace, &key, options).await?.value else { return Ok(None) };
         let plain = self.reader.plain(&entry).await?;
         Ok(Some(Reader::masked(entry, &namespace).revealed(plain)))
+    }
+
+    async fn events(&self, revision: LogId) -> Result<Events, Problem> {
+        let found = self.reader.events_of(revision).await?;
+        Ok(Events { readable: found.events, is_incomplete: Some(found.incomplete) })
+    }
+
+    async fn live_since(&self, change: &str) -> Result<Option<LogId>, Problem> {
+        let (_, mut page) = self.reader.resource::<ChangeRequest>(change).await?;
+        let Some(Found::Change(_, view)) = page.found.pop() else { return Ok(None) };
+        Ok(match view.change.state {
+            ChangeState::Published | ChangeState::Unconfirmed => view.change.published.map(|(revision, _)| revision),
+            _ => None,
+        })
+    }
+
+    fn is_compacted(problem: &Problem) -> bool {
+        problem.slug == Slug::Compacted
+    }
+
+    fn is_erased(problem: &Problem) -> bool {
+        problem.members.contains_key("erased")
     }
 
     fn is_forbidden(problem: &Problem) -> bool {

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use futures_util::FutureExt;
 
 use super::*;
+use crate::base::LogId;
 use crate::wire::{Labels, PlanPromotion, TxnOp, ValueType};
 
 #[derive(Clone, Debug, Default)]
@@ -57,6 +58,22 @@ impl Source for Model {
     async fn secret(&self, namespace: &str, key: &str, at: &str) -> Result<Option<Entry>, Forbidden> {
         let stored = if at == "then" { &self.then } else { &self.entries };
         if self.hides_secrets { Err(Forbidden) } else { Ok(stored.get(&(namespace.into(), key.into())).cloned()) }
+    }
+
+    async fn events(&self, _: LogId) -> Result<Events, Forbidden> {
+        Ok(Events::default())
+    }
+
+    async fn live_since(&self, _: &str) -> Result<Option<LogId>, Forbidden> {
+        Ok(None)
+    }
+
+    fn is_compacted(_: &Forbidden) -> bool {
+        false
+    }
+
+    fn is_erased(_: &Forbidden) -> bool {
+        false
     }
 
     fn is_forbidden(_: &Forbidden) -> bool {

@@ -257,7 +257,7 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "send one of file, edits, promote, rollback and check, like {\"namespace\":\"a\",\"edits\":[{\"key\":\"k\",\"set\":{\"value\":\"...\"}},{\"key\":\"old\"}]}",
+<   "detail": "send one of file, edits, promote, rollback, revert and check, like {\"namespace\":\"a\",\"edits\":[{\"key\":\"k\",\"set\":{\"value\":\"...\"}},{\"key\":\"old\"}]}",
 <   "instance": "/api/v1/plans",
 <   "requestId": "<request id>"
 < }

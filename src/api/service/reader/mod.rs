@@ -14,6 +14,7 @@
 
 mod anywhere;
 mod instances;
+mod revision;
 mod routed;
 
 use std::borrow::Cow;

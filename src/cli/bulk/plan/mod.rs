@@ -2,7 +2,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | here | options, and all steps for one namespace: `promote`, `rollback --to` and `namespaces delete` |
+//! | here | options, and all steps for `promote`, `revert`, `rollback --to` and `namespaces delete` |
 //! | `notes.rs` | warnings and problems as text |
 //! | `show.rs` | the steps as a diff, as rows and as JSON |
 //! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
@@ -32,7 +32,7 @@ pub(in crate::cli) struct PlanOptions {
     pub dry_run: bool,
     /// Do not ask on a terminal.
     #[arg(long, short)]
-    yes: bool,
+    pub yes: bool,
     #[command(flatten)]
     warnings: WarningOptions,
 }
@@ -47,13 +47,37 @@ pub(in crate::cli) enum Made {
 }
 
 pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
+    let is_rollback = matches!(wish, Wish::Rollback(..));
     plan::make(client, wish, pace).await.map_err(|unplanned| match unplanned {
+        Unplanned::Unread(error) if is_rollback && error.is_erased() => {
+            Failure::from(error).advise("Add --keep-secrets to leave that entry and all secrets as they are")
+        }
+        Unplanned::NoRevision(revision) => {
+            Failure::not_found(format!("no revision {revision} has changed anything that your key may read here"))
+                .advise("`confman recent` lists the revisions")
+        }
         Unplanned::Unread(error) => error.into(),
         Unplanned::NoNamespace(namespace) => namespaces::not_found(&namespace),
     })
 }
 
-/// Shows the plan of one namespace, asks, and writes it. Where a policy wants approvals, it proposes it with `reason`.
+/// Prints the steps and the notes of a plan. Fails if it has problems, or warnings that are denied.
+pub(in crate::cli) fn present(plan: &Plan, options: &PlanOptions, format: Format) -> Result<(), Failure> {
+    notes::refuse_problems(&plan.notes.problems, &Files::new())?;
+    if format == Format::Text && !plan.is_empty() {
+        let screen = Screen::stdout();
+        // Rows have neither namespaces nor settings.
+        let has_rows = !screen.is_terminal() && !plan.is_revert();
+        output::print_painted(&if has_rows { show::rows(plan, screen) } else { show::text(plan, screen) })?;
+    }
+    options.warnings.tell(plan, &Files::new())
+}
+
+fn changes(plan: &Plan) -> String {
+    count(plan.steps.len() + plan.settings.len(), "change", "changes")
+}
+
+/// Shows a plan, asks, and writes it. Where a policy wants approvals, it proposes it with `reason`.
 pub(in crate::cli) async fn carry_out(
     client: &Client,
     plan: &Plan,
@@ -61,15 +85,17 @@ pub(in crate::cli) async fn carry_out(
     reason: &str,
     purpose: Purpose,
 ) -> Result<Made, Failure> {
-    notes::refuse_problems(&plan.notes.problems, &Files::new())?;
-    if format == Format::Text && !plan.is_empty() {
-        let screen = Screen::stdout();
-        output::print_painted(&if screen.is_terminal() { show::text(plan, screen) } else { show::rows(plan, screen) })?;
-    }
-    options.warnings.tell(plan, &Files::new())?;
-    let (writer, changes) = (review.writer(client.clone()), count(plan.steps.len(), "change", "changes"));
+    present(plan, options, format)?;
+    let writer = review.writer(client.clone());
+    let changes = changes(plan);
     let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
     let route = write::rehearse(&writer, plan, how, options.dry_run, None).await?;
+    let has_writes = !route.writes.is_empty() || !plan.settings.is_empty();
+    if has_writes && (!route.draft.is_empty() || how == Review::Always) {
+        return Err(Failure::refused("one change cannot hold all of this plan").advise(
+            "Nothing was written. Revert one revision or one namespace at a time. Parents cannot be proposed",
+        ));
+    }
     if let all @ 2.. = route.batches().count() {
         output::note(&format!(
             "{changes} exceed one transaction: they take {all}, and readers see the states in between"
@@ -79,9 +105,13 @@ pub(in crate::cli) async fn carry_out(
         return Ok(Made::Nothing);
     }
     if !options.yes {
+        crate::cli::connection::print_warnings(client);
         output::confirm(&format!("{reason}: make {changes}?"))?;
     }
-    must_be_current(client, plan).await?;
+    // A revert is only about its own entries, and its transactions compare those.
+    if !plan.is_revert() {
+        must_be_current(client, plan).await?;
+    }
     if !route.draft.is_empty() {
         let draft = change::propose(
             client,
@@ -122,9 +152,14 @@ pub(in crate::cli) fn report(
 ) -> Result<(), Failure> {
     let items = Vec::from_iter(show::effects(plan).map(|effect| show::item(plan, &effect)));
     let mut result = json!({ "items": items, "warnings": plan.notes.warnings, "skipped": plan.notes.skipped });
-    let changes = count(plan.steps.len(), "change", "changes");
+    if !plan.settings.is_empty() {
+        result["parents"] = plan.settings.iter().map(|(path, new)| (path.clone(), json!(new.parents))).collect();
+    }
+    let changes = changes(plan);
     let text = match made {
-        Made::Nothing if plan.is_empty() => format!("nothing to change in {namespace}\n"),
+        Made::Nothing if plan.is_empty() && plan.notes.change.is_none() => {
+            format!("nothing to change in {namespace}\n")
+        }
         Made::Nothing => format!("dry run: {changes}\n"),
         Made::Written(revision) => {
             result["revision"] = json!(revision);

@@ -42,7 +42,9 @@ pub(in crate::cli) async fn rehearse(
         output::note(&format!("could not check {what}"));
     }
     if rehearsal.needs_stages && route.batches().next().is_some() {
-        output::note("a policy requires stages for these entries, unless a rollback takes back their latest write");
+        output::note(
+            "a policy requires stages for these entries, unless a rollback or a revert takes back their latest write",
+        );
     }
     Ok(route)
 }
@@ -169,8 +171,9 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
             if error.slug() == Some(Slug::ChangeRequired) || error.is_rollout_required() =>
         {
             let needed = if error.is_rollout_required() { "stages" } else { "approvals" };
+            let only = if plan.is_revert() { "" } else { "--settings-only " };
             Failure::refused(format!("{namespace} needs {needed}, and a change cannot hold its new parents"))
-                .advise("An admin of the policy can set them with --settings-only --override REASON")
+                .advise(format!("An admin of the policy can set them with {only}--override REASON"))
         }
         Refused::Settings(namespace, error) => {
             let failure = refusal(error);

@@ -1,0 +1,154 @@
+//! `confman revert`: takes back what a revision wrote.
+
+use std::collections::BTreeSet;
+
+use crate::base::LogId;
+use crate::cli::bulk::plan::notes::{self, Files};
+use crate::cli::bulk::plan::{self, Made, PlanOptions};
+use crate::cli::connection::{ConnectionOptions, Format};
+use crate::cli::review::change::{self, ReviewOptions};
+use crate::cli::review::staged::{self, Purpose};
+use crate::cli::{Failure, output};
+use crate::client::{ChangeAction, Client};
+use crate::plan::{Pace, Plan, Revert, Wish, kind};
+use crate::wire::latest::ChangeRequest;
+use crate::wire::{AuditEvent, ChangeState, PlanNote};
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    /// A revision, like 5:42. Several make one plan.
+    #[arg(value_name = "REVISION", required = true, value_delimiter = ',', value_parser = revision)]
+    revisions: Vec<LogId>,
+    /// Also take back what it did to secrets.
+    #[arg(long)]
+    secrets: bool,
+    /// Take back only what it wrote in this namespace and below.
+    #[arg(long)]
+    namespace: Option<String>,
+    #[command(flatten)]
+    plan: PlanOptions,
+    #[command(flatten)]
+    review: ReviewOptions,
+    #[command(flatten)]
+    connection: ConnectionOptions,
+}
+
+const EXAMPLES: &str = "\
+Takes back exactly what the revision wrote, and keeps all later writes. Shows the old and the new values, asks on a
+terminal, and writes a new revision. It is refused if one of those entries has changed since. Where a policy wants
+approvals, it creates a draft instead. If the revision published a change, it reverts that change.
+To return a namespace to an earlier state, use `confman rollback`.
+
+Examples:
+  confman recent
+  confman revert 5:42 --dry-run
+  confman revert 5:42
+
+Exit codes: 0 success, 1 revision not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown,
+6 the requested history is no longer kept.";
+
+fn revision(text: &str) -> Result<LogId, &'static str> {
+    text.parse().map_err(|_| {
+        "expected a revision like 5:42, as `confman recent` lists them. For a time, use `confman rollback NAMESPACE --to \
+         TIME`, and for a change `confman change revert ID`"
+    })
+}
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let Arguments { revisions, secrets, namespace, plan: options, review, connection } = arguments;
+    let format = connection.format()?;
+    let revert = Revert {
+        revisions: BTreeSet::from_iter(revisions.iter().copied()),
+        within: namespace.clone(),
+        includes_secrets: *secrets,
+        writes_settings: true,
+        avoids_change: review.propose.is_some(),
+    };
+    let names = Vec::from_iter(revert.revisions.iter().map(LogId::to_string)).join(", ");
+    connection.run_linearizable(async |client| {
+        let plan = plan::make(&client, Wish::Revert(revert), Pace::Atomic).await?;
+        for AuditEvent { revision, actor, timestamp, .. } in &plan.notes.reverted {
+            output::note(&format!("revision {revision} is by {actor}, at {timestamp}"));
+        }
+        refuse_problems(&plan)?;
+        let made = match &plan.notes.change {
+            Some(id) => revert_change(&client, &plan, id, arguments, format).await?,
+            None => {
+                let reason = format!("Revert {names}");
+                plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::Rollback).await?
+            }
+        };
+        tell_what_remains(&client, &plan, &made).await?;
+        let part = if plan.notes.skipped.is_empty() { "" } else { "a part of " };
+        let nothing = format!("{names}: it is already reverted, or changed no value");
+        plan::report(&plan, &made, format, &nothing, &format!("reverted {part}{names}"))
+    })
+}
+
+fn has(notes: &[PlanNote], kind: &str) -> bool {
+    notes.iter().any(|note| note.kind == kind)
+}
+
+fn refuse_problems(plan: &Plan) -> Result<(), Failure> {
+    let problems = &plan.notes.problems;
+    let Err(failure) = notes::refuse_problems(problems, &Files::new()) else { return Ok(()) };
+    let remedy = if has(problems, kind::FORBIDDEN) {
+        "Use a key that may write all of them, or add --namespace to revert only a part"
+    } else if has(problems, kind::CHANGED) {
+        "Revert the later revisions first, or return to an earlier state with `confman rollback`"
+    } else if has(problems, kind::SECRET) || has(problems, kind::ERASED) {
+        "Omit --secrets to revert the other entries"
+    } else {
+        return Err(failure);
+    };
+    Err(failure.advise(format!("Nothing was written. {remedy}")))
+}
+
+async fn revert_change(
+    client: &Client,
+    plan: &Plan,
+    id: &str,
+    arguments: &Arguments,
+    format: Format,
+) -> Result<Made, Failure> {
+    output::note(&format!("it published change {id}"));
+    plan::present(plan, &arguments.plan, format)?;
+    if arguments.plan.dry_run {
+        output::note("could not check grants, policies and quotas: the revert of a change has no dry run");
+        return Ok(Made::Nothing);
+    }
+    if !arguments.plan.yes {
+        output::confirm(&format!("Revert change {id}?"))?;
+    }
+    let result = arguments.review.writer(client.clone()).act_on_change(id, ChangeAction::Revert).await?;
+    if result.state != ChangeState::Draft {
+        Ok(Made::Written(result.revision))
+    } else if result.rollout_required && result.approvals_needed == 0 {
+        let published = staged::publish(client, result).await?;
+        Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
+    } else {
+        Ok(Made::Proposed(Box::new(change::summary(result))))
+    }
+}
+
+/// Fails if all that the revision wrote was skipped.
+async fn tell_what_remains(client: &Client, plan: &Plan, made: &Made) -> Result<(), Failure> {
+    let skipped = &plan.notes.skipped;
+    if has(skipped, kind::SECRET) {
+        output::note("add --secrets to revert secrets too");
+    }
+    if plan.is_empty() && plan.notes.unchanged == 0 && !skipped.is_empty() {
+        return Err(Failure::refused("nothing was reverted, because each entry was skipped"));
+    }
+    let Made::Proposed(draft) = made else { return Ok(()) };
+    output::note(
+        "nothing is reverted until this draft is approved and published. In an emergency, use --override REASON",
+    );
+    if let Ok(Some(draft)) = client.resource::<ChangeRequest>(&draft.id).await
+        && draft.rollout_is_default
+    {
+        output::note(&format!("a repair needs no stages: `confman change publish {} --no-rollout`", draft.id));
+    }
+    Ok(())
+}
