@@ -28,7 +28,7 @@ pub use replica::backend::{OpenedBackup, Peers, State};
 pub use replica::backup::Backup;
 pub use replica::cluster::group_view::GroupView;
 pub(crate) use replica::cluster::handover::hand_over_if_handicapped;
-pub(crate) use replica::cluster::health::TimerTrouble;
+pub(crate) use replica::cluster::timers::{OVERDUE_AFTER, Obstacle};
 pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
 pub use replica::cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
@@ -51,10 +51,11 @@ pub(crate) use service::hooks::Hooks;
 #[doc(hidden)]
 pub use service::journal::Journal;
 pub(crate) use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
+pub(crate) use service::recent::{RecentFilter, RecentPage};
 pub use service::secrets::KeyStatus;
 pub(crate) use service::services::Services;
 pub use service::submit::Submission;
-pub(crate) use service::warnings::{Written, plain_over_secret};
+pub(crate) use service::warnings::{WriteSummary, Written, plain_over_secret};
 
 pub use crate::audit::{AuditRecord, Verification};
 pub use crate::keys::{Detail, Match, Scope, Selection, TREE_BYTES_MAX};

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 /// The maximum length of a value, in UTF-8 bytes.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
+/// The maximum length of the plain text of a secret.
+pub(crate) const SECRET_BYTES_MAX: usize = 512 << 10;
 /// The maximum length of a request body: the longest value with every character escaped.
 pub const BODY_BYTES_MAX: usize = 8 << 20;
 /// The maximum number of names and values in the JSON of a request. The schemas of a policy have the most.

@@ -10,10 +10,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use bytes::Bytes;
 
 use super::row_map::RowMap;
-use super::{Space, Steps, space_of};
+use super::{Space, Steps, resources, space_of};
 use crate::base::limits::{MEMORY_ROWS, MEMORY_VALUE_BYTES};
 use crate::base::{GroupId, PackedRows, RowRef};
 use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
+use crate::model::Resource;
+use crate::model::latest::OpenChange;
 
 /// The name of the store in errors of this module.
 const MEMORY: &str = "in memory";
@@ -24,6 +26,8 @@ pub struct CurrentRows {
     group: GroupId,
     /// A value that is only on disk has just its key here.
     rows: RowMap,
+    /// See [`StateView::open_changes_tag`](super::StateView::open_changes_tag).
+    pub(super) open_changes_tag: Arc<()>,
 }
 
 /// The changes of current rows since [`CurrentRows::load`] began. `None` for a removed row.
@@ -56,7 +60,7 @@ fn in_memory(value: &[u8]) -> Option<&[u8]> {
 impl CurrentRows {
     /// Reads the rows from a store. `None` if they need more than `bytes_max` of memory.
     pub fn load(group: GroupId, view: &dyn StoreView, bytes_max: usize) -> Result<Option<CurrentRows>, StoreError> {
-        let mut current = CurrentRows { group, rows: RowMap::default() };
+        let mut current = CurrentRows { group, rows: RowMap::default(), open_changes_tag: Arc::default() };
         for space in Space::ALL.into_iter().filter(|space| space.is_current()) {
             let mut steps = Steps::new(space.range(group));
             loop {
@@ -84,12 +88,17 @@ impl CurrentRows {
         let current = batch.sorted(|key| self.holds(key)).into_iter();
         let changes = Vec::from_iter(current.map(|(key, value)| (key, value.map(in_memory))));
         self.rows.change(&changes);
+        let open = resources::range(self.group, OpenChange::KIND.byte);
+        if changes.iter().any(|(key, _)| (&open.start[..]..&open.end[..]).contains(key)) {
+            self.open_changes_tag = Arc::default();
+        }
     }
 
     /// Applies the commits that were made while the rows were loaded.
     pub fn catch_up(&mut self, missed: MissedChanges) {
         let changes = missed.rows.iter().map(|(key, value)| (&key[..], value.as_ref().map(Option::as_deref)));
         self.rows.change(&Vec::from_iter(changes));
+        self.open_changes_tag = Arc::default();
     }
 
     /// Whether a range of current rows has a row. It reads no value.

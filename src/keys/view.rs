@@ -123,6 +123,11 @@ impl StateView {
         self.state.current.as_ref().is_none_or(|rows| rows.has_any(&resources::range(self.group, R::KIND.byte)))
     }
 
+    /// Two views that return the same pointer have the same open change requests. `None` without rows in memory.
+    pub(crate) fn open_changes_tag(&self) -> Option<&Arc<()>> {
+        self.state.current.as_ref().map(|rows| &rows.open_changes_tag)
+    }
+
     /// The same state, for one read of the history of many keys, or of many audit events, in this order.
     pub fn reading_ahead(&self, direction: Direction) -> StateView {
         StateView { view: Arc::new(ReadAhead::new(self.view.clone(), self.group, direction)), ..self.clone() }

@@ -307,6 +307,7 @@ pub struct Violation {
 
 impl Violation {
     pub(crate) const REQUIRED: &'static str = "the key is required";
+    pub(crate) const TOO_COSTLY: &'static str = "the value is too costly to check against its schema";
 
     pub(crate) fn required(namespace: Namespace, key: Key, policy: Namespace) -> Violation {
         Violation { namespace, key, policy, pointer: String::new(), message: Violation::REQUIRED.to_owned() }

@@ -146,7 +146,7 @@ impl Schemas {
         }
         violations(&schemas, content, budget).unwrap_or_else(|| {
             *budget = Budget { left: 0, is_spent: true };
-            unchecked("the value is too costly to check against its schema")
+            unchecked(crate::model::Violation::TOO_COSTLY)
         })
     }
 }

@@ -21,7 +21,7 @@ use crate::model::{Fingerprint, Key, Keyring, Namespace};
 pub use master::{InvalidKeyFile, MasterKey, MasterKeys};
 
 /// The maximum length of a secret. Its encrypted form is a third longer, and is within the limit of any value.
-pub const SECRET_BYTES_MAX: usize = 512 << 10;
+pub const SECRET_BYTES_MAX: usize = crate::base::limits::SECRET_BYTES_MAX;
 /// The first byte of an encrypted value. The number of its data key follows, in four bytes.
 const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 5;

@@ -15,7 +15,7 @@
 //! | `tokens.rs` | the tokens of the identity provider |
 //! | `real_time.rs` | which states a request may have seen |
 //! | `needs.rs` | what a response can wait for |
-//! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `watch.rs` | the responses to reads |
+//! | `reads.rs`, `entries.rs`, `pages.rs`, `diffs.rs`, `search.rs`, `audit.rs`, `recent.rs`, `watch.rs` | the responses to reads |
 //! | `past.rs`, `etags.rs` | when a state is no longer available, and what an ETag stands for |
 //! | `members.rs` | the audit events of changes of the members |
 //! | `environments.rs`, `inherited.rs` | parents and secrets, and the audit events that a namespace inherits |
@@ -58,6 +58,7 @@ mod pattern;
 mod plans;
 mod reads;
 mod real_time;
+mod recent;
 mod references;
 mod replay;
 mod request;
@@ -359,7 +360,10 @@ impl Model {
         }
         let read = match &request.op {
             Op::Read(read) => read,
-            Op::Write(_) => return self.executions.check(exchange, told, self.excuses()),
+            Op::Write(_) => {
+                self.executions.check(exchange, told, self.excuses())?;
+                return self.check_disarming(exchange, told);
+            }
         };
         let Model { logs, state, shown, learned, .. } = self;
         Reading { logs, state, shown, learned, caller, exchange, request, told, bounds: &bounds }.check(read)

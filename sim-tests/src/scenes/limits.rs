@@ -93,6 +93,15 @@ async fn of_changes(stage: &Stage) -> Checked {
     counts(stage, 100, 409, &|_| step(&change, "comments")).await?;
     stage.ok(1, step(&change, "reject")).await?;
 
+    // A revert must be able to store the old value as a secret.
+    for (bytes, status) in [((512 << 10) + 1, 413), (512 << 10, 201)] {
+        stage.ok(1, Plain::set("large/plain", &"v".repeat(bytes))).await?;
+        let op = json!({ "set": { "namespace": "large", "key": "plain", "value": "", "secret": true } });
+        let draft = json!({ "reason": "a limit", "ops": [op], "confirmWithin": "1h" });
+        stage.expect(1, Plain::post("/api/v1/changes?dryRun=true", Some(draft)), &[status]).await?;
+    }
+    stage.ok(1, Plain::set("large/plain", &"v".repeat(1 << 20))).await?;
+
     // Encryption makes values a third longer.
     let mut secrets = sets("large", 0..12, &"v".repeat(512 << 10));
     (0..12).for_each(|n| secrets[n]["set"]["secret"] = true.into());

@@ -68,6 +68,9 @@ pub(in crate::api) enum RpcKind {
     RecordedRollout,
     Excerpt,
     IndexedBranch,
+    WriteWarnings,
+    Recent,
+    Causes,
 }
 
 /// The place where an [`Rpc`] is executed.
@@ -136,8 +139,9 @@ pub(in crate::api) enum NodeRpcKind {
     MasterKeys,
     /// This request needs format level 4.
     Reports,
-    /// This request needs format level 5.
+    /// This request and the next one need format level 5.
     DetailedReports,
+    Suspects,
 }
 
 /// An encoded [`NodeRpc`] whose response is a `T`.

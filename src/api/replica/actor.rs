@@ -13,13 +13,14 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
 use super::backup::{BACKUPS_MAX, OpenBackupAt};
-use super::cluster::health::TimerTrouble;
+use super::cluster::timers::TimerStatus;
 use super::cluster::upgrade::Formats;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
 use super::prepare::schemas::SchemaChecks;
 use super::read::watch::{self, Changes};
 use super::siblings::Siblings;
 use super::tickets::Tickets;
+use super::unconfirmed::UnconfirmedIndex;
 use super::vault::Vault;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
 use super::write::log_time::LogTime;
@@ -89,8 +90,9 @@ pub(in crate::api) struct Shared {
     pub advice: Arc<SchemaChecks>,
     /// The entries that refer to others, for the warnings of a write.
     pub referrers: Arc<tokio::sync::Mutex<ReferrerIndex>>,
-    /// See [`ApiHandle::publish_timers`].
-    pub timers: Mutex<TimerTrouble>,
+    /// The entries of unconfirmed change requests, for the same.
+    pub unconfirmed: Mutex<Arc<UnconfirmedIndex>>,
+    pub timers: Mutex<TimerStatus>,
     /// The checks of the node. Used only in group 0.
     pub checks: OnceLock<WeakChecks>,
     /// The warning about log time in the last comparison of all members.
@@ -164,6 +166,7 @@ impl ApiHandle {
             quota_used: AtomicU64::new(0),
             advice: Arc::default(),
             referrers: Arc::default(),
+            unconfirmed: Mutex::default(),
             timers: Mutex::default(),
             checks: OnceLock::new(),
             log_time_ahead: Mutex::default(),

@@ -24,5 +24,6 @@ pub(super) mod prepare;
 pub(super) mod read;
 pub(super) mod siblings;
 mod tickets;
+pub(super) mod unconfirmed;
 pub(super) mod vault;
 pub(super) mod write;

@@ -14,8 +14,9 @@ use super::store::ReportQuery;
 use super::timing::{Disruptions, Timing};
 use super::{Rollouts, serve};
 use crate::api::latest::{ApiHandle, WriteError};
+use crate::api::{OVERDUE_AFTER, Obstacle};
 use crate::base::limits::limits;
-use crate::base::{Level, LogId};
+use crate::base::{Level, LogId, Monotonic};
 use crate::model::latest::{Applied, Denial, Op, OpenChange, Outcome};
 use crate::model::{ChangeState, Record, RolloutStep, StageId};
 
@@ -44,6 +45,13 @@ struct Driver<'a, L> {
     leadership: u64,
     disruptions: Disruptions,
     trackers: BTreeMap<LogId, Tracker>,
+    /// The rollouts whose last step could not be made, by the ids of their change requests.
+    blocked: BTreeMap<String, Blocked>,
+}
+
+struct Blocked {
+    since: Monotonic,
+    obstacle: Obstacle,
 }
 
 /// What all rollouts of a round are decided from.
@@ -68,20 +76,29 @@ impl Rollouts {
                     leadership,
                     disruptions: Disruptions::new(clock.now()),
                     trackers: BTreeMap::new(),
+                    blocked: BTreeMap::new(),
                 });
             }
             if let Some(driver) = &mut driver {
                 driver.round().await;
             }
+            leader.replica().timer_status().overdue_rollouts = driver.as_ref().map(Driver::overdue).unwrap_or_default();
         }
     }
 }
 
 impl<L: Leader> Driver<'_, L> {
+    fn overdue(&self) -> BTreeMap<String, Obstacle> {
+        let now = self.rollouts.host().clock.now();
+        let overdue = self.blocked.iter().filter(|(_, blocked)| now.since(blocked.since) > OVERDUE_AFTER.get());
+        overdue.map(|(id, blocked)| (id.clone(), blocked.obstacle)).collect()
+    }
+
     async fn round(&mut self) {
         let host = self.rollouts.host();
         let rolling = self.rolling().await;
         let mut earlier = std::mem::take(&mut self.trackers);
+        let blocked_before = std::mem::take(&mut self.blocked);
         if rolling.is_empty() {
             return self.disruptions.skip_round();
         }
@@ -104,8 +121,11 @@ impl<L: Leader> Driver<'_, L> {
             let decide = move || (facts.decide(&rollout, eligibility, &mut tracker), rollout, tracker);
             // This task shares its thread with the heartbeats, and a large fleet takes longer than they may wait.
             let (step, rollout, tracker) = host.compute(bytes, decide).await;
-            if let Some(step) = step {
-                self.execute(&rollout, stage, step).await;
+            if let Some(step) = step
+                && let Some(obstacle) = self.execute(&rollout, stage, step).await
+            {
+                let since = blocked_before.get(&rollout.id).map_or(now, |blocked| blocked.since);
+                self.blocked.insert(rollout.id.clone(), Blocked { since, obstacle });
             }
             self.trackers.insert(stage.rollout, tracker);
         }
@@ -136,22 +156,25 @@ impl<L: Leader> Driver<'_, L> {
             && open.id.group(&view.registry().routes) == replica.identity().group
     }
 
-    async fn execute(&self, rollout: &RolloutView, stage: StageId, step: RolloutStep) {
+    /// Returns an obstacle if the step could not be made. The next round then decides again.
+    async fn execute(&self, rollout: &RolloutView, stage: StageId, step: RolloutStep) -> Option<Obstacle> {
         if step.spreads() && self.leader.void_revoked_approvals(&rollout.id).await.is_err() {
-            return;
+            return Some(Obstacle::Approvals);
         }
+        let mut result = self.propose(rollout, step).await;
         // A missing master key may come back, a lost one does not.
-        if let Some(Denial::Secret(_)) = self.propose(rollout, step).await {
+        if matches!(&result, Ok(Applied { outcome: Outcome::Denied(denial), .. }) if matches!(**denial, Denial::Secret(_)))
+        {
             let why = "one of its secrets was lost with the master key".to_owned();
-            self.propose(rollout, RolloutStep::Fail(stage, why)).await;
+            result = self.propose(rollout, RolloutStep::Fail(stage, why)).await;
         }
+        Obstacle::of(&result)
     }
 
-    /// After an error, the next round decides again.
-    async fn propose(&self, rollout: &RolloutView, step: RolloutStep) -> Option<Denial> {
+    async fn propose(&self, rollout: &RolloutView, step: RolloutStep) -> Result<Applied, WriteError> {
         let op = Op::Rollout { home: rollout.home.clone(), id: rollout.id.clone(), step };
-        match self.leader.propose(op).await.map(|applied| applied.outcome) {
-            Ok(Outcome::Denied(denial)) => return Some(*denial),
+        let result = self.leader.propose(op).await;
+        match result.as_ref().map(|applied| &applied.outcome) {
             Ok(Outcome::Reviewed { change, .. }) if change.change.state == ChangeState::Draft => {
                 tracing::warn!(change = rollout.id, notice = change.change.notice, "a rollout was aborted");
                 self.rollouts.table().aborted.fetch_add(1, Ordering::Relaxed);
@@ -159,7 +182,7 @@ impl<L: Leader> Driver<'_, L> {
             Ok(_) => {}
             Err(error) => tracing::debug!(%error, "cannot continue a rollout yet"),
         }
-        None
+        result
     }
 }
 

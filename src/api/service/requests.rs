@@ -7,9 +7,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::hooks::{EffectiveHookLag, HookLag};
+use super::recent::{CauseQuery, RecentQuery};
 use super::search::SearchQuery;
 use super::secrets::ListMasterKeys;
 use super::services::Services;
+use super::warnings::WarningsQuery;
 use crate::api::groups::audit::{AuditQuery, AuditValues, VerifyChain};
 use crate::api::groups::backup::{Section, SectionAt};
 use crate::api::groups::changes::{AwaitIndex, ChangesAfter};
@@ -29,7 +31,7 @@ use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
 use crate::api::rollouts::ReportQuery;
 use crate::api::rollouts::requests::{
-    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout,
+    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout, GetSuspects,
 };
 use crate::api::{EntryQuery, ResourceQuery, Written};
 use crate::base::{GroupId, Level};
@@ -67,6 +69,7 @@ requests! {
         MasterKeys(ListMasterKeys),
         Reports(ReportQuery),
         DetailedReports(GetDetailedReports),
+        Suspects(GetSuspects),
     }
 }
 
@@ -107,6 +110,9 @@ requests! {
         RecordedRollout(GetRecordedRollout),
         Excerpt(ExcerptQuery),
         IndexedBranch(IndexedBranchQuery),
+        WriteWarnings(WarningsQuery),
+        Recent(RecentQuery),
+        Causes(CauseQuery),
     }
 }
 
@@ -146,6 +152,9 @@ impl Question {
             Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Excerpt(request) => Box::new(BoundRpc { request, state: &() }),
             Question::IndexedBranch(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::WriteWarnings(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Recent(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Causes(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -173,6 +182,7 @@ impl Services {
             GroupRequest::Readied(request) => request.respond(&self.transfers.own_readied(group)),
             GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
             GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
+            GroupRequest::Suspects(request) => request.respond(&self.rollouts.send_suspects().await),
             GroupRequest::Reports(request) => {
                 request.respond(&self.rollouts.send_reports(request.clone(), Level::TEAMS).await)
             }
@@ -222,6 +232,7 @@ mod pinned {
             pins.check::<NodeReports>("Reports");
             pins.check::<<GetDetailedReports as NodeRpc>::Response>("Response.DetailedReports");
             pins.check::<DetailedReports>("DetailedReports");
+            pins.check::<<GetSuspects as NodeRpc>::Response>("Response.Suspects");
             pins.check_value::<ReadError>("ReadError");
             for request in pins.variants_of("GroupRequest") {
                 pins.require(&format!("Response.{request}"));
@@ -265,6 +276,9 @@ mod pinned {
             pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
             pins.check::<<ExcerptQuery as Rpc>::Response>("Response.Excerpt");
             pins.check::<<IndexedBranchQuery as Rpc>::Response>("Response.IndexedBranch");
+            pins.check::<<WarningsQuery as Rpc>::Response>("Response.WriteWarnings");
+            pins.check::<<RecentQuery as Rpc>::Response>("Response.Recent");
+            pins.check::<<CauseQuery as Rpc>::Response>("Response.Causes");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

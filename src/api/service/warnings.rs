@@ -12,12 +12,13 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::latest::{ApiHandle, ReadError};
 use crate::api::replica::prepare::schemas::Subject;
+use crate::api::replica::unconfirmed::EntryWrite;
 use crate::apply::latest::model_view;
-use crate::base::Level;
 use crate::base::limits::limits;
+use crate::base::{GroupId, Level, LogIndex};
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::latest::{Applied, Entry, Op, Outcome, Policies, Policy, Txn, View};
+use crate::model::latest::{Applied, ChangeRequest, Entry, Op, Outcome, Policies, Policy, View};
 use crate::model::{ChangeState, Grants, HeirRules, Inheritance, Key, Namespace, Role, Rule, Violation, key_matches};
 
 limits! {
@@ -30,7 +31,91 @@ limits! {
 /// The end of the warning for a direct write under a policy with stages.
 const SKIPPED_STAGES: &str = "has stages, and this direct write has skipped them. Propose a change to use them";
 
-/// The entries of a write. It is sent between nodes.
+/// What the warnings need of a write, which is gone when its outcome is known.
+pub(crate) struct WriteSummary {
+    /// Empty for a step of a change request: its outcome has the entries.
+    entries: Vec<EntryWrite>,
+    is_dry_run: bool,
+    rights: Arc<Grants>,
+}
+
+impl WriteSummary {
+    /// `None` if the operation neither writes nor proposes entries.
+    pub fn of(op: &Op, is_dry_run: bool, rights: &Arc<Grants>) -> Option<WriteSummary> {
+        let entries = match op {
+            Op::Set { namespace, key, .. } | Op::Delete { namespace, key } | Op::Rollback { namespace, key, .. } => {
+                vec![EntryWrite { namespace: namespace.clone(), key: key.clone(), is_delete: false }]
+            }
+            Op::Txn(txn) => txn.ops().iter().map(EntryWrite::from).collect(),
+            _ if op.written_change().is_some() || op.draft().is_some() => Vec::new(),
+            _ => return None,
+        };
+        Some(WriteSummary { entries, is_dry_run, rights: rights.clone() })
+    }
+
+    /// `None` if the write was refused, or had no effect.
+    fn query(self, Applied { revision, outcome }: &Applied) -> Option<WarningsQuery> {
+        let mut entries = self.entries;
+        let mut is_written = !self.is_dry_run;
+        match outcome {
+            Outcome::Set { .. } | Outcome::Txn { .. } => {}
+            // Only its outcome says whether a rollback deletes.
+            Outcome::Deleted => entries.iter_mut().for_each(|entry| entry.is_delete = true),
+            Outcome::Reviewed { change: shown, .. } => {
+                entries = entries_of(&shown.change);
+                is_written &= !shown.change.state.is_pending();
+                // A dry run of a revert would be warned of its own change request.
+                if !is_written && shown.change.state == ChangeState::Reverted {
+                    return None;
+                }
+            }
+            _ => return None,
+        }
+        Some(WarningsQuery { entries, written_at: is_written.then_some(revision.index), rights: self.rights })
+    }
+}
+
+/// The entries that the last step of a change request has written, or that its publishing would write.
+fn entries_of(change: &ChangeRequest) -> Vec<EntryWrite> {
+    match change.state {
+        ChangeState::Reverted => change.undoing().iter().map(EntryWrite::from).collect(),
+        // It cannot be published while a change request of the same entry is unconfirmed.
+        state if state.is_pending() && change.draft.confirm_within.is_some() => Vec::new(),
+        _ => change.draft.txn.ops().iter().map(EntryWrite::from).collect(),
+    }
+}
+
+/// Requests the warnings of a write. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct WarningsQuery {
+    entries: Vec<EntryWrite>,
+    /// `None` for a dry run or a draft, which are warned only of the reverts that they would disarm.
+    written_at: Option<LogIndex>,
+    rights: Arc<Grants>,
+}
+
+impl WarningsQuery {
+    async fn run(self, groups: &Locator, replica: &ApiHandle) -> Result<Vec<String>, ReadError> {
+        // These come first, because a header has room for only a few warnings.
+        let mut warnings = replica.disarmed_reverts(&self.entries, self.written_at).await?;
+        if self.written_at.is_some() {
+            warnings.extend(warnings_in(groups, replica, self.into()).await.unwrap_or_default());
+        }
+        Ok(warnings)
+    }
+}
+
+impl From<WarningsQuery> for Written {
+    fn from(query: WarningsQuery) -> Written {
+        let mut keys = BTreeMap::<Namespace, Vec<Key>>::new();
+        for entry in query.entries {
+            keys.entry(entry.namespace).or_default().push(entry.key);
+        }
+        Written { keys, rights: query.rights }
+    }
+}
+
+/// The entries of a write, as format level 4 requests their warnings. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Written {
     keys: BTreeMap<Namespace, Vec<Key>>,
@@ -39,25 +124,6 @@ pub(crate) struct Written {
 }
 
 impl Written {
-    /// `None` if the operation writes no entries.
-    pub fn by(op: &Op, rights: &Arc<Grants>) -> Option<Written> {
-        let mut written = Written { keys: BTreeMap::new(), rights: rights.clone() };
-        match op {
-            Op::Set { namespace, key, .. } | Op::Delete { namespace, key } | Op::Rollback { namespace, key, .. } => {
-                written.keys.insert(namespace.clone(), vec![key.clone()]);
-            }
-            Op::Txn(txn) => written.add(txn),
-            // Its outcome has the entries.
-            _ if op.written_change().is_some() => {}
-            _ => return None,
-        }
-        Some(written)
-    }
-
-    fn add(&mut self, txn: &Txn) {
-        txn.ops().iter().for_each(|op| self.keys.entry(op.name().0.clone()).or_default().push(op.name().1.clone()));
-    }
-
     /// The warnings that need no schema, and the values for the advisory schemas of descendants.
     fn read(&self, view: &StateView) -> Result<(Vec<String>, Subject), StoreError> {
         let (mut warnings, mut subject) = (Vec::new(), Subject::default());
@@ -130,29 +196,42 @@ impl Warnings {
     }
 
     /// Empty also if they cannot be read in time.
-    pub(crate) async fn warnings(&self, mut written: Written, Applied { revision, outcome }: &Applied) -> Vec<String> {
-        match outcome {
-            Outcome::Set { .. } | Outcome::Deleted | Outcome::Txn { .. } => {}
-            Outcome::Reviewed { change, .. } if !ChangeState::is_pending(change.change.state) => {
-                written.add(&change.change.draft.txn)
-            }
-            _ => return Vec::new(),
-        }
-        let (group, host) = (revision.group(), self.groups.host());
-        let read = async {
-            match self.groups.local(group) {
-                Some(replica) => warnings_in(&self.groups, &replica, written).await,
-                None if self.groups.main().level() < Level::TEAMS => Ok(Vec::new()),
-                None => Box::pin(self.gateway.ask(group, &Wanted::default(), written)).await,
-            }
-        };
+    pub(crate) async fn warnings(&self, write: WriteSummary, applied: &Applied) -> Vec<String> {
+        let Some(query) = write.query(applied) else { return Vec::new() };
+        let host = self.groups.host();
+        let read = self.ask(applied.revision.group(), query);
         let found = host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await;
         let mut warnings = found.and_then(Result::ok).unwrap_or_default();
         // The request to a replica does not say whether the write was direct.
-        if matches!(outcome, Outcome::Reviewed { .. }) {
+        if matches!(applied.outcome, Outcome::Reviewed { .. }) {
             warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));
         }
         warnings
+    }
+
+    /// The warnings of the reverts that the publishing of a draft would disarm.
+    pub(crate) fn of_draft<'a>(
+        &'a self,
+        draft: &ChangeRequest,
+        rights: &Arc<Grants>,
+    ) -> impl Future<Output = Result<Vec<String>, ReadError>> + use<'a> {
+        let (namespace, _) = draft.draft.txn.ops()[0].name();
+        let query = WarningsQuery { entries: entries_of(draft), written_at: None, rights: rights.clone() };
+        self.ask(self.groups.group_of(namespace), query)
+    }
+
+    async fn ask(&self, group: GroupId, query: WarningsQuery) -> Result<Vec<String>, ReadError> {
+        if let Some(replica) = self.groups.local(group) {
+            return query.run(&self.groups, &replica).await;
+        }
+        let level = self.groups.main().level();
+        if level >= Level::EVIDENCE {
+            Box::pin(self.gateway.ask(group, &Wanted::default(), query)).await
+        } else if level >= Level::TEAMS && query.written_at.is_some() {
+            Box::pin(self.gateway.ask(group, &Wanted::default(), Written::from(query))).await
+        } else {
+            Ok(Vec::new())
+        }
     }
 }
 
@@ -169,5 +248,14 @@ impl Rpc for Written {
 
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
         Ok(Encoded::new(&warnings_in(on.groups, on.replica, self).await?))
+    }
+}
+
+impl Rpc for WarningsQuery {
+    const KIND: RpcKind = RpcKind::WriteWarnings;
+    type Response = Vec<String>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&self.run(on.groups, on.replica).await?))
     }
 }

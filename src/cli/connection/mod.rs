@@ -198,9 +198,7 @@ fn run_boxed<'a>(
     runtime.block_on(async {
         let client = Client::new(config, host);
         work(client.clone()).await;
-        for warning in client.take_warnings().iter().filter(|warning| *warning != crate::wire::OLD_VALUES_WARNING) {
-            output::note(&format!("warning: {warning}"));
-        }
+        print_warnings(&client);
         if let Some(staleness) = client.take_staleness() {
             output::note(&staleness.to_string());
         }
@@ -397,7 +395,7 @@ impl ConnectionOptions {
         Ok(Endpoints { addresses, key, key_file, tls, timeout: self.timeout(timeout)?, target })
     }
 
-    fn target(&self) -> Result<Target, Failure> {
+    pub fn target(&self) -> Result<Target, Failure> {
         Target::choose(&self.address, self.dev.as_deref(), self.profile.as_deref())
     }
 
@@ -453,5 +451,12 @@ fn read_key(file: &Path) -> Result<String, Failure> {
     match text.trim() {
         "" => Err(Failure::invalid(format!("the key file {} is empty", file.display()))),
         key => Ok(key.to_owned()),
+    }
+}
+
+/// Prints what the nodes have said about the writes and dry runs since the last call.
+pub(in crate::cli) fn print_warnings(client: &Client) {
+    for warning in client.take_warnings().iter().filter(|warning| *warning != crate::wire::OLD_VALUES_WARNING) {
+        output::note(&format!("warning: {warning}"));
     }
 }

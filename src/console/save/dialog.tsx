@@ -2,7 +2,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { ApiError, randomId, request, type Schemas } from "../api/client";
+import { ApiError, randomId, request, type Schemas, send } from "../api/client";
 import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
 import { rulesOf } from "../api/policies";
@@ -13,7 +13,16 @@ import { Notice, count } from "../ui/layout";
 import { Failure, Loading, messageOf, useAction, useLoad } from "../ui/load";
 import { toast } from "../ui/toast";
 import { forgetUnsent, useUnsent } from "../ui/unsent";
-import { checkChange, checkOverride, checkWrites, type Requirement, requirementOf, slugOf, TXN_QUERY } from "./check";
+import {
+  checkChange,
+  checkOverride,
+  checkWrites,
+  disarmedReverts,
+  type Requirement,
+  requirementOf,
+  slugOf,
+  TXN_QUERY,
+} from "./check";
 import { type Edit, own } from "./edit";
 import { keysText, Notes, Skipped, withNamespace } from "./notes";
 import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
@@ -106,21 +115,27 @@ export function SaveDialog(props: Props): VNode {
         throw new Error("Somebody has changed these entries.");
       }
       const rest = plan.transactions.slice(progress.done);
-      const found = await checkWrites(rest, signal).catch(noticeConflict);
+      const disarmed = new Set<string>();
+      const warn = (warnings: string[]): void => warnings.forEach((warning) => disarmed.add(warning));
+      const found = await checkWrites(rest, signal, warn).catch(noticeConflict);
       if (!signal.aborted) setRequirement(found);
       if (found && wantsOverride) {
-        await checkOverride(rest, signal).catch(noticeConflict);
+        await checkOverride(rest, signal, warn).catch(noticeConflict);
       } else if (found || wantsChange) {
-        const draft = await checkChange(rest, signal).catch(noticeConflict);
+        const draft = await checkChange(rest, signal, warn).catch(noticeConflict);
         if (!signal.aborted) setRequiredStages(draft?.rolloutRequired ? draft.rollout : undefined);
       }
-      return true;
+      return { disarmed: [...disarmed] };
     },
     [plan, wantsChange, wantsOverride],
   );
 
+  const disarmed = check.data?.disarmed ?? [];
+
   const save = async ({ steps, transactions }: Plan, isStarted: boolean): Promise<void> => {
     let change: Schemas["ChangeRequest"] | undefined;
+    /** A change may have been published since the dry run. */
+    const unseen: string[] = [];
     const override = overrides ? reason.trim() : undefined;
     try {
       for (const txn of transactions.slice(progress.done)) {
@@ -130,7 +145,10 @@ export function SaveDialog(props: Props): VNode {
             body: { ...txn, ...terms, reason: reason.trim() },
             idempotencyKey,
           });
-        else await request("POST", "txn", { query: { ...TXN_QUERY, override }, body: txn, idempotencyKey });
+        else {
+          const reply = await send("POST", "txn", { query: { ...TXN_QUERY, override }, body: txn, idempotencyKey });
+          unseen.push(...disarmedReverts(reply).filter((warning) => !disarmed.includes(warning)));
+        }
         Object.assign(progress, { done: progress.done + 1, key: randomId() });
       }
     } catch (error) {
@@ -140,6 +158,7 @@ export function SaveDialog(props: Props): VNode {
       noticeConflict(error);
     }
     if (change && isStarted) await publish(change, mayRepair);
+    else if (unseen.length > 0) toast(`Saved, but ${unseen.join("; ")}.`);
     else toast(`${change ? "Proposed" : isRevert ? "Reverted" : "Saved"} ${count(steps.length, "edit")}.`);
     // A first entry creates its namespace. If this fails, the next poll finds it.
     if (steps.some(({ before }) => !own(before))) reloadNamespaces().catch(() => undefined);
@@ -211,6 +230,7 @@ export function SaveDialog(props: Props): VNode {
       {problems.some(({ kind }) => kind === "changed") && (
         <p class="muted">Revert the later revisions first, or roll back in the History of the namespace.</p>
       )}
+      <Notes tone="warning" notes={disarmed.map((message) => ({ kind: "disarms-revert", message }))} />
       <Questions of={planning} />
       {!requirement && !isRevert && shown && (
         <Checkbox

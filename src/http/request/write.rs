@@ -9,7 +9,7 @@ use super::auth;
 use super::query::{HOP, Query};
 use super::{conditional, session};
 use crate::api::latest::{SubmitError, WriteError};
-use crate::api::{Caller, LeaderRequest, OnFollower, Submission, Wanted, Written};
+use crate::api::{Caller, LeaderRequest, OnFollower, Submission, Wanted, WriteSummary};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level};
 use crate::config::FollowerWrites;
@@ -149,7 +149,7 @@ pub(crate) async fn execute(
     on_follower: OnFollower,
 ) -> Result<Applied, Problem> {
     let (is_once, actor, request_id) = (submission.is_once(), caller.principal.clone(), context.request_id.clone());
-    let written = Written::by(submission.op(), &caller.rights).filter(|_| !submission.is_dry_run);
+    let written = WriteSummary::of(submission.op(), submission.is_dry_run, &caller.rights);
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
     let applied = state.services().submissions.submit(request).await.map_err(|error| match error {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use crate::api::latest::ReadError;
 use crate::api::{Excerpt, ExcerptKeys, Reader};
 use crate::base::limits::limits;
 use crate::host::Work;
@@ -39,11 +40,23 @@ pub(super) async fn warnings(
 }
 
 /// The warnings of a draft. They are computed from what the response shows, so they tell nothing about a secret.
-pub(super) async fn of_draft(state: &HttpState, reader: &Reader<'_>, draft: &ChangeRequest) -> Vec<PlanNote> {
+/// `disarmed` reads those about unconfirmed change requests.
+pub(super) async fn of_draft(
+    state: &HttpState,
+    reader: &Reader<'_>,
+    draft: &ChangeRequest,
+    disarmed: impl Future<Output = Result<Vec<String>, ReadError>> + Send,
+) -> Vec<PlanNote> {
     let ops = draft.diff.iter().map(operation).collect();
     let host = state.host();
     let deadline = host.clock.now().after(DRAFT_WAIT.get());
-    match host.until(deadline, warnings(state, reader, ops, Secrets::Masked)).await {
+    let read = async {
+        let note = |message| PlanNote { kind: plan::kind::DISARMS_REVERT.to_owned(), message, ..PlanNote::default() };
+        let mut all = warnings(state, reader, ops, Secrets::Masked).await?;
+        all.extend(disarmed.await?.into_iter().map(note));
+        Ok::<_, Problem>(all)
+    };
+    match host.until(deadline, read).await {
         Some(Ok(warnings)) => warnings,
         Some(Err(_)) => vec![plan::unchecked("the node cannot read the entries")],
         None => vec![plan::unchecked("the node did not read the entries in time")],

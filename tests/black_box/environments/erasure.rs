@@ -109,8 +109,10 @@ fn a_revert_waits_for_the_master_key_and_a_lost_key_can_be_given_up() {
     let admin = User::admin(&cluster);
     admin.step("publish", &change).expect(200);
     let warnings = || admin.get("cluster")["warnings"].to_string();
+    let cause = format!("The node lacks the master key ({})", text(&change["id"]));
     wait_for("both warnings", || {
-        warnings().such_that(|it| it.contains("master-key-missing") && it.contains("change-overdue"))
+        warnings()
+            .such_that(|it| it.contains("master-key-missing") && it.contains("change-overdue") && it.contains(&cause))
     });
     restart_with(&mut cluster, '1');
     wait_for("the revert", || User::admin(&cluster).pairs("app").such_that(|it| it == "password=the-old-one"));

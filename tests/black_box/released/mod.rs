@@ -7,9 +7,11 @@
 mod commands;
 mod data;
 mod interface;
+mod recent;
 mod record;
 mod rollouts;
 mod teams;
+mod timers;
 mod upgrade;
 
 use std::fs;

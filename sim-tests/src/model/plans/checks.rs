@@ -34,9 +34,10 @@ impl Warnings {
         *self.0.entry(Warning { kind: kind.to_owned(), subject: subject.to_owned() }).or_default() |= is_required;
     }
 
-    fn check(&self, body: &Value) -> Result<(), String> {
+    fn check(&self, body: &Value, is_draft: bool) -> Result<(), String> {
         let mut found = BTreeSet::new();
-        for note in items(&body["warnings"]) {
+        // `reviews/disarming.rs` checks this kind, which the node reads from another state.
+        for note in items(&body["warnings"]).iter().filter(|note| !is_draft || note["kind"] != "disarms-revert") {
             let kind = text(&note["kind"]).to_owned();
             let name = text(note.get("key").unwrap_or(&note["namespace"]));
             let subject = if kind == "variable-clash" { variable(name) } else { name.to_owned() };
@@ -73,7 +74,7 @@ impl Reading<'_> {
         if let Some(note) = warnings_of(body, "unchecked").next() {
             return self.check_gap(text(&note["message"]), is_draft);
         }
-        let checks = cuts.iter().map(|cut| Transaction::new(self, ops, cut, is_draft).warnings().check(body));
+        let checks = cuts.iter().map(|cut| Transaction::new(self, ops, cut, is_draft).warnings().check(body, is_draft));
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
 

@@ -6,6 +6,7 @@
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
+//! | `disarming.rs` | the warnings for writes over an unconfirmed one |
 //! | `rollouts.rs`, `instances.rs` | its stages, and what its canaries get |
 //! | `canaries.rs` | the shares of its stages, and what its canaries have proved |
 //! | `endings.rs` | when the leader may abort or pass a stage |
@@ -14,15 +15,18 @@
 //! | `required.rs` | the stages that policies require, their overrides, and repairs |
 //! | `violations.rs` | the checks of current values against schemas |
 //! | `hooks.rs`, `hooks/` | hooks as rows, and the messages that their receivers must get |
+//! | `leftovers.rs` | what stays when an API key is revoked |
 //! | `reads.rs` | the responses that no log entry decides |
 
 mod canaries;
 pub(super) mod changes;
+mod disarming;
 mod edits;
 mod endings;
 mod heirs;
 mod hooks;
 mod instances;
+mod leftovers;
 mod machines;
 mod policies;
 mod reads;

@@ -26,7 +26,7 @@ fn is_visible(id: &Id, row: &Value, caller: &Caller) -> bool {
 }
 
 /// The group that has a row in the end.
-fn group_of(state: &State, logs: &Logs, id: &Id) -> GroupId {
+pub(super) fn group_of(state: &State, logs: &Logs, id: &Id) -> GroupId {
     match id {
         Id::Change(_) => logs.owner(state.latest(id).map_or("", |change| text(&change["home"]))),
         Id::Policy(prefix) => logs.owner(prefix),
@@ -85,6 +85,7 @@ impl Reading<'_> {
         // The node computes the warnings of the operations that it shows, in that state or a later one.
         let group = group_of(self.state, self.logs, id);
         let cuts = self.state.states(self.logs, group, cut.index(group), self.exchange.ended());
+        super::disarming::check_draft(self.state, &self.told.body, &cuts)?;
         self.check_warnings(&changes::ops(&self.told.body), &cuts, true)
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::timers::{OVERDUE, named, overdue_trouble};
 use super::{MemberView, clocks};
 use crate::api::latest::ApiHandle;
 use crate::api::{GroupView, Staleness};
@@ -46,11 +47,6 @@ pub(crate) struct TimerTrouble {
 }
 
 impl ApiHandle {
-    /// Sets what this replica reports about the timers of its group.
-    pub(crate) fn publish_timers(&self, trouble: TimerTrouble) {
-        *self.shared.timers.lock().expect("no holder of this lock can panic") = trouble;
-    }
-
     /// The extra time that a frame to a node may need now. Zero unless a transfer fills the link.
     pub(super) fn congestion(&self, node: NodeId) -> Duration {
         let (last, now) = (self.shared.backend.peers.last_transfer(node), self.shared.host.clock.now());
@@ -67,15 +63,19 @@ impl ApiHandle {
             .retain(|node, round_trip| *round_trip > limit && votes_with(*node) && self.congestion(*node).is_zero());
         let ages = replicas.iter().map(|replica| (replica.identity().group, replica.age()));
         let stalled = ages.filter(|(_, age)| age.staleness == Staleness::Stalled);
-        let mut timers = TimerTrouble::default();
+        let mut failed = BTreeSet::new();
+        let mut overdue = BTreeMap::new();
         for replica in &replicas {
-            let own = replica.shared.timers.lock().expect("no holder of this lock can panic").clone();
-            timers.failed.extend(own.failed);
-            timers.overdue.extend(own.overdue);
+            let status = replica.timer_status();
+            failed.extend(status.failed.clone());
+            overdue.extend(status.overdue_timers.clone());
+            overdue.extend(status.overdue_rollouts.clone());
         }
         let missing_key = self.shared.vault.get().and_then(|vault| vault.missing_key());
         let stalled = stalled.map(|(group, age)| (group, age.time)).collect();
-        let troubles = self.shared.checks.get().map(WeakChecks::run).unwrap_or_default();
+        let mut troubles = self.shared.checks.get().map(WeakChecks::run).unwrap_or_default();
+        troubles.extend(overdue_trouble(&overdue));
+        let timers = TimerTrouble { failed, overdue: overdue.into_keys().collect() };
         Health { slow_links, stalled, missing_key, timers, troubles }
     }
 
@@ -104,7 +104,9 @@ impl ApiHandle {
     /// The troubles and slow links of this node, and on the leader also the warning about log time.
     pub(in crate::api) fn own_warnings(&self) -> Vec<Warning> {
         let node = self.identity().node;
-        let health = self.health();
+        let mut health = self.health();
+        // It has a metric of its own, and is no fault of this node.
+        health.troubles.retain(|trouble| trouble.kind != OVERDUE);
         let mut warnings = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(node, trouble)));
         warnings.extend(self.slow_link(&[(node, health)].into()));
         warnings.extend(self.shared.log_time_ahead.lock().expect("no holder of this lock can panic").clone());
@@ -133,11 +135,10 @@ fn of_trouble(reporter: NodeId, Trouble { kind, detail, subject }: &Trouble) -> 
     }
 }
 
-fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> impl Iterator<Item = Warning> {
-    let named = |ids: &BTreeSet<String>| {
-        let first = ids.iter().take(10).map(String::as_str).chain((ids.len() > 10).then_some("..."));
-        (!ids.is_empty()).then(|| Vec::from_iter(first).join(", "))
-    };
+fn of_safety_nets(
+    node: NodeId,
+    Health { missing_key, timers, troubles, .. }: &Health,
+) -> impl Iterator<Item = Warning> {
     let missing = missing_key.as_ref().map(|key| {
         format!(
             "node {node} lacks the master key {key}, and can neither read nor write secrets. Add it to the file of \
@@ -150,13 +151,13 @@ fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> 
              also a comment, ends this warning"
         )
     });
-    let overdue = named(&timers.overdue).map(|ids| {
-        format!(
-            "the time of these changes has passed, and they still wait: {ids}. Check the master key, the disk and the clock \
-             of node {node}. After a restore, publish, confirm or revert them yourself"
-        )
+    // A node of version 0.4.0 reports no causes.
+    let has_causes = troubles.iter().any(|trouble| trouble.kind == OVERDUE);
+    let unexplained = if has_causes { None } else { named(&timers.overdue) };
+    let overdue = unexplained.map(|ids| {
+        format!("the time of these changes has passed, and they still wait: {ids}. Node {node} reports no cause: check its other alarms")
     });
-    let all = [("master-key-missing", missing), ("change-failed", failed), ("change-overdue", overdue)];
+    let all = [("master-key-missing", missing), ("change-failed", failed), (OVERDUE, overdue)];
     all.into_iter()
         .filter_map(move |(kind, detail)| Some(Warning { kind: kind.to_owned(), nodes: vec![node.0], detail: detail? }))
 }

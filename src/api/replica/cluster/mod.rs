@@ -6,6 +6,7 @@ pub(in crate::api) mod handover;
 pub(in crate::api) mod health;
 #[cfg(test)]
 mod tests;
+pub(in crate::api) mod timers;
 pub(in crate::api) mod upgrade;
 
 use std::collections::BTreeMap;

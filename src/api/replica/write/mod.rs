@@ -26,7 +26,7 @@ use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
 use crate::model::Requester;
-use crate::model::latest::{Applied, Command, Denial, Op, Outcome, Write};
+use crate::model::latest::{Applied, Command, Denial, Op, Outcome, Step, Write};
 use crate::model::{self, Checked};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::latest::ChangeError;
@@ -312,6 +312,11 @@ impl Routing {
             };
             let (sent, checked) = match host.until(deadline, prepare).await {
                 Some(Ok(prepared)) => prepared,
+                Some(Err(Unsealed::Denied(Denial::Locked(_) | Denial::SecretTooLarge(_))))
+                    if Box::pin(self.is_failing_timer(request, write)).await =>
+                {
+                    (write.clone(), None)
+                }
                 Some(Err(Unsealed::Denied(denial))) => {
                     let revision = backend.state.status().applied.unwrap_or_default();
                     return Attempt::Ended(Ok(Done::Written(Applied { revision, outcome: denial.into() })));
@@ -340,6 +345,20 @@ impl Routing {
             if self.host.clock.now() >= deadline {
                 return Attempt::Ended(Err(WriteError::Overloaded));
             }
+        }
+    }
+
+    /// Whether a write fires a timer that fails whatever its values are. It then needs no encryption and no schemas.
+    async fn is_failing_timer(&self, request: &LeaderRequest<Operation>, write: &Write) -> bool {
+        if !matches!(&write.op, Op::Review(review) if matches!(review.step, Step::Fire(_))) {
+            return false;
+        }
+        let LeaderRequest { actor, request_id, .. } = request.clone();
+        match self.dry_run(Command { stamp: WallTime(0), actor, request_id, write: write.clone() }).await {
+            Ok(Done::Written(Applied { outcome: Outcome::Reviewed { change: shown, .. }, .. })) => {
+                shown.change.notice.is_some()
+            }
+            _ => false,
         }
     }
 

@@ -93,6 +93,7 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
             })
         } else {
             if !arguments.yes && !plan.is_empty() {
+                crate::cli::connection::print_warnings(&client);
                 output::confirm(&format!("Make {summary}?"))?;
             }
             let proposal = Proposal { name: arguments.change.as_deref(), review, files: &names };

@@ -1,6 +1,6 @@
 //! Starts a rollout, takes it from stage to stage, and ends it.
 
-use super::{Stepped, Stop, Subject, refuse, unless, why_refused};
+use super::{Stepped, Stop, Subject, refuse, unless};
 use crate::base::WallTime;
 use crate::model::apply::Transition;
 use crate::model::latest::{Change, ChangeRequest, Denial, OpenChange, Outcome, View};
@@ -171,7 +171,7 @@ impl<V: View> Transition<'_, V> {
             other => *other != Outcome::Unchecked,
         };
         match done {
-            Err(Stop::Refused(outcome)) if is_of_change(&outcome) => Ok(subject.abort(&why_refused(&outcome))),
+            Err(Stop::Refused(outcome)) if is_of_change(&outcome) => Ok(subject.abort(&self.why_refused(&outcome))),
             other => other,
         }
     }

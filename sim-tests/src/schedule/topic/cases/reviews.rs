@@ -24,6 +24,15 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "disarmed reverts",
+        &[Reviews],
+        &[
+            "set+small+override propose+small+timer publish set+small+override|delete+override confirm set+small+override",
+            "propose+small+timer publish txn+override|repair+override revert confirm",
+            "propose+small+timer publish propose+small change publish get",
+        ],
+    ),
+    quick(
         "early advances",
         &[Rollouts],
         &[
@@ -33,6 +42,15 @@ pub(super) const CASES: &[Topic] = &[
             "^deletePolicy propose+small+rollout ^requireStages change edit+small|edit+rollout|comment publish abort \
              publish+noRollout reject",
             "^deletePolicy propose+small+rollout publish ^requireStages advance+override reject change audit",
+        ],
+    ),
+    quick(
+        "leftovers of keys",
+        &[Rollouts],
+        &[
+            "revokeKey createKey+spanning propose+small+rollout publish+ownKey leftovers reject leftovers",
+            "revokeKey createKey+spanning propose+small+scheduled+ownKey publish leftovers|leftovers+ownKey reject",
+            "revokeKey leftovers createKey+spanning setHook+ownKey propose+small+rollout publish leftovers reject",
         ],
     ),
     quick(
@@ -171,9 +189,9 @@ pub(super) const CASES: &[Topic] = &[
         "second attempts",
         &[Rollouts],
         &[
-            "propose+small+rollout approve publish abort change publish advance advance change reject",
+            "propose+small+rollout approve publish abort recent change publish advance advance change reject",
             "propose+small+rollout publish edit+small change advance publish change reject canaries",
-            "propose+small+rollout publish abort publish+noRollout change revert audit",
+            "propose+small+rollout publish abort publish+noRollout change revert audit recent",
             "propose+small+rollout+timer publish comment approve confirm advance advance advance change revert reject",
         ],
     ),
@@ -257,7 +275,7 @@ pub(super) const CASES: &[Topic] = &[
         "workers",
         &[Rollouts],
         &[
-            "poll+worker poll+worker instances poll+worker instances",
+            "poll+worker poll+worker instances poll+worker instances recent",
             "revokeKey createKey+spanning poll+worker+ownKey poll+worker instances+ownKey set+small instances",
             "poll+worker propose+small+rollout publish canaries poll+worker instances reject canaries",
         ],

@@ -1,0 +1,92 @@
+//! The warnings for a write or a draft on the entries of an unconfirmed change request.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::reads::rows_of;
+use super::{changes, items};
+use crate::model::request::{Name, Ops};
+use crate::model::state::{Cut, Id, State, text};
+use crate::model::{Answered, Exchange, Model};
+
+/// A node waits a second for the warnings of a write, by a clock that may run fast.
+const WAIT_MIN: Duration = Duration::from_millis(500);
+/// A header has this many warnings at most.
+const SHOWN_MAX: usize = 3;
+
+/// Whether the revert of a change request fails after an entry is set or deleted.
+fn disarms(change: &Value, name: &Name, is_set: bool) -> bool {
+    let own = items(&change["diff"]).iter().find(|it| it["namespace"] == name.0 && it["key"] == name.1);
+    own.is_some_and(|it| it["proposed"].is_object() || (is_set && it["base"].is_object()))
+}
+
+/// The ids of the change requests that are unconfirmed in a state, and meet a condition.
+fn unconfirmed(state: &State, cut: &Cut, is_wanted: impl Fn(&Value) -> bool) -> BTreeSet<String> {
+    let first = Id::Change(String::new());
+    let wanted = rows_of(state, &first, cut).filter(|(_, it)| it["state"] == "unconfirmed" && is_wanted(it));
+    wanted.map(|(id, _)| id.to_string()).collect()
+}
+
+/// The ids of the change requests that a text warns of.
+fn named(warnings: &str) -> BTreeSet<String> {
+    let starts = warnings.split("disarms the revert of the unconfirmed change ").skip(1);
+    starts.filter_map(|rest| rest.split(':').next()).map(str::to_owned).collect()
+}
+
+/// The warnings of a draft must fit one of these states.
+pub(super) fn check_draft(state: &State, draft: &Value, cuts: &[Cut]) -> Result<(), String> {
+    let notes = items(&draft["warnings"]);
+    let found = BTreeSet::from_iter(notes.iter().flat_map(|note| named(text(&note["message"]))));
+    // A draft with a time to confirm is refused instead.
+    let ops = if draft["confirmWithin"].is_string() { Ops::new() } else { changes::ops(draft) };
+    let is_disarmed = |change: &Value| ops.iter().any(|(name, new)| disarms(change, name, new.is_some()));
+    let has_given_up = found.is_empty() && notes.iter().any(|note| note["kind"] == "unchecked");
+    if has_given_up || cuts.iter().any(|cut| unconfirmed(state, cut, is_disarmed) == found) {
+        return Ok(());
+    }
+    Err(format!("it warns of the reverts of {found:?}, which fits no state"))
+}
+
+impl Model {
+    /// Checks the warnings of a write that has changed entries.
+    pub(in crate::model) fn check_disarming(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+        let (Some(at), Some((_, response))) = (self.executions.effect_of(&exchange.id), &exchange.response) else {
+            return Ok(());
+        };
+        let Model { state, logs, .. } = self;
+        let header = response.headers().get("x-confman-warning").and_then(|it| it.to_str().ok());
+        let found = named(header.unwrap_or_default());
+        let mut written = Vec::new();
+        for change in state.between(at.group(), at.index.0 - 1, at.index.0) {
+            if let Id::Entry(name) = &change.id {
+                written.push((name, change.after.is_some()));
+            }
+        }
+        if written.is_empty() || !told.status.is_success() {
+            return Ok(());
+        }
+        let cut = logs.cut(at.group(), at.index.0);
+        let revision = at.to_string();
+        let is_earlier = |change: &Value| change["publishedRevision"] != revision;
+        if let Some(id) = found.difference(&unconfirmed(state, &cut, is_earlier)).next() {
+            return Err(format!("it must not warn of the revert of {id}"));
+        }
+        // With groups, the node may have no replica, or a split may take the change request away.
+        if logs.has_groups() || found.len() == SHOWN_MAX || exchange.ended() >= exchange.began + WAIT_MIN {
+            return Ok(());
+        }
+        let is_disarmed =
+            |it: &Value| is_earlier(it) && written.iter().any(|(name, is_set)| disarms(it, name, *is_set));
+        for id in unconfirmed(state, &cut, is_disarmed).difference(&found) {
+            // The node looks after the write, when the change request may have ended.
+            let steps = state.changes(&Id::Change(id.clone())).filter(|it| !cut.has(it.stamp.at));
+            let mut entries = steps.filter_map(|it| logs.entry(it.stamp.at));
+            if !entries.any(|entry| entry.seen <= exchange.ended()) {
+                return Err(format!("it must warn that it disarms the revert of {id}"));
+            }
+        }
+        Ok(())
+    }
+}
