@@ -50,7 +50,7 @@
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
-//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `rollouts.rs`, `environments.rs` | the operations |
+//! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `rollouts.rs`, `environments.rs`, `recent.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
 //! | `verdict.rs` | what to do after each response: pure functions for the table above |
 //! | `call.rs`, `exchange.rs` | one operation, and its execution: nodes, rounds, deadlines |
@@ -91,6 +91,7 @@ mod pool;
 pub(crate) mod problem;
 mod quotas;
 mod read;
+mod recent;
 mod reviews;
 mod rollouts;
 mod settings;
@@ -120,6 +121,7 @@ pub use feed::{Feed, Mark, Reporter, Selection, Source, Start, Update};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};
+pub use recent::RecentRequest;
 pub use reviews::{ChangeAction, Resource};
 pub use settings::{ClientConfig, Consistency, InvalidAddress};
 pub use staleness::Staleness;

@@ -20,7 +20,8 @@ use super::response::problem::Problem;
 use super::rest::config::ENTRY;
 use super::rest::{
     api_keys, audit, backup, changes, cluster, config, debug, diff, groups, health, hooks, identity, instances, list,
-    members, metrics, namespaces, past, plans, policies, quotas, rollouts, search, secrets, tickets, txn, watch,
+    members, metrics, namespaces, past, plans, policies, quotas, recent, rollouts, search, secrets, tickets, txn,
+    watch,
 };
 use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
@@ -47,7 +48,7 @@ pub(super) static GROUPS: &[Group] = &[
     group(
         "History",
         "Revision history, comparison of two revisions, and rollback.",
-        &[past::ENDPOINTS, diff::ENDPOINTS],
+        &[recent::ENDPOINTS, past::ENDPOINTS, diff::ENDPOINTS],
     ),
     group("Watch", "Changes as they happen.", &[watch::ENDPOINTS, tickets::ENDPOINTS]),
     group(

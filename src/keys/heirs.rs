@@ -9,6 +9,9 @@ use crate::host::StoreError;
 use crate::model::latest::KeyState;
 use crate::model::{AuditEvent, Namespace, NamespaceRecord, lineage};
 
+/// For each ancestor of some namespaces, those of them that may have inherited from it within the history.
+pub(crate) type HeirsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;
+
 impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
     pub(crate) fn ancestors_ever(&self, heir: &Namespace) -> Result<Vec<Namespace>, StoreError> {
@@ -37,25 +40,35 @@ impl StateView {
         Ok(all)
     }
 
-    /// For each event, whether one of the heirs has inherited it. Below the floor, the state at the floor decides.
-    pub(crate) fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
-        let mut heirs_of = BTreeMap::<Namespace, Vec<&Namespace>>::new();
+    pub(crate) fn heirs_by_ancestor(&self, heirs: &[Namespace]) -> Result<HeirsByAncestor, StoreError> {
+        let mut heirs_of = HeirsByAncestor::new();
         for heir in heirs {
-            self.ancestors_ever(heir)?.into_iter().skip(1).for_each(|it| heirs_of.entry(it).or_default().push(heir));
-        }
-        let floor = self.floor().unwrap_or_default().index;
-        let is_inherited = |event: &AuditEvent| {
-            let (source, at) = (event.namespace.as_ref().filter(|_| event.is_inheritable()), event.id.revision.index);
-            for heir in source.and_then(|source| heirs_of.get(source)).into_iter().flatten() {
-                // An event has the old value too, which the heir must have seen.
-                let before = LogIndex(at.0.saturating_sub(1));
-                if self.shows(heir, event, at.max(floor))? && self.shows(heir, event, before.max(floor))? {
-                    return Ok(true);
-                }
+            for ancestor in self.ancestors_ever(heir)?.into_iter().skip(1) {
+                heirs_of.entry(ancestor).or_default().push(heir.clone());
             }
-            Ok(false)
-        };
-        events.iter().map(is_inherited).collect()
+        }
+        Ok(heirs_of)
+    }
+
+    /// For each event, whether one of the heirs has inherited it.
+    pub(crate) fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
+        let heirs_of = self.heirs_by_ancestor(heirs)?;
+        events.iter().map(|event| self.is_inherited(&heirs_of, event)).collect()
+    }
+
+    /// Whether one of the heirs has inherited the event. Below the floor, the state at the floor decides.
+    pub(crate) fn is_inherited(&self, heirs_of: &HeirsByAncestor, event: &AuditEvent) -> Result<bool, StoreError> {
+        let floor = self.floor().unwrap_or_default().index;
+        let source = event.namespace.as_ref().filter(|_| event.is_inheritable());
+        let at = event.id.revision.index;
+        for heir in source.and_then(|source| heirs_of.get(source)).into_iter().flatten() {
+            // An event has the old value too, which the heir must have seen.
+            let before = LogIndex(at.0.saturating_sub(1));
+            if self.shows(heir, event, at.max(floor))? && self.shows(heir, event, before.max(floor))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the namespace of an event is an ancestor, and no nearer one has its key.

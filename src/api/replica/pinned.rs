@@ -44,6 +44,7 @@ fn cursors() {
                 Query::Diff { namespace, from, to: None },
                 Query::Comparison([(namespace, at), (namespace, None)]),
                 Query::Search("text"),
+                Query::Recent { namespace: Some(namespace), since: None },
             ] {
                 let name = match query {
                     Query::Entries { .. } => "entries",
@@ -53,6 +54,7 @@ fn cursors() {
                     Query::Diff { .. } => "diff",
                     Query::Comparison(_) => "comparison",
                     Query::Search(_) => "search",
+                    Query::Recent { .. } => "recent",
                 };
                 observed.fact(name, &hex::encode(query.encode()));
             }

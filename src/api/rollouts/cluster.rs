@@ -10,7 +10,9 @@ use serde::de::DeserializeOwned;
 use super::canaries::RolloutView;
 use super::collected::{DetailedReports, NodeReports};
 use super::offer::{Followed, Offer, Position};
-use super::requests::{FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout};
+use super::requests::{
+    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout, GetSuspects,
+};
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
 use crate::api::groups::changes::AwaitIndex;
@@ -22,6 +24,7 @@ use crate::api::groups::rpc::{NodeRpc, Rpc};
 use crate::api::groups::streams::Piece;
 use crate::api::groups::transport::Transport;
 use crate::api::latest::ReadError;
+use crate::api::replica::write::forward;
 use crate::api::{Age, Readiness, Wanted};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, NodeId};
@@ -190,6 +193,11 @@ impl Rollouts {
         Some(detailed.into())
     }
 
+    /// Returns `None` if the node does not respond in time.
+    pub(super) async fn fetch_suspects(&self, node: NodeId) -> Option<BTreeSet<Namespace>> {
+        self.fetch_pieces(node, GetSuspects).await
+    }
+
     async fn fetch_pieces<T: DeserializeOwned + Send + 'static>(
         &self,
         node: NodeId,
@@ -211,6 +219,12 @@ impl Rollouts {
     pub(in crate::api) async fn send_reports(&self, query: ReportQuery, level: Level) -> Result<Piece, ReadError> {
         let reports = self.encoded_reports(query, level).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
+    }
+
+    /// Begins to send the response to [`GetSuspects`].
+    pub(in crate::api) async fn send_suspects(&self) -> Result<Piece, ReadError> {
+        let namespaces = forward::encode(&self.own_suspects().await);
+        self.transport.streams.begin(self.host(), stream::iter([Ok(namespaces)]).boxed()).await
     }
 
     /// Asks a replica of the group that has a namespace.

@@ -9,6 +9,7 @@ use futures_util::future::join_all;
 use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
 use super::collected::{CollectedReports, DetailedReports, NodeReports};
+use super::failing::{self, Failure, Suspects};
 use super::pages::{self, InstancePage, Listing};
 use super::refill::is_recovering;
 use super::report::InstanceKey;
@@ -17,7 +18,7 @@ use super::store::ReportQuery;
 use crate::api::Wanted;
 use crate::api::latest::ReadError;
 use crate::api::replica::write::forward;
-use crate::base::{Level, LogId};
+use crate::base::{Level, LogId, NodeId};
 use crate::host::Work;
 use crate::model::{Fate, Namespace};
 
@@ -101,6 +102,44 @@ impl Rollouts {
         Ok(collected.unreachable.is_empty() && !has_failed && !is_down && candidates.iter().all(was_unaffected))
     }
 
+    /// Asks all members where instances may fail. That spares them from sending the reports of healthy namespaces.
+    pub(in crate::api) async fn suspects(&self) -> Suspects {
+        let mut suspects = Suspects::default();
+        if self.level() < Level::EVIDENCE {
+            suspects.namespaces = self.own_suspects().await;
+            suspects.is_of_one_node = self.level() >= Level::TEAMS;
+            return suspects;
+        }
+        let members = self.members();
+        let found = join_all(members.iter().map(|node| self.fetch_suspects(*node))).await;
+        for (node, namespaces) in members.into_iter().zip(found) {
+            if let Some(namespaces) = namespaces {
+                suspects.namespaces.extend(namespaces);
+            } else {
+                suspects.unreachable.insert(node);
+            }
+        }
+        suspects
+    }
+
+    pub(super) async fn own_suspects(&self) -> BTreeSet<Namespace> {
+        let rollouts = self.clone();
+        self.host().offload(Work::Compute, move || rollouts.table().reports().suspects()).await
+    }
+
+    /// The failing instances of these namespaces. It skips the `unreachable` nodes, and adds those that do not respond.
+    pub(in crate::api) async fn failures(
+        &self,
+        namespaces: BTreeSet<Namespace>,
+        unreachable: &mut BTreeSet<NodeId>,
+    ) -> Result<Vec<Failure>, ReadError> {
+        let nodes = self.members().into_iter().filter(|node| !unreachable.contains(node)).collect();
+        let now = self.host().clock.wall();
+        let reports = self.collect_from(nodes, ReportQuery::all(namespaces)).await;
+        unreachable.extend(&reports.unreachable);
+        Ok(failing::failures(&reports, &self.targets(&reports).await?, now))
+    }
+
     /// The [`NodeReports`] of this node, encoded for the node that collects them.
     pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery, level: Level) -> Bytes {
         let rollouts = self.clone();
@@ -120,7 +159,10 @@ impl Rollouts {
 
     /// Asks all members for their reports.
     pub(super) async fn collect(&self, query: ReportQuery) -> CollectedReports {
-        let nodes = self.members();
+        self.collect_from(self.members(), query).await
+    }
+
+    async fn collect_from(&self, nodes: Vec<NodeId>, query: ReportQuery) -> CollectedReports {
         let responses = join_all(nodes.iter().map(|node| self.fetch_reports(*node, &query))).await;
         let bytes = responses.iter().flatten().map(|response| size_of_val(&response.reports[..])).sum();
         let by_node = nodes.into_iter().zip(responses).collect();

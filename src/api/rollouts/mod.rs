@@ -10,6 +10,7 @@
 //! | `store` | which reports a node keeps |
 //! | `collected` | merges the reports of all nodes |
 //! | `status` | whether an instance runs what it should |
+//! | `failing` | which instances fail on published values, and since when |
 //! | `canaries` | which instances are canaries, or can be |
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
 //! | `turnover` | how the processes of an instance end and are replaced |
@@ -42,6 +43,7 @@ mod cohort;
 mod collected;
 mod delivery;
 mod driver;
+mod failing;
 mod fleet;
 mod health;
 mod history;
@@ -77,6 +79,7 @@ pub(super) use self::delivery::PollError;
 pub(crate) use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};
 pub(crate) use self::driver::Leader;
+pub(super) use self::failing::{Onset, Suspects, Symptom};
 pub(crate) use self::history::{History, Requests};
 use self::memo::Memo;
 pub(crate) use self::offer::Followed;

@@ -97,6 +97,15 @@ impl NodeRpc for ReportQuery {
     type Response = Result<Piece, ReadError>;
 }
 
+/// Requests the namespaces in which a node has the report of a rejection or a crash. The pieces make up their set.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetSuspects;
+
+impl NodeRpc for GetSuspects {
+    const KIND: NodeRpcKind = NodeRpcKind::Suspects;
+    type Response = Result<Piece, ReadError>;
+}
+
 /// Requests the same as `DetailedReports`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct GetDetailedReports {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::history::History;
-use super::report::{FRESH_FOR, InstanceKey, ProcessKey, Report};
+use super::report::{End, FRESH_FOR, InstanceKey, ProcessKey, Report};
 use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic};
 use crate::model::{InstanceId, Namespace};
@@ -151,6 +151,13 @@ impl ReportStore {
             }
         }
         found
+    }
+
+    /// The namespaces with the report of a rejection or a crash.
+    pub fn suspects(&self) -> BTreeSet<Namespace> {
+        let reports = self.reports.values().map(|stored| &stored.report);
+        let failed = reports.filter(|report| report.rejected.is_some() || report.end == Some(End::Crash));
+        failed.map(|report| report.followed.namespace.clone()).collect()
     }
 
     pub fn counts(&self, now: Monotonic) -> Counts {

@@ -6,6 +6,7 @@ use super::compare::Comparisons;
 use super::feed::Feeds;
 use super::hook_credentials::HookCredentials;
 use super::hooks::Hooks;
+use super::recent::Recent;
 use super::search::Search;
 use super::secrets::Secrets;
 use super::submit::Submissions;
@@ -67,6 +68,7 @@ pub(crate) struct Services {
     pub warnings: Arc<Warnings>,
     pub comparisons: Arc<Comparisons>,
     pub search: Arc<Search>,
+    pub recent: Recent,
     pub feeds: Arc<Feeds>,
     pub hooks: Arc<Hooks>,
     pub hook_credentials: Arc<HookCredentials>,
@@ -103,6 +105,7 @@ impl Services {
             let warnings = Warnings::new(&groups, &gateway);
             let comparisons = Comparisons::new(&groups, &entries);
             let search = Search::new(&groups, &gateway);
+            let recent = Recent::new(&groups, &gateway, &rollouts);
             let feeds = Feeds::new(&groups, &gateway, &watches, &disclosures);
             let hooks = Hooks::new(&groups, &gateway, &entries, &audit, &inherited);
             let hook_credentials = HookCredentials::new(&groups, &secrets);
@@ -132,6 +135,7 @@ impl Services {
                 warnings,
                 comparisons,
                 search,
+                recent,
                 feeds,
                 hooks,
                 hook_credentials,

@@ -4,6 +4,7 @@ pub(super) mod audit;
 pub(super) mod change;
 pub(super) mod hook;
 pub(super) mod policy;
+pub(super) mod recent;
 pub(super) mod staged;
 mod stages;
 

@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::path::decode;
 use crate::api::PageRequest;
+use crate::base::WallTime;
 use crate::base::limits::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
 use crate::http::endpoint::{Parameter, in_query};
 use crate::http::response::problem::Problem;
@@ -78,6 +79,13 @@ impl Query {
                 .ok_or_else(|| Problem::invalid(format!("limit is a number from 1 to {PAGE_ITEMS_MAX}")))?,
         };
         Ok(PageRequest { limit, cursor: self.get("cursor") })
+    }
+
+    /// Parses a time in RFC 3339.
+    pub(crate) fn time(&self, name: &str) -> Result<Option<WallTime>, Problem> {
+        let invalid = || Problem::invalid(format!("{name} is a time in RFC 3339, like 2026-01-02T03:04:05Z"));
+        // The `+` of an offset arrives as a space unless it was escaped.
+        self.get(name).map(|text| WallTime::parse(&text.replace(' ', "+")).ok_or_else(invalid)).transpose()
     }
 
     /// Whether a parameter is `true`.

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use crate::api::{EventFilter, Verification};
-use crate::base::{GroupId, WallTime};
+use crate::base::GroupId;
 use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
@@ -146,11 +146,6 @@ async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Res
 
 fn filter(query: &Query) -> Result<EventFilter, Problem> {
     let part = |parameter: Parameter| query.get(parameter.name).unwrap_or_default().to_lowercase();
-    let time = |Parameter { name, .. }: Parameter| {
-        let invalid = || Problem::invalid(format!("{name} is a time in RFC 3339, like 2026-01-02T03:04:05Z"));
-        // The `+` of an offset arrives as a space unless it was escaped.
-        query.get(name).map(|text| WallTime::parse(&text.replace(' ', "+")).ok_or_else(invalid)).transpose()
-    };
     Ok(EventFilter {
         is_effective: query.is_true("effective")?,
         actor: part(ACTOR),
@@ -158,7 +153,7 @@ fn filter(query: &Query) -> Result<EventFilter, Problem> {
         // Hooks name all actions of a kind like `config.*`.
         action: Some(part(ACTION).trim_end_matches(".*").to_owned()).filter(|action| !action.is_empty()),
         only_overrides: query.is_true(OVERRIDE.name)?,
-        since: time(SINCE)?,
-        until: time(UNTIL)?,
+        since: query.time(SINCE.name)?,
+        until: query.time(UNTIL.name)?,
     })
 }

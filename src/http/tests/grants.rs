@@ -136,6 +136,7 @@ fn every_endpoint_stays_within_the_grants() {
         POST /api/v1/txn: 403 403 403 403 200
         POST /api/v1/plans: 403 403 403 200 200
         GET /api/v1/search: 200 200 200 200 200
+        GET /api/v1/recent: 200 200 200 200 200
         GET /api/v1/config/{namespace}/{key}/history: 200 200 200 200 200
         POST /api/v1/config/{namespace}/{key}/rollback: 403 404 404 403 404
         POST /api/v1/config/{namespace}/{key}/erase: 403 403 409 403 409
@@ -181,6 +182,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/keys: 403 403 200 403 200
         POST /api/v1/keys: 403 403 403 403 201
         GET /api/v1/keys/{name}: 403 403 200 403 200
+        GET /api/v1/keys/{name}/leftovers: 403 403 200 403 200
         DELETE /api/v1/keys/{name}: 403 403 204 403 204
         POST /api/v1/keys/{name}/rotate: 403 403 200 403 200
         GET /api/v1/me: 200 200 200 200 200
@@ -247,6 +249,7 @@ fn only_the_right_on_its_own_namespace_shows_a_secret() {
         "watch?from=5:1&wait=0s&namespace=b&effective=true",
         "audit/a",
         "search?q=k",
+        "recent",
     ];
     let mut table = String::new();
     for path in paths {
@@ -275,6 +278,7 @@ fn only_the_right_on_its_own_namespace_shows_a_secret() {
         watch?from=5:1&wait=0s&namespace=b&effective=true: withheld withheld withheld value value value
         audit/a: 200 200 200 403 200 200
         search?q=k: 200 200 200 200 200 200
+        recent: 200 200 200 200 200 200
     "#]]
     .assert_eq(&table);
 }

@@ -54,6 +54,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         POST /api/v1/txn [401, 401, 403, 200]
         POST /api/v1/plans [401, 401, 200, 200]
         GET /api/v1/search [401, 401, 400, 400]
+        GET /api/v1/recent [401, 401, 200, 200]
         GET /api/v1/config/a/k/history [401, 401, 200, 200]
         POST /api/v1/config/a/k/rollback [401, 401, 403, 404]
         POST /api/v1/config/a/k/erase [401, 401, 403, 409]
@@ -99,6 +100,7 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /api/v1/keys [401, 401, 403, 200]
         POST /api/v1/keys [401, 401, 403, 201]
         GET /api/v1/keys/ci [401, 401, 403, 404]
+        GET /api/v1/keys/ci/leftovers [401, 401, 403, 404]
         DELETE /api/v1/keys/ci [401, 401, 403, 404]
         POST /api/v1/keys/ci/rotate [401, 401, 403, 404]
         GET /api/v1/me [401, 401, 200, 200]
@@ -157,6 +159,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/txn POST
         /api/v1/plans POST
         /api/v1/search GET, HEAD
+        /api/v1/recent GET, HEAD
         /api/v1/config/{namespace}/{key}/history GET, HEAD
         /api/v1/config/{namespace}/{key}/rollback POST
         /api/v1/config/{namespace}/{key}/erase POST
@@ -190,6 +193,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/quotas/{namespace} GET, HEAD, PUT, DELETE
         /api/v1/keys GET, HEAD, POST
         /api/v1/keys/{name} GET, HEAD, DELETE
+        /api/v1/keys/{name}/leftovers GET, HEAD
         /api/v1/keys/{name}/rotate POST
         /api/v1/me GET, HEAD
         /api/v1/sign-in GET, HEAD

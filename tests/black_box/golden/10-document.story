@@ -85,6 +85,8 @@
 < DELETE /api/v1/keys/{name} (admin): 204 307 400 401 403 404 408 409 429 431 500 503 504 507
 < GET /api/v1/keys/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/keys/{name} (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
+< GET /api/v1/keys/{name}/leftovers (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
+< HEAD /api/v1/keys/{name}/leftovers (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < POST /api/v1/keys/{name}/rotate (admin): 200 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
 < GET /api/v1/me (reader): 200 400 401 403 406 408 429 431 500 503
 < HEAD /api/v1/me (reader): 200 400 401 403 406 408 429 431 500 503
@@ -109,6 +111,8 @@
 < GET /api/v1/quotas/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/quotas/{namespace} (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < PUT /api/v1/quotas/{namespace} (admin): 200 307 400 401 403 406 408 409 413 415 422 429 431 500 501 503 504 507
+< GET /api/v1/recent (reader): 200 307 400 401 403 406 408 409 429 431 500 503
+< HEAD /api/v1/recent (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < GET /api/v1/search (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/search (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < GET /api/v1/sign-in (none): 200 400 408 431 500 503

@@ -240,6 +240,27 @@
 < content-type: application/json
 < x-confman-version: <r5>
 
+> leader reader GET /api/v1/recent?namespace=quiet
+< 200 OK
+< content-type: application/json
+< x-confman-version: <r5>
+<
+< {
+<   "problems": [],
+<   "items": [],
+<   "missing": [],
+<   "revision": "<r5>",
+<   "pagination": {
+<     "limit": 50,
+<     "hasMore": false
+<   }
+< }
+
+> leader reader HEAD /api/v1/recent
+< 200 OK
+< content-type: application/json
+< x-confman-version: <r5>
+
 > leader admin GET /api/v1/keyring
 < 200 OK
 < content-type: application/json

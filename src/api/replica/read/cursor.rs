@@ -51,6 +51,10 @@ pub(in crate::api) enum Query<'a> {
     },
     Comparison([(&'a Namespace, Option<Moment>); 2]),
     Search(&'a str),
+    Recent {
+        namespace: Option<&'a Namespace>,
+        since: Option<WallTime>,
+    },
 }
 
 impl Query<'_> {
@@ -99,6 +103,12 @@ pub(in crate::api) enum Position {
         until: WallTime,
     },
     AfterEntry(Namespace, Key),
+    /// The position in the recent revisions of all groups. `read` has the state of each that the last page has shown.
+    BeforeRevision {
+        time: WallTime,
+        revision: LogId,
+        read: Vec<LogId>,
+    },
 }
 
 impl Cursor {

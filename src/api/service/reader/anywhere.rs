@@ -7,8 +7,8 @@ use super::{Reader, Refusal};
 use crate::api::groups::excerpts::ExcerptQuery;
 use crate::api::latest::{DiffAnswer, EntryPage, Feed, Found, ResourcePage, Tree};
 use crate::api::{
-    AuditAnswer, Backup, Detail, EntryQuery, EventFilter, Filter, Match, Moment, PageRequest, ReadAnswer,
-    ResourceQuery, Scope,
+    AuditAnswer, Backup, Detail, EntryQuery, EventFilter, Filter, Match, Moment, PageRequest, ReadAnswer, RecentFilter,
+    RecentPage, ResourceQuery, Scope,
 };
 use crate::base::{LogId, Monotonic, VersionVector, WallTime};
 use crate::keys::{Excerpt, ExcerptKeys};
@@ -178,6 +178,15 @@ impl Reader<'_> {
                 .matching_events(namespace, self.grants().clone(), filter, page, &self.wanted)
                 .await,
         )
+    }
+
+    /// A page of the recent revisions. A grant below the namespace of the filter is enough.
+    pub async fn recent(&self, filter: &RecentFilter, page: PageRequest<'_>) -> Result<RecentPage, Refusal> {
+        let Some(selected) = filter.select(self.grants()) else {
+            let required = self.require_role(Role::Reader, filter.namespace.as_ref());
+            return Err(required.expect_err("a grant on the namespace selects it"));
+        };
+        self.confirmed(self.services.recent.page(self.grants().clone(), selected, filter, page, &self.wanted).await)
     }
 
     /// A page with the resource of this name, or an empty one.

@@ -1,0 +1,67 @@
+//! Finds the change requests whose rollout was aborted, or whose timer has failed or is overdue.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::scope::Scope;
+use crate::api::OVERDUE_AFTER;
+use crate::apply::latest::model_view;
+use crate::base::WallTime;
+use crate::host::StoreError;
+use crate::model::latest::{ChangeRequest, OpenChange, View};
+use crate::model::{ChangeState, FailedChange, Grants, Namespace, Record, Resource};
+use crate::wire::RecentProblem;
+
+/// It is sent between nodes.
+#[derive(Serialize, Deserialize)]
+pub(super) struct ChangeProblem {
+    id: String,
+    namespace: Namespace,
+    kind: String,
+    message: String,
+}
+
+impl ChangeProblem {
+    pub fn show(&self) -> RecentProblem {
+        RecentProblem {
+            kind: self.kind.clone(),
+            namespace: self.namespace.to_string(),
+            message: self.message.clone(),
+            change: Some(self.id.clone()),
+            after: None,
+        }
+    }
+}
+
+/// The problems of the change requests that `grants` allow to read, newest first.
+pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Result<Vec<ChangeProblem>, StoreError> {
+    let view = model_view(scope.view);
+    let is_wanted =
+        |record: &Record| record.is_readable(grants) && record.namespaces.iter().any(|it| scope.depends_on(it));
+    let failed = view.resources(FailedChange::KIND.byte, usize::MAX)?.into_iter();
+    let failed = BTreeSet::from_iter(failed.map(|record| record.id.name));
+    let open = view.resources(OpenChange::KIND.byte, usize::MAX)?.into_iter().filter(is_wanted);
+    let open = BTreeSet::from_iter(open.map(|record| record.id.name));
+    let mut problems = Vec::new();
+    for id in open.union(&failed) {
+        let Some(record) = view.resource(ChangeRequest::KIND.byte, id)?.filter(is_wanted) else { continue };
+        let change = ChangeRequest::of(&record, view.restored());
+        let Some(namespace) = change.draft.changed().into_iter().find(|it| scope.depends_on(it)) else { continue };
+        // Only a restore takes the timer from an unconfirmed change request.
+        let is_suspended = change.state == ChangeState::Unconfirmed && change.timer.is_none();
+        let was_rolling = change.state == ChangeState::Draft && change.rollout.attempt.is_some();
+        let (kind, message) = match (change.timer, change.notice) {
+            (Some(timer), _) if timer.due < now.before(OVERDUE_AFTER.get()) => {
+                let action = if change.state == ChangeState::Scheduled { "published" } else { "reverted" };
+                ("timer-overdue", format!("it should have been {action} at {}", timer.due))
+            }
+            (_, Some(notice)) if failed.contains(id) || is_suspended => ("timer-failed", notice),
+            (_, Some(notice)) if was_rolling => ("rollout-aborted", notice),
+            _ => continue,
+        };
+        problems.push(ChangeProblem { id: id.clone(), namespace, kind: kind.to_owned(), message });
+    }
+    problems.reverse();
+    Ok(problems)
+}

@@ -1,0 +1,107 @@
+//! Which events a request sees in one group.
+
+use std::collections::BTreeMap;
+use std::slice::from_ref;
+
+use crate::base::LogIndex;
+use crate::host::StoreError;
+use crate::keys::{HeirsByAncestor, StateView};
+use crate::model::{Action, AuditEvent, Grants, Namespace, Role};
+
+/// Some namespaces of a group, and what they inherit.
+pub(super) struct Scope<'a> {
+    pub view: &'a StateView,
+    selected: Selected<'a>,
+    heirs: HeirsByAncestor,
+}
+
+enum Selected<'a> {
+    Within(&'a Grants),
+    Only(&'a Namespace),
+}
+
+impl<'a> Scope<'a> {
+    /// All that these grants cover.
+    pub fn within(view: &'a StateView, grants: &'a Grants) -> Result<Scope<'a>, StoreError> {
+        // A grant on everything covers the ancestors too.
+        let mut namespaces = Vec::new();
+        for top in grants.iter().filter_map(|grant| grant.prefix.as_ref()) {
+            namespaces.extend(view.namespaces_within(top)?);
+        }
+        namespaces.retain(|namespace| view.owns(namespace));
+        Ok(Scope { view, selected: Selected::Within(grants), heirs: view.heirs_by_ancestor(&namespaces)? })
+    }
+
+    /// One namespace, without those below it.
+    pub fn only(view: &'a StateView, namespace: &'a Namespace, inherits: bool) -> Result<Scope<'a>, StoreError> {
+        let heirs = if inherits { view.heirs_by_ancestor(from_ref(namespace))? } else { HeirsByAncestor::new() };
+        Ok(Scope { view, selected: Selected::Only(namespace), heirs })
+    }
+
+    pub fn is_single(&self) -> bool {
+        matches!(self.selected, Selected::Only(_))
+    }
+
+    fn selects(&self, namespace: &Namespace) -> bool {
+        match self.selected {
+            Selected::Within(grants) => grants.allow(Role::Reader, namespace),
+            Selected::Only(only) => only == namespace,
+        }
+    }
+
+    /// Whether the namespace is selected, or has been an ancestor of a selected one.
+    pub fn depends_on(&self, namespace: &Namespace) -> bool {
+        self.selects(namespace) || self.heirs.contains_key(namespace)
+    }
+
+    /// The events of one revision that the request sees.
+    pub fn visible(&self, mut events: Vec<AuditEvent>) -> Result<Vec<AuditEvent>, StoreError> {
+        // That a namespace is created with its first entry needs no line of its own.
+        if events.iter().any(writes_entry) {
+            events.retain(writes_entry);
+        }
+        let mut visible = Vec::new();
+        for event in events.into_iter().filter(changes_configuration) {
+            if let Some(namespace) = &event.namespace
+                && self.view.owns(namespace)
+                && (self.selects(namespace) || self.view.is_inherited(&self.heirs, &event)?)
+            {
+                visible.push(event);
+            }
+        }
+        Ok(visible)
+    }
+
+    /// For each namespace that can have visible events, the index of its last event in a log before an index.
+    pub fn last_events(&self, log: &StateView, before: LogIndex) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
+        let mut found = BTreeMap::new();
+        let mut unknown = Vec::from_iter(self.heirs.keys().cloned());
+        match self.selected {
+            Selected::Only(namespace) => unknown.push(namespace.clone()),
+            Selected::Within(grants) => {
+                for grant in grants.iter() {
+                    let below = grant.prefix.as_ref().map_or(String::new(), |top| format!("{top}/"));
+                    found.extend(log.audited_namespaces(&below)?);
+                    unknown.extend(grant.prefix.clone());
+                }
+            }
+        }
+        unknown.extend(found.iter().filter(|(_, last)| **last >= before).map(|(namespace, _)| namespace.clone()));
+        found.retain(|namespace, last| *last < before && self.view.owns(namespace));
+        for namespace in unknown.into_iter().filter(|namespace| self.view.owns(namespace)) {
+            if let Some(last) = log.last_audited(&namespace, before)? {
+                found.insert(namespace, last);
+            }
+        }
+        Ok(found)
+    }
+}
+
+pub(super) fn writes_entry(event: &AuditEvent) -> bool {
+    matches!(event.action, Action::ConfigSet | Action::ConfigDelete)
+}
+
+fn changes_configuration(event: &AuditEvent) -> bool {
+    let action = event.action.as_str().split_once('.');
+    matches!(action, Some(("config" | "namespace" | "quota", _) | ("policy", "set" | "delete")))
+}

@@ -1,0 +1,218 @@
+//! `confman recent`: what is wrong now, and what has changed.
+
+use std::num::NonZeroUsize;
+
+use crate::base::WallTime;
+use crate::base::limits::PAGE_ITEMS_MAX;
+use crate::cli::Failure;
+use crate::cli::connection::{Format, ReadOptions};
+use crate::cli::output::{self, Screen, Tone, count, one_line};
+use crate::cli::terminal::times;
+use crate::client::{Client, Error, RecentRequest};
+use crate::real::time_zone;
+use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision, Slug};
+
+const ROWS_DEFAULT: usize = 10;
+/// The number of namespaces that a row names, and of the problems that are shown for one cause.
+const NAMED_MAX: usize = 3;
+
+#[derive(clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(in crate::cli) struct Arguments {
+    /// Only this namespace, those below it, and what they inherit [default: all that the key may read].
+    namespace: Option<String>,
+    /// Only changes since this time, like 1h or "today 19:16".
+    #[arg(long, value_name = "TIME", value_parser = times::past)]
+    since: Option<String>,
+    /// Maximum number of changes to show [default: 10, or all with --since].
+    #[arg(long, value_name = "NUMBER")]
+    limit: Option<NonZeroUsize>,
+    #[command(flatten)]
+    options: ReadOptions,
+}
+
+const EXAMPLES: &str = "\
+Begins with what is wrong now: instances that reject their values or crash, aborted rollouts, and failed timers. Then it
+lists revisions, newest first. `confman revert REVISION` takes one back.
+
+Examples:
+  confman recent
+  confman recent shop --since 1h
+
+Exit codes: 0 success (also if something is wrong), 2 usage, 3 refused, 4 unavailable.";
+
+pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+    let format = arguments.options.format()?;
+    let list = arguments.options.run(async |client| read(&client, arguments, format).await.map_err(or_too_old))?;
+    output::print_painted_result(format, &list, &text(&list, arguments))?;
+    for sentence in &list.missing {
+        output::note(sentence);
+    }
+    Ok(())
+}
+
+fn or_too_old(error: Error) -> Failure {
+    match error.slug() {
+        Some(Slug::NotFound) => Failure::refused("the node is too old: `confman recent` needs version 0.5.0")
+            .advise("`confman audit NAMESPACE` shows the changes of one namespace"),
+        _ => error.into(),
+    }
+}
+
+/// Joins pages until they have enough rows. In text, an import counts as one row.
+async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<RecentList, Error> {
+    let default = if arguments.since.is_some() { usize::MAX } else { ROWS_DEFAULT };
+    let limit = arguments.limit.map_or(default, NonZeroUsize::get);
+    let mut request = RecentRequest {
+        namespace: arguments.namespace.clone(),
+        since: arguments.since.clone(),
+        // The transactions of an import are only recognized within a page.
+        limit: Some(limit.clamp(50, PAGE_ITEMS_MAX)),
+        cursor: None,
+    };
+    let mut all = client.recent(&request).await?;
+    all.pagination.limit = limit.min(PAGE_ITEMS_MAX);
+    request.cursor = all.pagination.next_cursor.take();
+    loop {
+        let mut rows = (0..all.items.len()).filter(|at| format == Format::Json || !all.items[*at].continues);
+        let excess = rows.nth(limit);
+        if excess.is_some() || request.cursor.is_none() {
+            all.items.truncate(excess.unwrap_or(usize::MAX));
+            all.pagination.has_more = excess.is_some();
+            return Ok(all);
+        }
+        let page = client.recent(&request).await?;
+        request.cursor = page.pagination.next_cursor;
+        all.items.extend(page.items);
+        all.missing.extend(page.missing);
+        all.missing.sort();
+        all.missing.dedup();
+    }
+}
+
+fn text(list: &RecentList, arguments: &Arguments) -> String {
+    let screen = Screen::stdout();
+    let mut lines = Vec::new();
+    if !list.problems.is_empty() {
+        lines.push(screen.paint("Wrong now:", Tone::Bad));
+        lines.extend(problem_lines(&list.problems).iter().map(|line| one_line(line)));
+        lines.push(String::new());
+    }
+    if list.items.is_empty() {
+        let place = arguments.namespace.as_ref().map_or(String::new(), |top| format!(" in {top} or below it"));
+        let since = arguments.since.as_ref().map_or(String::new(), |time| format!(" since {}", local_time(time)));
+        lines.push(format!("No changes{place}{since}."));
+    } else {
+        lines.push(screen.paint("Changes, newest first:", Tone::Heading));
+    }
+    for series in list.items.chunk_by(|_, older| older.continues) {
+        lines.extend(row_lines(series).iter().map(|line| format!("  {}", one_line(line))));
+    }
+    if list.pagination.has_more {
+        lines.push("Show older changes with --limit or --since.".to_owned());
+    }
+    if list.items.iter().any(|item| item.revertible) {
+        lines.push("Take one back with: confman revert REVISION".to_owned());
+    }
+    // The top may have left the screen.
+    if screen.is_terminal() && !list.problems.is_empty() {
+        lines.push(
+            screen.paint(&format!("{}: see above.", count(list.problems.len(), "problem", "problems")), Tone::Bad),
+        );
+    }
+    lines.join("\n") + "\n"
+}
+
+/// Problems with the same cause share its row and its command.
+fn problem_lines(problems: &[RecentProblem]) -> Vec<String> {
+    let cause =
+        |problem: &RecentProblem| problem.after.as_ref().map(|row| (row.timestamp.clone(), row.revision.clone()));
+    let mut problems = Vec::from_iter(problems);
+    problems.sort_by_cached_key(|problem| (problem.change.is_some(), std::cmp::Reverse(cause(problem))));
+    let mut lines = Vec::new();
+    for related in problems.chunk_by(|one, other| one.after.is_some() && cause(one) == cause(other)) {
+        for RecentProblem { namespace, message, change, .. } in related.iter().take(NAMED_MAX) {
+            let change = change.as_ref().map_or(String::new(), |id| format!("change {id}: "));
+            lines.push(format!("  {namespace}: {change}{message}"));
+        }
+        if related.len() > NAMED_MAX {
+            lines.push(format!("  and {} more with the same cause", related.len() - NAMED_MAX));
+        }
+        let first = related[0];
+        if let Some(after) = &first.after {
+            let mut row = row_lines(std::slice::from_ref(after));
+            row[0].insert_str(0, "after ");
+            lines.extend(row.iter().map(|line| format!("    {line}")));
+        }
+        lines.push(match (&first.change, &first.after) {
+            (Some(id), _) => format!("    confman change show {id}"),
+            // For new parents, that command says how to get the old ones back.
+            (None, Some(after)) if after.revertible => {
+                format!("    confman revert {}", after.revision)
+            }
+            (None, _) => format!("    confman instances {}", first.namespace),
+        });
+    }
+    lines
+}
+
+/// One revision, or the revisions of an import.
+fn row_lines(series: &[RecentRevision]) -> Vec<String> {
+    let newest = &series[0];
+    let mut namespaces = Vec::from_iter(series.iter().flat_map(|item| &item.namespaces).map(String::as_str));
+    namespaces.sort_unstable();
+    namespaces.dedup();
+    let place =
+        if namespaces.len() > NAMED_MAX { format!("{} namespaces", namespaces.len()) } else { namespaces.join(", ") };
+    let author = newest.author.as_ref().unwrap_or(&newest.actor);
+    let mut heading = vec![newest.revision.clone(), local_time(&newest.timestamp), author.clone(), place];
+    heading.extend(newest.reason.iter().map(|reason| format!("\"{reason}\"")));
+    heading.extend(newest.change.iter().map(|id| format!("(change {id})")));
+    heading.extend(newest.override_reason.iter().map(|reason| format!("override: \"{reason}\"")));
+    let mut lines = vec![heading.join("  ")];
+    for diff in &newest.diffs {
+        let place = if namespaces.len() > 1 { format!("{} ", diff.namespace) } else { String::new() };
+        lines.push(format!("    {place}{}", describe(diff)));
+    }
+    let total: u64 = series.iter().map(|item| item.count).sum();
+    if series.len() > 1 {
+        let revisions = Vec::from_iter(series.iter().map(|item| item.revision.as_str())).join(" ");
+        lines.push(format!("    ... {total} entries in all, in {} revisions: {revisions}", series.len()));
+    } else if total > newest.diffs.len() as u64 {
+        lines.push(format!("    ... {total} entries in all"));
+    }
+    lines
+}
+
+fn describe(diff: &RecentDiff) -> String {
+    let (noun, verb) = diff.action.split_once('.').unwrap_or_default();
+    let done = match verb {
+        "delete" => "deleted",
+        _ if diff.created => "created",
+        _ => "changed",
+    };
+    let Some(key) = &diff.key else {
+        let detail = diff.detail.as_ref().map_or(String::new(), |detail| format!(" ({detail})"));
+        return format!("{noun} {done}{detail}");
+    };
+    let [old, new] = [&diff.old, &diff.new].map(|value| match value.as_deref() {
+        None => "(no longer kept)",
+        Some("") => "\"\"",
+        Some(value) => value,
+    });
+    match verb {
+        "erase" => format!("{key}: earlier values erased"),
+        _ if diff.secret => format!("{key}: secret {done}"),
+        "delete" => format!("{key}: {old} -> (deleted)"),
+        _ if diff.created => format!("{key}: (none) -> {new}"),
+        _ => format!("{key}: {old} -> {new}"),
+    }
+}
+
+/// Like `2027-01-02 19:16:30`, which the options for times accept.
+fn local_time(timestamp: &str) -> String {
+    let Some(time) = WallTime::parse(timestamp) else { return timestamp.to_owned() };
+    let offset_seconds = time_zone::offset_at((time.0 / 1000).cast_signed());
+    let shifted = WallTime(time.0.saturating_add_signed(offset_seconds * 1000)).to_string();
+    shifted[.."2027-01-02T19:16:30".len()].replace('T', " ")
+}

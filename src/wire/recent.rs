@@ -1,0 +1,102 @@
+//! What is wrong now, and what has changed.
+
+use serde::{Deserialize, Serialize};
+
+use super::Pagination;
+
+/// A page of revisions, newest first. It can be short or empty although more follow.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct RecentList {
+    /// What is wrong now. Only the first page has it.
+    pub problems: Vec<RecentProblem>,
+    pub items: Vec<RecentRevision>,
+    /// A sentence for each group or node whose part is missing.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [[]])))]
+    pub missing: Vec<String>,
+    /// The revisions that this page was read from, one for each group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+    pub pagination: Pagination,
+}
+
+/// What one revision has changed in the selected namespaces.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct RecentRevision {
+    pub revision: String,
+    pub timestamp: String,
+    pub actor: String,
+    /// The author of the change that it has published, if the key may read that change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub author: Option<String>,
+    /// The change that it has published or reverted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
+    /// The reason of that change, if the key may read it. A revert has `Revert: ` before it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Why an admin has skipped approvals or stages.
+    #[serde(rename = "override", default, skip_serializing_if = "Option::is_none")]
+    pub override_reason: Option<String>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [["payments"]])))]
+    pub namespaces: Vec<String>,
+    /// The number of all its differences.
+    pub count: u64,
+    /// The first five of them.
+    pub diffs: Vec<RecentDiff>,
+    /// Whether it has written entries or parents, and history has the state before it.
+    pub revertible: bool,
+    /// Whether it seems to belong to the same import as the item before it on this page: both are direct writes of 20
+    /// entries or more, by one actor, within ten seconds.
+    pub continues: bool,
+}
+
+/// The change of one entry, namespace, policy or quota.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct RecentDiff {
+    /// The action in the audit log.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["config.set"])))]
+    pub action: String,
+    pub namespace: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Whether it did not exist before.
+    pub created: bool,
+    /// Whether the entry was or is a secret. It has no values then.
+    pub secret: bool,
+    /// Up to 80 characters of the old value, around the first difference, with `…` where it was cut. Absent if there was
+    /// none, or if it is erased or no longer kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old: Option<String>,
+    /// The same part of the new value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new: Option<String>,
+    /// The new parents of a namespace, or the first 80 characters of the settings of a policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+}
+
+/// Something that is wrong now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct RecentProblem {
+    /// Of instances: `rejecting` or `crashing`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later
+    /// versions may add more.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["rejecting"])))]
+    pub kind: String,
+    pub namespace: String,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["3 of 3 instances reject their values: pool.size: invalid value"])))]
+    pub message: String,
+    /// The id of the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
+    /// The revision after which the instances began to fail, with what it has changed for them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<RecentRevision>,
+}
