@@ -269,13 +269,14 @@ impl Scope {
 fn asks_all_members(state: &State, op: &Op) -> bool {
     match op {
         Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
+        Op::Read(Read::Recent { .. }) => true,
         _ => matches!(op, Op::Write(Write::RotateKeyring { .. }) | Op::Read(Read::Instances(_) | Read::Canaries(_))),
     }
 }
 
 /// Whether the node reads the current values of several namespaces, and asks the leader again for each.
 fn checks_values(op: &Op) -> bool {
-    matches!(op, Op::Read(Read::Violations(_) | Read::Comparison(_) | Read::Plan(_)))
+    matches!(op, Op::Read(Read::Violations(_) | Read::Comparison(_) | Read::Leftovers(_) | Read::Plan(_)))
         || matches!(op, Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }))
 }
 

@@ -246,6 +246,10 @@ impl Http<'_> {
                 }
             }
             ("config", [namespace, key, "history"]) => Read::History(named(namespace, key)),
+            ("recent", []) => Read::Recent {
+                top: string("namespace").unwrap_or_default(),
+                since: self.parameter("since").and_then(WallTime::parse),
+            },
             ("search", []) => Read::Search(string("q")?),
             ("diff", [namespace]) if let Some(other) = string("against") => {
                 Read::Comparison([(other, self.moment("from")), ((*namespace).to_owned(), self.moment("to"))])
@@ -269,6 +273,7 @@ impl Http<'_> {
             ("quotas", []) => Read::Quotas,
             ("keys", [name]) => Read::Key((*name).to_owned()),
             ("keys", []) => Read::Keys,
+            ("keys", [name, "leftovers"]) => Read::Leftovers((*name).to_owned()),
             ("policies", [path, "check"]) => Read::Violations((*path).to_owned()),
             ("instances", [namespace]) => Read::Instances((*namespace).to_owned()),
             ("changes", [id, "instances"]) => Read::Canaries((*id).to_owned()),

@@ -35,6 +35,10 @@ impl Reading<'_> {
         if self.is_explained(read, group)? {
             return Ok(());
         }
+        if matches!(read, Read::Recent { top, .. } if !top.is_empty() && !self.caller.reads_a_part_of(&format!("{top}/")))
+        {
+            return self.check_status(403);
+        }
         if self.has_foreign_cursor(read) {
             return Err("its cursor must be refused".to_owned());
         }
@@ -58,6 +62,7 @@ impl Reading<'_> {
             Read::Audit(namespace, _) => self.check_audit(read, namespace.as_deref(), version),
             Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
             Read::Comparison(sides) => self.check_comparison(read, sides),
+            Read::Recent { top, since } => self.check_recent(read, top, *since),
             Read::Search(wanted) => self.check_search(read, wanted),
             Read::Resource(id) => self.check_resource(id, version),
             Read::Resources { .. } => self.check_resources(read, version),
@@ -67,6 +72,7 @@ impl Reading<'_> {
             Read::Canaries(id) => {
                 self.check_found(&Id::Change(id.clone()), version)?.map_or(Ok(()), |_| self.check_status(200))
             }
+            Read::Leftovers(name) => self.check_leftovers(name, version),
             Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),
         }

@@ -190,6 +190,11 @@ pub enum Read {
     /// A diff of two namespaces, each at a moment or now.
     Comparison([(String, Option<Moment>); 2]),
     Search(String),
+    /// The recent revisions in a namespace and below it. It is empty for all.
+    Recent {
+        top: String,
+        since: Option<WallTime>,
+    },
     Plan(Wish),
     /// A read of Consul's KV API.
     Tree(Tree),
@@ -211,6 +216,8 @@ pub enum Read {
     Quotas,
     Key(String),
     Keys,
+    /// What the revocation of an API key would leave behind.
+    Leftovers(String),
     /// A change request, a policy or a hook.
     Resource(Id),
     /// All of one kind. `first` has an empty name. Only change requests have the filters.

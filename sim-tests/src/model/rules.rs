@@ -81,9 +81,10 @@ impl Op {
         let Op::Read(read) = self else { return false };
         match read {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
+            R::Recent { .. } => true,
             _ => {
                 matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
-                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Canaries(_) | R::Plan(_))
+                    || matches!(read, R::Search(_) | R::Comparison(_) | R::Leftovers(_) | R::Canaries(_) | R::Plan(_))
             }
         }
     }
@@ -118,12 +119,14 @@ impl Op {
                 W::SetHook(_, hook) => vec![(Role::Admin, Some(text(&hook["namespace"])))],
                 W::RotateKeyring { .. } => vec![(Role::Admin, Some(""))],
             },
-            Op::Read(R::Key(_) | R::Keys | R::Audit(None, _)) => vec![(Role::Admin, None)],
+            Op::Read(R::Key(_) | R::Keys | R::Leftovers(_) | R::Audit(None, _)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
             Op::Read(R::Spring(it)) => it.own_namespaces().map(|path| (Role::Reader, Some(path))).collect(),
-            Op::Read(R::Plan(wish)) => wish.namespaces().into_iter().map(|path| (Role::Reader, Some(path))).collect(),
+            Op::Read(R::Plan(wish)) if wish.reverted().is_none() => {
+                wish.namespaces().into_iter().map(|path| (Role::Reader, Some(path))).collect()
+            }
             Op::Read(_) => vec![(Role::Reader, self.namespaces().first().copied())],
         }
     }

@@ -86,6 +86,8 @@ const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
     ("api::groups::resources::SKIPPED_BYTES_MAX", &[1, 2_000]),
     ("api::schemas::COMPILED_MAX", &[1]),
     ("api::schemas::SMALL_WRITE_BYTES", &[1]),
+    ("api::service::recent::walk::PASSED_BEFORE_INDEX", &[0, 3]),
+    ("api::service::recent::walk::EVENTS_READ_MAX", &[5, 50]),
     ("keys::search::SEARCHED_ROWS_MAX", &[1, 5]),
     ("keys::search::SEARCHED_BYTES_MAX", &[500]),
 ];

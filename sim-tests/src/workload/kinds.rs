@@ -111,6 +111,12 @@ pub const KINDS: &[Kind] = &[
         let plain = Plain::get(d.of("diff")).asking("against", [escaped(d.pick(&NAMESPACES[..d.workload.namespaces]))]);
         plain.asking("from", d.past()).asking("to", d.past()).asking("limit", d.limit())
     }),
+    ("recent", 1, |d| {
+        let own = d.name.0.clone();
+        let top = d.pick(&[None, None, Some(own.as_str()), own.split('/').next()]).map(escaped);
+        let since = d.recent(&d.memory.times).filter(|_| d.one_in(3));
+        Plain::get("/api/v1/recent").asking("namespace", top).asking("since", since).asking("limit", d.limit())
+    }),
     ("search", 1, |d| {
         let text = d.extreme(256).map_or_else(
             || d.pick(&["K", "k1", "db", "C1-", "VVV", "1", "secret", "."]).to_owned(),

@@ -72,7 +72,7 @@ pub(super) const TOPICS: &[Topic] = &[
             "propose+scheduled publish+noRollout+override|publish+noRollout requireStages|deletePolicy|^requireStages",
             "createKey+spanning propose+scheduled approve+ownKey publish+noRollout+override|publish \
              revokeKey|revokeKey|rotateKey|edit change",
-            "propose+scheduled+spanning publish+noRollout+override ^set+override|comment|reject|abort|revert changes",
+            "propose+scheduled+spanning publish+noRollout+override ^set+override|comment|reject|abort|revert changes|recent",
         ],
         prepare: timers_with_instance,
     },
@@ -120,7 +120,7 @@ pub(super) const TOPICS: &[Topic] = &[
         routines: &[
             "propose+rollout+small|^propose+rollout+small publish canaries watch advance|change canaries instances",
             "propose+rollout|^propose+rollout publish watch abort|edit|reject|set|^set|delete|setSchema poll publish",
-            "deletePolicy|requireStages|^requireStages inherit poll instances watch canaries changes",
+            "deletePolicy|requireStages|^requireStages inherit poll instances recent watch canaries changes",
         ],
         prepare: more_instances,
     },

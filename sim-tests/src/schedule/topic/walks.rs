@@ -41,7 +41,7 @@ const STEPS: &[Steps] = &[
         writes: "set+label set+type set+small set+condition set+ownKey delete txn txn+ownKey repair rollBack \
                  set+idempotencyKey,again txn+idempotencyKey+condition,again setQuota revokeKey,createKey \
                  deleteNamespace",
-        reads: "get list list file history diff compare compare+crowd list+crowd watch audit audit+teams search \
+        reads: "get list list file history diff compare compare+crowd list+crowd watch audit audit+teams recent search \
                 namespace|namespaces|quotas",
     },
     Steps {

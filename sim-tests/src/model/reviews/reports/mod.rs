@@ -9,12 +9,14 @@
 //! | `status.rs` | whether a process runs what it should |
 //! | `item.rs` | the members of one listed instance |
 //! | `lists.rs` | the pages of instances and of canaries |
+//! | `failing.rs` | the instances that the recent revisions name as failing |
 //! | `candidates.rs` | which instances can be canaries |
 //! | `fates.rs` | when a canary can have vanished, left, or failed its requests |
 //! | `health.rs` | when a canary must be healthy |
 
 mod candidates;
 mod collection;
+mod failing;
 mod fates;
 mod health;
 mod item;
@@ -62,6 +64,7 @@ impl Reports<'_> {
             Op::Read(read @ (Read::Instances(_) | Read::Canaries(_))) if told.status == 200 => {
                 self.check_list(exchange, read, told, ends)
             }
+            Op::Read(Read::Recent { top, .. }) if told.status == 200 => self.check_failing(exchange, top, told),
             Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => {
                 self.check_publishing(exchange, &Id::Change(id.clone()))
             }

@@ -14,6 +14,16 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "reverts of revisions",
+        &[Plans, Parents, Secrets, Reviews, Erasure],
+        &[
+            "set+label set|delete|txn askRevert set askRevert askRevert revertRevision askRevert askRevert",
+            "set set+sealed askRevert askRevert revertRevision erase askRevert askRevert diff+masked list+past+masked delete",
+            "propose+small publish askRevert askRevert revertRevision askRevert",
+            "revokeKey createKey askRevert txn askRevert+ownKey askRevert+ownKey inherit askRevert",
+        ],
+    ),
+    quick(
         "consul overrides",
         &[Consul, Parents, Secrets],
         &[
@@ -44,6 +54,14 @@ pub(super) const CASES: &[Topic] = &[
             "^set+small set+small+label compare+effective set+small+label diff+effective delete diff+effective get \
              get+effective+condition",
             "^set ^^set delete setParents list+effective setParents list+cache diff+effective inherit",
+        ],
+    ),
+    quick(
+        "recent revisions",
+        &[Secrets, Parents],
+        &[
+            "revokeKey createKey ^set inherit set ^set recent+ownKey delete ^set recent+ownKey disinherit ^set recent",
+            "delete set set+sealed recent delete recent+ownKey set txn ^txn recent",
         ],
     ),
     quick(

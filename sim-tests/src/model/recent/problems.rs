@@ -1,0 +1,70 @@
+//! The problems of change requests, and the revisions that the problems of instances name.
+
+use serde_json::Value;
+
+use super::{Page, rows};
+use crate::model::reviews::changes::{changed, due, is_readable, may_be_removed};
+use crate::model::reviews::items;
+use crate::model::state::{Id, revision, text};
+
+impl Page<'_> {
+    pub(super) fn check_problems(&self, is_first: bool) -> Result<(), String> {
+        let found = items(&self.told.body["problems"]);
+        if let Some(problem) = found.iter().find(|problem| !is_first || !self.allows(problem)) {
+            return Err(format!("it must not have the problem {problem}"));
+        }
+        if !is_first {
+            return Ok(());
+        }
+        let requests =
+            self.state.rows(Id::Change(String::new()), &self.cut).take_while(|(id, _)| matches!(id, Id::Change(_)));
+        for (id, request) in requests {
+            let Some(request) = request.filter(|it| is_readable(it, self.caller)) else { continue };
+            let home = text(&request["home"]);
+            if let Some(kind) = self.trouble(id, request)
+                && self.has_group_of(home)
+                && !may_be_removed(request, self.floor(home))
+                && changed(request).into_iter().any(|namespace| self.selects(namespace))
+                && !found.iter().any(|problem| problem["change"] == request["id"])
+            {
+                return Err(format!("it must have the problem {kind} of the change {id}"));
+            }
+        }
+        Ok(())
+    }
+
+    fn trouble(&self, id: &Id, request: &Value) -> Option<&'static str> {
+        let last =
+            self.state.changes(id).rfind(|it| self.cut.has(it.stamp.at) && it.action != "change.approval-void")?;
+        if last.action.ends_with("-failed") {
+            return Some("timer-failed");
+        }
+        let is_aborted = request["state"] == "draft" && request["attempt"].is_object() && request["notice"].is_string();
+        is_aborted.then_some("rollout-aborted")
+    }
+
+    fn allows(&self, problem: &Value) -> bool {
+        let namespace = text(&problem["namespace"]);
+        let Some(id) = problem["change"].as_str().map(|id| Id::Change(id.to_owned())) else {
+            return self.selects(namespace) && problem.get("after").is_none_or(|row| self.is_readable_row(row));
+        };
+        self.state.row(&id, &self.cut).is_some_and(|request| {
+            // The clock of a node decides whether a timer is overdue.
+            let kind = due(request).map(|_| "timer-overdue").or(self.trouble(&id, request));
+            problem["kind"].as_str() == kind
+                && is_readable(request, self.caller)
+                && changed(request).contains(namespace)
+        })
+    }
+
+    /// Whether each difference is a change of that revision that the caller may see. It can be newer than the page.
+    fn is_readable_row(&self, row: &Value) -> bool {
+        let Some(at) = revision(row) else { return false };
+        let changes = self.state.between(at.group(), at.index.0 - 1, at.index.0);
+        items(&row["diffs"]).iter().all(|diff| {
+            let mut named =
+                changes.iter().filter(|it| diff["namespace"] == it.namespace && diff["key"].as_str() == rows::key(it));
+            named.any(|it| self.selects(&it.namespace) || self.heirs.iter().any(|heir| heir.has(it) != Some(false)))
+        })
+    }
+}

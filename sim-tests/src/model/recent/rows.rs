@@ -1,0 +1,113 @@
+//! The item of one revision.
+
+use std::collections::BTreeSet;
+
+use confman::base::WallTime;
+use serde_json::{Value, json};
+
+use super::{Page, is_of_entry};
+use crate::model::environments::is_secret;
+use crate::model::pattern::{optional, some_text};
+use crate::model::reviews::changes::{is_readable, may_be_removed};
+use crate::model::state::{Change, Id, text};
+
+const DIFFS: usize = 5;
+const EXCERPT: usize = 80;
+const CONTEXT: usize = 20;
+
+pub(super) fn key(change: &Change) -> Option<&str> {
+    match &change.id {
+        Id::Entry((_, key)) | Id::Event(Some(key)) => Some(key),
+        _ => None,
+    }
+}
+
+fn note<'a>(change: &'a Change, member: &str) -> &'a Value {
+    change.notes.iter().rfind(|(name, _)| *name == member).map_or(&Value::Null, |(_, value)| value)
+}
+
+fn is_of_parents(change: &Change) -> bool {
+    matches!(change.id, Id::Namespace(_)) && !note(change, "detail").is_null()
+}
+
+impl Page<'_> {
+    /// `above` is the item before it on the page.
+    pub(super) fn row(&self, changes: &[&Change], above: Option<&Value>) -> Value {
+        let first = changes[0];
+        let stamp = &first.stamp;
+        let mut row = json!({
+            "revision": stamp.at.to_string(), "timestamp": stamp.time(), "actor": stamp.actor,
+            "change": note(first, "change"), "override": note(first, "override"), "count": changes.len(),
+            "namespaces": BTreeSet::from_iter(changes.iter().map(|it| &it.namespace)),
+            "diffs": Value::from_iter(changes.iter().take(DIFFS).map(|it| self.diff(it))),
+            "revertible": changes.iter().all(|it| (is_of_entry(it) || is_of_parents(it)) && self.is_kept(it)),
+        });
+        row["continues"] = above.is_some_and(|above| is_one_import(above, &row)).into();
+        let Some(request) = self.state.row(&Id::Change(text(&row["change"]).to_owned()), &self.cut) else { return row };
+        let home = text(&request["home"]);
+        let is_at_hand = changes.iter().any(|it| self.owner(&it.namespace, &self.cut) == self.owner(home, &self.cut));
+        if is_at_hand && is_readable(request, self.caller) {
+            let kept =
+                |words: &str| if may_be_removed(request, self.floor(home)) { optional(words) } else { words.into() };
+            if request["publishedRevision"] == row["revision"] {
+                row["author"] = kept(text(&request["author"]));
+                row["reason"] = kept(text(&request["reason"]));
+            } else {
+                row["reason"] = kept(&format!("Revert: {}", text(&request["reason"])));
+            }
+        }
+        row
+    }
+
+    fn is_kept(&self, change: &Change) -> bool {
+        change.stamp.at.index.0 > self.floor(&change.namespace)
+    }
+
+    fn diff(&self, change: &Change) -> Value {
+        let mut diff = json!({
+            "action": change.action, "namespace": change.namespace, "key": key(change), "secret": false,
+            "created": change.action.ends_with(".set") && change.before.is_none(),
+        });
+        match change.id {
+            Id::Namespace(_) => diff["detail"] = note(change, "detail").clone(),
+            Id::Policy(_) => diff["detail"] = some_text(),
+            Id::Entry(_) if self.is_kept(change) => self.add_values(change, &mut diff),
+            _ => {}
+        }
+        diff
+    }
+
+    fn add_values(&self, change: &Change, diff: &mut Value) {
+        let latest = self.state.changes(&change.id).rfind(|it| self.cut.has(it.stamp.at)).unwrap_or(change);
+        let is_there = |entry: &&Value| self.state.erasure_of(entry).is_none_or(|erasure| !self.cut.has(erasure.at));
+        let old = change.before.as_deref().filter(is_there);
+        let new = change.after.as_deref().filter(is_there);
+        let last = latest.after.as_deref().or(latest.before.as_deref()).filter(is_there);
+        if [old, new, last].into_iter().flatten().any(is_secret) {
+            diff["secret"] = true.into();
+            return;
+        }
+        let [old, new] = [old, new].map(|entry| entry.map(|entry| Vec::from_iter(text(&entry["value"]).chars())));
+        let first_difference = match (&old, &new) {
+            (Some(old), Some(new)) if old.len().max(new.len()) > EXCERPT => {
+                (0..=old.len()).find(|n| old.get(*n) != new.get(*n))
+            }
+            _ => None,
+        };
+        let start = first_difference.unwrap_or(0).saturating_sub(CONTEXT);
+        diff["old"] = old.map(|value| excerpt(&value, start)).into();
+        diff["new"] = new.map(|value| excerpt(&value, start)).into();
+    }
+}
+
+fn excerpt(value: &[char], start: usize) -> String {
+    let end = value.len().min(start + EXCERPT);
+    let dots = |is_cut: bool| if is_cut { "…" } else { "" };
+    format!("{}{}{}", dots(start > 0), String::from_iter(&value[start..end]), dots(end < value.len()))
+}
+
+fn is_one_import(newer: &Value, older: &Value) -> bool {
+    let time_ms = |row: &Value| WallTime::parse(text(&row["timestamp"])).unwrap_or_default().0;
+    let are_large = [newer, older].iter().all(|row| row["change"].is_null() && row["count"].as_u64() >= Some(20));
+    are_large && newer["actor"] == older["actor"] && time_ms(newer) <= time_ms(older) + 10_000
+}

@@ -1,0 +1,61 @@
+//! The failing instances on the first page of recent revisions.
+
+use super::collection::{Collection, Last, Process};
+use super::status::Status;
+use super::{Key, Reports};
+use crate::model::request::is_within;
+use crate::model::reviews::items;
+use crate::model::state::{Cut, text};
+use crate::model::{Answered, Exchange};
+
+impl Reports<'_> {
+    pub(super) fn check_failing(&self, exchange: &Exchange, top: &str, told: &Answered) -> Result<(), String> {
+        let request = &exchange.request;
+        if request.is_head || request.cursor.is_some() {
+            return Ok(());
+        }
+        let caller = self.model.secrets.caller(&request.credential).ok_or("it must be refused")?;
+        let missing = items(&told.body["missing"]);
+        let mut silent =
+            missing.iter().filter_map(|it| text(it).strip_prefix("node ")?.split(' ').next()?.parse::<u64>().ok());
+        if let Some(node) = silent.find(|node| self.must_reach(exchange, *node)) {
+            return Err(format!("node {node} was reachable"));
+        }
+        // A node is asked several times, and may have responded before it fell silent.
+        let reached = if missing.is_empty() { self.members(exchange) } else { Default::default() };
+        let collection =
+            Collection { began: exchange.began, ended: exchange.ended(), reached, unreachable: Vec::new() };
+        let problems = Vec::from_iter(items(&told.body["problems"]).iter().filter(|it| it["change"].is_null()));
+        for problem in &problems {
+            let instances = self.collect(text(&problem["namespace"]), &collection);
+            let mut reports = instances.values().flat_map(|processes| processes.values()).flat_map(|it| &it.last);
+            let explains = |last: &Last<'_>| match text(&problem["kind"]) {
+                "crashing" => last.poll.report["crashed"] == true,
+                kind => kind == "rejecting" && last.poll.report["rejected"].is_object(),
+            };
+            if !reports.any(explains) {
+                return Err(format!("no report explains {problem}"));
+            }
+        }
+        for namespace in self.polls.namespaces().filter(|it| is_within(it, top) && caller.reads(it)) {
+            if problems.iter().any(|problem| problem["namespace"] == namespace) {
+                continue;
+            }
+            let states = self.model.states_since(namespace, told.version.unwrap_or_default(), collection.ended);
+            for (key, processes) in self.collect(namespace, &collection) {
+                if processes.values().all(|process| self.definitely_rejects(key, process, &states)) {
+                    return Err(format!("it must say that {key:?} rejects its values"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn definitely_rejects(&self, key: Key<'_>, process: &Process<'_>, states: &[Cut]) -> bool {
+        let rejects = |last: &Last<'_>| {
+            let is_of_overlay = last.poll.report["rejected"]["rollout"].is_string();
+            !is_of_overlay && self.statuses(key, last.poll, states).into_iter().eq([Status::Rejected])
+        };
+        process.is_alive() && process.last.iter().all(rejects)
+    }
+}
