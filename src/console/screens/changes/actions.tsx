@@ -9,18 +9,18 @@ import { Failure, messageOf, useAction } from "../../ui/load";
 import { link } from "../../ui/route";
 import { keptIn, scopeOf } from "../entries/storage";
 import { Countdown, localTime } from "./clock";
-import { Rebase, Reject, Schedule, type StepProps } from "./dialogs";
+import { Rebase, Reject, Schedule, type StepProps, Withdraw } from "./dialogs";
 import { Revert } from "./revert";
 import { RolloutCard } from "./rollout/card";
 import { Abort, Advance, EditStages, Publish } from "./rollout/dialogs";
 import {
   type Change,
+  hasApproved,
   isMine,
   lacksFor,
   lacksPublisher,
   missingApprovals,
   namespacesOf,
-  type Policy,
   takeStep,
   whyNotApprove,
   whyNotEdit,
@@ -29,7 +29,6 @@ import {
 
 interface Props {
   change: Change;
-  policies: Policy[];
   onDone: (change: Change) => void;
 }
 
@@ -61,13 +60,14 @@ function EditLinks({ change }: { change: Change }): VNode {
   );
 }
 
-export function Actions({ change, policies, onDone }: Props): VNode {
+export function Actions({ change, onDone }: Props): VNode {
   const { state, stale, digest, publishAt, confirmBy, confirmWithin, rollout, progress } = change;
   const [read, setRead] = useState(digest);
   const [dialog, setDialog] = useState<{ Step: (props: StepProps) => VNode; change: Change }>();
   const { run, busy, error } = useAction();
   const step = (name: string, body?: object) => ({
     busy,
+    writes: true,
     onClick: () => run(async () => onDone(await takeStep(change, name, body))),
   });
   const open = (Step: (props: StepProps) => VNode) => () => setDialog({ Step, change });
@@ -78,8 +78,9 @@ export function Actions({ change, policies, onDone }: Props): VNode {
   };
   const unread = state === "draft" && read !== digest ? "The change was edited. Read it again first." : undefined;
   const [notWriter, notEditable, isReady] = [lacksFor("writer", change), whyNotEdit(change), !missingApprovals(change)];
-  const [noApproval, noPublishing] = [whyNotApprove(change, policies), whyNotPublish(change)];
+  const [noApproval, noPublishing] = [whyNotApprove(change), whyNotPublish(change)];
   const noEdit = unread ?? notEditable ?? (stale ? "It is stale. Rebase it first." : undefined);
+  const withdrawal = hasApproved(change) && <Button onClick={open(Withdraw)}>Withdraw approval…</Button>;
   const isPending = state === "draft" || state === "scheduled";
   return (
     <>
@@ -130,25 +131,26 @@ export function Actions({ change, policies, onDone }: Props): VNode {
       )}
       {isPending && !progress && (
         <div class="row">
+          {withdrawal}
+          {state === "draft" && !withdrawal && (
+            <Button
+              kind={isReady || noApproval ? undefined : "primary"}
+              icon="check"
+              whyNot={unread ?? noApproval}
+              {...step("approve", { digest: read })}
+            >
+              Approve
+            </Button>
+          )}
           {state === "draft" && (
-            <>
-              <Button
-                kind={isReady || noApproval ? undefined : "primary"}
-                icon="check"
-                whyNot={unread ?? noApproval}
-                {...step("approve", { digest: read })}
-              >
-                Approve
-              </Button>
-              <Button
-                kind={noPublishing ? undefined : "primary"}
-                whyNot={unread ?? noPublishing}
-                {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
-              >
-                {publishAt ? "Publish on schedule" : "Publish"}
-                {rollout && "…"}
-              </Button>
-            </>
+            <Button
+              kind={noPublishing ? undefined : "primary"}
+              whyNot={unread ?? noPublishing}
+              {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
+            >
+              {publishAt ? "Publish on schedule" : "Publish"}
+              {rollout && "…"}
+            </Button>
           )}
           <EditLinks change={change} />
           <Button icon="history" whyNot={noEdit} onClick={open(Schedule)}>
@@ -190,6 +192,7 @@ export function Actions({ change, policies, onDone }: Props): VNode {
         <Button kind="danger" icon="close" whyNot={notWriter} onClick={open(Abort)}>
           Abort…
         </Button>
+        {withdrawal}
       </RolloutCard>
       {dialog && <dialog.Step change={dialog.change} onClose={() => setDialog(undefined)} onDone={finish} />}
     </>

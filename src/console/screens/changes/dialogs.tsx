@@ -1,6 +1,7 @@
 // The steps that need input, or a second look.
 
 import type { ComponentChildren, VNode } from "preact";
+import { useState } from "preact/hooks";
 import { ApiError, type Entry, get, pathOf, type Schemas } from "../../api/client";
 import { clusterNow } from "../../api/clock";
 import { Diffs } from "../../save/diff";
@@ -180,10 +181,34 @@ export function Rebase(props: StepProps): VNode {
   );
 }
 
-export function Reject(props: StepProps): VNode {
+export function Withdraw(props: StepProps): VNode {
+  const { change } = props;
+  const effect = change.progress ? "its rollout is aborted" : "its schedule is cancelled";
   return (
-    <Frame {...props} danger title="Reject this change?" action="Reject" work={() => takeStep(props.change, "reject")}>
+    <Frame
+      {...props}
+      danger
+      title="Withdraw your approval?"
+      action="Withdraw"
+      work={() => takeStep(change, "withdraw")}
+    >
+      <p>
+        {change.state === "draft"
+          ? "The change stays open, and you can approve it again."
+          : `If the change needs your approval, ${effect}, and it becomes a draft.`}
+      </p>
+    </Frame>
+  );
+}
+
+export function Reject(props: StepProps): VNode {
+  const [typed, setTyped] = useState("");
+  const reason = typed.trim();
+  const work = (): Promise<Change> => takeStep(props.change, "reject", reason ? { reason } : undefined);
+  return (
+    <Frame {...props} danger title="Reject this change?" action="Reject" work={work} hasEdits={reason !== ""}>
       <p>It is closed without publishing, and cannot be opened again.</p>
+      <Field autofocus label="Reason" hint="Its author sees it." value={typed} onInput={setTyped} />
     </Frame>
   );
 }

@@ -42,7 +42,7 @@ export function Entries({ change }: { change: Change }): VNode {
             {proposed ? "Overrides" : "Deletes the override, and then inherits"} the value of {inherited.from}.{" "}
           </span>
         )}
-        {inherited?.secret && proposed && !proposed.secret && (
+        {inherited?.secret && !erased?.includes("inherited") && proposed && !proposed.secret && (
           <span class="problem">That is a secret, and the new value is plain. </span>
         )}
         {erased && <span>A value was erased. </span>}

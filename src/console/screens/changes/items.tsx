@@ -9,6 +9,7 @@ import { Countdown } from "./clock";
 import { Status } from "./status";
 import { type Change, countedApprovals, namespacesOf } from "./steps";
 import { useTitle } from "./title";
+import { taskOf } from "./waiting";
 
 const KEYS_NAMED_MAX = 2;
 
@@ -41,6 +42,7 @@ function outlook(change: Change): ComponentChildren {
 
 function Item({ change }: { change: Change }): VNode {
   const { id, reason, author, diff, comments } = change;
+  const task = taskOf(change);
   const keys =
     diff.length > KEYS_NAMED_MAX
       ? count(diff.length, "entry", "entries")
@@ -54,6 +56,7 @@ function Item({ change }: { change: Change }): VNode {
             {keys} in {namespacesOf(change).join(", ")} · {author} · <Age time={change.createdAt} />
             {comments.length > 0 && ` · ${count(comments.length, "comment")}`}
           </div>
+          {task && <small>Your turn: {task}</small>}
         </div>
         <span class="muted changes-deadline">{outlook(change)}</span>
         <Status change={change} />

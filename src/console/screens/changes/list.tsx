@@ -26,7 +26,7 @@ export function List(): VNode {
     if (problem) return { items: [] };
     if (tab.name === "all") return get("changes", { namespace, cursor, limit: 50 }, signal);
     if (tab.name === "open") return { items: await openChanges(namespace, signal) };
-    const waiting = await waitingForMe(await openChanges(undefined, signal), signal);
+    const waiting = await waitingForMe(await openChanges(undefined, signal));
     return { items: waiting.filter(({ diff }) => diff.some((it) => isWithin(it.namespace, namespace))) };
   };
   const page = useLoad(load, [tab, namespace, cursor], 3000);

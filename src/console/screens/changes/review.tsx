@@ -9,7 +9,7 @@ import { Discussion } from "./discussion";
 import { Edited } from "./edited";
 import { Entries } from "./entries";
 import { Status } from "./status";
-import { type Change, namespacesOf, policiesFor } from "./steps";
+import { type Change, namespacesOf } from "./steps";
 import { useTitle } from "./title";
 import { Warnings } from "./warnings";
 
@@ -19,14 +19,7 @@ const TITLE_CHARS_MAX = 100;
 
 /** One change. */
 export function Review({ id }: { id: string }): VNode {
-  const load = useLoad(
-    async (signal) => {
-      const change = await get<Change>(`changes/${encodeURIComponent(id)}`, {}, signal);
-      return { change, policies: await policiesFor([change], signal) };
-    },
-    [id],
-    POLL_MS,
-  );
+  const load = useLoad((signal) => get<Change>(`changes/${encodeURIComponent(id)}`, {}, signal), [id], POLL_MS);
   // The response to a step is newer than the last poll, and a poll may reach a node that lags.
   const newest = useRef<Change>(undefined);
   const keepNewest = (change: Change): Change =>
@@ -34,11 +27,11 @@ export function Review({ id }: { id: string }): VNode {
   const onDone = (result: Change): void => {
     if (result.id !== id) return go(link("changes", { id: result.id }));
     // Only reads have these.
-    const { edited, warnings } = newest.current ?? {};
-    keepNewest(result.state === "draft" ? { edited, warnings, ...result } : result);
+    const { edited, warnings, selfApprovalIn } = newest.current ?? {};
+    keepNewest(result.state === "draft" ? { edited, warnings, selfApprovalIn, ...result } : result);
     load.reload();
   };
-  const shown = load.data && keepNewest(load.data.change);
+  const shown = load.data && keepNewest(load.data);
   const reason = useTitle(shown?.reason, shown?.diff[0]?.namespace).trim();
   const [line = ""] = reason.split("\n");
   const isCut = [...line].length > TITLE_CHARS_MAX;
@@ -52,7 +45,7 @@ export function Review({ id }: { id: string }): VNode {
   return (
     <Screen title={title || "Change"} subtitle={subtitle}>
       <Loaded of={load}>
-        {({ change: polled, policies }) => {
+        {(polled) => {
           const change = keepNewest(polled);
           return (
             <div class="changes-page changes-review">
@@ -70,7 +63,7 @@ export function Review({ id }: { id: string }): VNode {
                   </p>
                 </div>
                 <Warnings change={change} />
-                <Actions change={change} policies={policies} onDone={onDone} />
+                <Actions change={change} onDone={onDone} />
                 <Edited change={change} />
                 <Entries change={change} />
               </div>

@@ -18,6 +18,7 @@ export function Status({ change }: { change: Change }): VNode {
         <Badge tone={TONES[change.state]}>{change.progress ? "rolling" : change.state}</Badge>
       )}
       {change.state === "draft" && change.lastProgress && <Badge tone="warning">aborted</Badge>}
+      {change.state === "published" && change.notice && <Badge tone="danger">not reverted</Badge>}
       {change.stale && <Badge tone="danger">stale</Badge>}
     </>
   );

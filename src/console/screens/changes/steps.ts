@@ -1,10 +1,9 @@
 // The steps of a change, and who may take them.
 
-import { getAll, randomId, request, type Query, type Schemas } from "../../api/client";
-import { isWithin, lacks, me, type Role } from "../../api/me";
+import { randomId, request, type Query, type Schemas } from "../../api/client";
+import { lacks, me, type Role } from "../../api/me";
 
 export type Change = Schemas["ChangeRequest"];
-export type Policy = Schemas["Policy"];
 
 export function namespacesOf(change: Change): string[] {
   return [...new Set(change.diff.map(({ namespace }) => namespace))];
@@ -21,10 +20,13 @@ export function lacksFor(role: Role, change: Change): string | undefined {
     .find(Boolean);
 }
 
-/** The policies matter only where an author could approve an own draft. */
-export async function policiesFor(changes: Change[], signal?: AbortSignal): Promise<Policy[]> {
-  const isNeeded = changes.some((it) => it.state === "draft" && isMine(it) && !lacksPublisher(it));
-  return isNeeded ? (await getAll<Policy>("policies", {}, signal)).items : [];
+/** Whether the principal is its author, or has edited it. */
+function hasWritten(change: Change): boolean {
+  return isMine(change) || (change.editors ?? []).includes(me.get().principal);
+}
+
+export function hasApproved(change: Change): boolean {
+  return change.approvals.some(({ principal }) => principal === me.get().principal);
 }
 
 export function missingApprovals(change: Change): number {
@@ -52,16 +54,18 @@ export function lacksPublisher(change: Change): string | undefined {
   return myPart(change).length > 0 ? undefined : lacksFor("publisher", change);
 }
 
-export function whyNotApprove(change: Change, policies: Policy[]): string | undefined {
-  if (change.approvals.some(({ principal }) => principal === me.get().principal)) return "You have approved it.";
-  if (isMine(change)) {
-    const allowsOwn = (namespaces: string[]): boolean => {
-      const above = policies.filter(({ prefix }) => namespaces.some((namespace) => isWithin(namespace, prefix)));
-      return above.length > 0 && above.every((it) => it.selfApproval);
-    };
-    const parts = [namespacesOf(change), ...myPart(change).map((namespace) => [namespace])];
-    if (!parts.some(allowsOwn)) return "You cannot approve your own change.";
-  }
+function countsIn(change: Change, namespace: string): boolean {
+  return !hasWritten(change) || (change.selfApprovalIn ?? []).includes(namespace);
+}
+
+/** Whether it lacks an approval that the principal can give, and that would count. */
+export function needsMyApproval(change: Change): boolean {
+  return !hasApproved(change) && myPart(change).some((namespace) => countsIn(change, namespace));
+}
+
+export function whyNotApprove(change: Change): string | undefined {
+  if (!needsMyApproval(change) && !namespacesOf(change).every((namespace) => countsIn(change, namespace)))
+    return isMine(change) ? "You cannot approve your own change." : "You cannot approve a change that you have edited.";
   return lacksPublisher(change) ?? (change.stale ? "Rebase it first: that removes all approvals." : undefined);
 }
 
