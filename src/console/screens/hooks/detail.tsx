@@ -7,6 +7,7 @@ import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
 import { go, link } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { DeleteHook, SetHook, SkipMessage } from "./form";
+import { RotateSecret } from "./secret";
 import { eventsOf, failureOf, type Hook, hookPath, hostOf, resultOf, State } from "./state";
 
 type Delivery = Schemas["HookResponse"];
@@ -29,7 +30,8 @@ function Deliveries({ of }: { of: Hook }): VNode {
   return (
     <>
       <p>
-        <State of={of} /> {eventsOf(of)} go to <code>{hostOf(of)}</code>, {of.values ? "with" : "without"} values.
+        <State of={of} /> {eventsOf(of)} go to <code>{hostOf(of)}</code> as{" "}
+        {of.format === "slack" ? "text for Slack" : "JSON"}, {of.values ? "with" : "without"} values.
         {of.lag !== undefined && ` Lag: ${count(of.lag, "revision")}.`}
       </p>
       {of.paused ? (
@@ -44,6 +46,9 @@ function Deliveries({ of }: { of: Hook }): VNode {
         )
       )}
       <h2>Last deliveries</h2>
+      <p class="muted">
+        The hook has reached revision <code>{of.position}</code>.
+      </p>
       {rows.length > 0 ? (
         <Table label="Last deliveries" columns={COLUMNS} rows={rows} keyOf={(row) => `${rows.indexOf(row)}`} />
       ) : (
@@ -80,7 +85,8 @@ export function HookDetail({ name }: { name: string }): VNode {
     <Button kind="danger" onClick={remove}>
       Delete
     </Button>,
-    <Button icon="hook" busy={busy} onClick={() => run(test)}>
+    <Button onClick={() => setDialog(<RotateSecret name={name} onClose={close} />)}>Rotate…</Button>,
+    <Button writes icon="hook" busy={busy} onClick={() => run(test)}>
       Send test
     </Button>,
     <Button kind="primary" onClick={() => setDialog(<SetHook of={data} onClose={close} onSaved={close} />)}>

@@ -70,7 +70,7 @@ export function SetHook({ of, taken, onClose, onSaved }: Props): VNode {
         {...bind("url")}
       />
       <NamespaceField label="Namespace" placeholder="All namespaces" problem={scopeProblem} {...bind("namespace")} />
-      {namespace && (
+      {(namespace || initial.effective) && (
         <Checkbox
           label="Include the events of what it inherits"
           checked={effective}

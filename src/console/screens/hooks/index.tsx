@@ -5,11 +5,11 @@ import { lacks } from "../../api/me";
 import { Button } from "../../ui/controls";
 import { Age, count, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
-import { SecretOnce } from "../../ui/prompt";
 import { link, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { HookDetail } from "./detail";
 import { SetHook } from "./form";
+import { SigningSecret } from "./secret";
 import { eventsOf, type Hook, hookPath, hostOf, State } from "./state";
 
 /** The list has no lags, so each visible row asks for its own. */
@@ -41,8 +41,7 @@ function HookList(): VNode {
   };
   const show = ({ name, secret }: Hook): void => {
     if (!secret) return close();
-    const hint = "The receiver verifies the signature of each message with it, as Standard Webhooks describes.";
-    setDialog(<SecretOnce title={`Signing secret of ${name}`} secret={secret} hint={hint} onClose={close} />);
+    setDialog(<SigningSecret {...{ name, secret }} onClose={close} />);
   };
   const taken = hooks.data?.items.map(({ name }) => name);
   const create = (

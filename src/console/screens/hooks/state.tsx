@@ -14,8 +14,9 @@ export function hostOf({ url }: Hook): string {
   return url.split(/[/?#]/)[2] ?? "";
 }
 
-export function eventsOf({ actions, namespace }: Hook): string {
-  return `${actions.join(", ") || "All events"} in ${namespace ?? "all namespaces"}`;
+export function eventsOf({ actions, namespace, effective }: Hook): string {
+  const inherited = namespace && effective ? " and what it inherits" : "";
+  return `${actions.join(", ") || "All events"} in ${namespace ?? "all namespaces"}${inherited}`;
 }
 
 export function resultOf({ status, error }: Schemas["HookResponse"]): string {

@@ -13,16 +13,16 @@ import { Violations } from "./violations";
 
 export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approvals" | "selfApproval">): string {
   return approvals === 0
-    ? "None required"
+    ? `None required${selfApproval ? ", authors count" : ""}`
     : `${approvals} required, ${selfApproval ? "authors count" : "not from authors"}`;
 }
 
 function DefaultRollout({ rollout, rolloutRequired, rolloutMinOutcomes }: Policy): VNode | null {
-  if (!rollout) return null;
+  if (!rollout && !rolloutMinOutcomes) return null;
   return (
     <>
       <h2>Rollouts</h2>
-      {Boolean(rollout.stages?.length) && (
+      {rollout && Boolean(rollout.stages?.length) && (
         <>
           <p>
             {rolloutRequired
@@ -32,7 +32,17 @@ function DefaultRollout({ rollout, rolloutRequired, rolloutMinOutcomes }: Policy
           <Track rollout={rollout} />
         </>
       )}
-      <p>{termsText(rollout, "This policy does not limit the principals of canaries.", rolloutMinOutcomes)}</p>
+      <p>{termsText(rollout ?? {}, "This policy does not limit the principals of canaries.", rolloutMinOutcomes)}</p>
+    </>
+  );
+}
+
+function RequiredKeys({ required = [] }: Policy): VNode {
+  return (
+    <>
+      <h2>Required keys</h2>
+      <p>{required.length > 0 ? "No namespace may lose these keys, unless it then inherits them." : "None."}</p>
+      {required.length > 0 && <pre class="policies-schema">{required.join("\n")}</pre>}
     </>
   );
 }
@@ -104,7 +114,11 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
       <h2>Approvals</h2>
       <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
       <DefaultRollout {...policy} />
+      <RequiredKeys {...policy} />
       <Check key={policy.revision} prefix={prefix} />
+      <p>
+        The keyword <code>format</code> {policy.checkFormats ? "refuses values" : "is not checked"}.
+      </p>
       {policy.schemas.map(({ pattern, text }) => (
         <section class="card stack">
           <h3>

@@ -13,6 +13,7 @@ import { Notice } from "../../ui/layout";
 import { Prompt, reveal } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
+import { type CheckSettings, useChecks } from "./checks";
 import { type Policy, policyPath, readPolicy } from "./policy";
 import { requestOf, type RolloutSettings, useDefaultRollout } from "./rollout";
 import { isDoubtful, policyText, type Schema, schemasProblem } from "./source";
@@ -20,13 +21,18 @@ import { Violations } from "./violations";
 
 const LINEARIZABLE = { headers: { "X-Confman-Consistency": "linearizable" } };
 
-function summary(policy: (Pick<Policy, "approvals" | "selfApproval" | "schemas"> & RolloutSettings) | null): string {
+type Settings = Pick<Policy, "approvals" | "selfApproval" | "schemas"> & RolloutSettings & CheckSettings;
+
+function summary(policy: Settings | null): string {
   if (!policy) return "";
   const schemas = policy.schemas.map(({ pattern, text }) => `${pattern}: ${text}\n`);
   const rollout = policy.rollout
     ? `${policy.rolloutRequired ? "required " : ""}rollout: ${stagesText(policy.rollout.stages)} ${termsText(policy.rollout, "", policy.rolloutMinOutcomes)}\n`
     : "";
-  return `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n${rollout}${schemas.join("")}`;
+  const approvals = `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n`;
+  const required = (policy.required ?? []).map((key) => `required key: ${key}\n`);
+  const formats = policy.checkFormats ? "checkFormats: true\n" : "";
+  return [approvals, rollout, ...required, formats, ...schemas].join("");
 }
 
 interface Props {
@@ -46,7 +52,9 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const { prefix, selfApproval, schemas } = trimmed(values);
   const approvals = Number(values.approvals);
   const defaults = useDefaultRollout(of);
-  const meant = schemas.map(trimmed);
+  const checks = useChecks(of);
+  // A stored pattern keeps its spaces.
+  const meant = schemas.map((schema) => (schema.pattern === schema.id ? schema : trimmed(schema)));
   const [literal, setLiteral] = useState(() => initial.schemas.map(({ pattern }) => pattern));
   const doubtful = meant.find(({ pattern }) => isDoubtful(pattern) && !literal.includes(pattern));
   const doubt = doubtful && `Correct or confirm the pattern ${doubtful.pattern}`;
@@ -56,9 +64,14 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const [refusal, setRefusal] = useState<{ of: string; violations: Schemas["Violation"][] }>();
   const [forced, setForced] = useState<typeof refusal>();
   const newer = conflict?.prefix === prefix ? conflict.stored : undefined;
-  // Without these members, the node keeps them.
-  const rollout = defaults.isEdited ? requestOf(defaults.settings, newer ?? of) : {};
-  const body = policyText({ approvals, selfApproval, ...rollout }, meant);
+  // The node keeps the members that a request leaves out, unless the policy was deleted in the meantime.
+  const isDeleted = newer === null;
+  const optional = {
+    ...(isDeleted && { required: of?.required, checkFormats: of?.checkFormats }),
+    ...checks.edited,
+    ...((defaults.isEdited || isDeleted) && requestOf(defaults.settings, newer ?? of)),
+  };
+  const body = policyText({ approvals, selfApproval, ...optional }, meant);
   const violations = refusal?.of === prefix + body ? refusal.violations : undefined;
   const force = violations !== undefined && forced === refusal;
   const save = async (): Promise<void> => {
@@ -98,8 +111,10 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
       action={newer === undefined ? "Save policy" : "Overwrite policy"}
       work={save}
       onClose={onClose}
-      whyNot={prefixProblem ?? approvalsProblem ?? defaults.problem ?? schemasProblem(meant) ?? doubt}
-      hasEdits={defaults.isEdited || JSON.stringify(values) !== JSON.stringify(initial)}
+      whyNot={prefixProblem ?? approvalsProblem ?? defaults.problem ?? checks.problem ?? schemasProblem(meant) ?? doubt}
+      hasEdits={
+        defaults.isEdited || Object.keys(checks.edited).length > 0 || JSON.stringify(values) !== JSON.stringify(initial)
+      }
     >
       {!of && <NamespaceField label="Namespace" required autofocus problem={prefixProblem} {...bind("prefix")} />}
       <Field
@@ -115,6 +130,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
         onInput={(selfApproval) => set({ selfApproval })}
       />
       {defaults.fields}
+      {checks.fields}
       {schemas.map(({ id, pattern, text }, at) => (
         <div key={id} class="card stack">
           <div class="row policies-pattern">
@@ -164,7 +180,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
               approvals,
               selfApproval,
               schemas: meant,
-              ...rollout,
+              ...optional,
             })}
           />
         </div>
@@ -193,7 +209,9 @@ export function DeletePolicy(props: { prefix: string; onClose: () => void; onDel
   };
   return (
     <Prompt danger title={`Delete the policy of ${prefix}?`} action="Delete policy" work={remove} onClose={onClose}>
-      <p>Writes then skip its approvals, schemas and stages. Entries, changes and other policies remain.</p>
+      <p>
+        Writes then skip its approvals, schemas, required keys and stages. Entries, changes and other policies remain.
+      </p>
     </Prompt>
   );
 }

@@ -13,7 +13,7 @@ import { SetPolicy } from "./form";
 import "./style.css";
 
 const COLUMNS: Column<Schemas["Policy"]>[] = [
-  { title: "Namespace", width: "24%", cell: ({ prefix }) => <a href={link("policies", { prefix })}>{prefix}</a> },
+  { title: "Namespace", width: "20%", cell: ({ prefix }) => <a href={link("policies", { prefix })}>{prefix}</a> },
   { title: "Approvals", width: "25%", cell: approvalsText },
   {
     title: "Stages",
@@ -21,6 +21,7 @@ const COLUMNS: Column<Schemas["Policy"]>[] = [
     cell: (it) => (it.rolloutRequired ? "Required: " : "") + stagesText(it.rollout?.stages),
   },
   { title: "Schemas for", cell: ({ schemas }) => <code>{Object.keys(schemas).join(", ")}</code> },
+  { title: "Required keys", optional: true, cell: ({ required }) => <code>{required?.join(", ")}</code> },
   {
     title: "Changed",
     width: "170px",

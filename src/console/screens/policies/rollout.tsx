@@ -38,6 +38,10 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
   const badCount = /^\d{0,9}$/.test(outcomes) ? undefined : "Enter a whole number.";
   const badStages =
     parsed.problem ?? (isRequired && stages.length === 0 ? "Name the stages that are required." : undefined);
+  // The API can set terms without stages. They stay visible, so that saving keeps them.
+  const hasOnlyTerms = !initial.stages && Boolean(initial.timeout || initial.tolerate || initial.outcomes);
+  const hasTerms = stages.length > 0 || hasOnlyTerms;
+  const isSet = stages.length > 0 || (hasTerms && Boolean(timeout || tolerate));
   const fields = (
     <>
       <Field
@@ -60,7 +64,7 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
           hint="Separated by commas. If empty, any reader can pass or abort a rollout."
           {...bind("principals")}
         />
-        {stages.length > 0 && (
+        {hasTerms && (
           <>
             <Field
               label="Timeout"
@@ -90,12 +94,12 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
   );
   return {
     settings: {
-      rollout: stages.length > 0 ? rollout : principals.length > 0 ? { principals } : null,
+      rollout: isSet ? rollout : principals.length > 0 ? { principals } : null,
       rolloutRequired: isRequired,
-      rolloutMinOutcomes: stages.length > 0 ? Number(outcomes) : 0,
+      rolloutMinOutcomes: hasTerms ? Number(outcomes) : 0,
     },
     isEdited: JSON.stringify(values) !== JSON.stringify(initial),
-    problem: badStages ?? (stages.length > 0 ? (badTimeout ?? badShare ?? badCount) : undefined),
+    problem: badStages ?? (hasTerms ? (badTimeout ?? badShare ?? badCount) : undefined),
     fields,
   };
 }
