@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { submitAround } from "../ui/dialog";
 import { Failure, useLoad } from "../ui/load";
+import { typedBy } from "../ui/typing";
 import { loaded, loadEditor } from "./load";
 import "./style.css";
 import type { Problem, Selected, Settings, TextView } from "./view";
@@ -44,8 +45,14 @@ export function Editor(props: Props): VNode {
     return () => view.destroy();
   }, [loaded]);
   useLayoutEffect(() => view?.show(props));
-  // The host holds the focus while the editor loads.
-  const holder = props.autofocus && !view ? { autofocus: true, tabIndex: -1 } : {};
+  // The host holds the focus while the editor loads, and continues a value that was begun in a table.
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const typed = typedBy(event);
+    if (typed === undefined || props.autofocus !== "end") return;
+    event.preventDefault();
+    props.onInput?.(event.key === "Backspace" ? value.replace(/.$/su, "") : value + typed);
+  };
+  const holder = props.autofocus && !view ? { autofocus: true, tabIndex: -1, onKeyDown } : {};
   useLayoutEffect(() => {
     const hasMoved = document.activeElement?.matches("dialog :is(input, select, textarea)");
     if (props.autofocus && !hasMoved) view?.focus(props.autofocus);

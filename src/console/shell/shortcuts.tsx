@@ -3,31 +3,34 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { Dialog } from "../ui/dialog";
+import { isCommand } from "../ui/typing";
 
 const KEYS = {
-  Everywhere: { "/ Ctrl+K": "Search", "?": "Show this list" },
-  "Entries and environments": {
+  "Outside of fields and rows": {
+    "/ Ctrl+K": "Search. Ctrl+K also works in them",
+    "?": "Show this list",
     T: "Go to the table",
     F: "Filter",
-    "R Ctrl+Enter": "Preview the unsaved edits",
-  },
-  "In a table": {
-    "↑ ↓ ← →": "Move. Also Home, End, Page Up and Page Down",
-    "Enter F2": "Edit the value",
-    E: "Edit the value, type and labels",
-    Delete: "Delete the entry",
-    U: "Undo the edit",
-  },
-  "In one namespace": {
     A: "Add an entry",
-    H: "Show the history of the entry",
-    M: "Rename the key, or erase old values",
+  },
+  "In a row": {
+    "↑ ↓ ← →": "Move. Also Home, End, Page Up and Page Down",
+    Typing: "Replace the value",
+    "Enter F2": "Edit the value",
+    "Shift+F2": "Edit the value, type and labels",
+    Delete: "Mark the entry for deletion",
+    "Ctrl+Z": "Undo the edit",
+    "Ctrl+Enter": "Preview the unsaved edits",
+    Esc: "Leave the row",
   },
   "In a value or a dialog": {
-    Enter: "Apply a value of one line",
+    Enter: "Apply a value of one line. It saves nothing",
     "Shift+Enter": "Add a line",
     "Ctrl+Enter": "Press the main button",
     Esc: "Cancel",
+  },
+  "On a button that saves, approves, publishes or deletes": {
+    "Ctrl+Enter": "Press it. Enter and Space do not",
   },
 };
 
@@ -41,9 +44,10 @@ export function Shortcuts(): VNode | null {
   const [isOpen, setOpen] = useState(false);
   useLayoutEffect(() => {
     const onKeyDown = (event: KeyboardEvent): void => {
-      const [target, hasControl] = [event.target as Element, event.ctrlKey || event.metaKey];
-      const isTyping = target.closest("input:not([type=checkbox]), textarea, select, .editor") && !hasControl;
-      if (isTyping || event.altKey || event.repeat || event.defaultPrevented) return;
+      const [target, hasControl] = [event.target as Element, isCommand(event)];
+      const isInField = target.closest("input:not([type=checkbox]), textarea, select, .editor");
+      const isForField = isInField && !(hasControl && event.key === "Enter");
+      if (isForField || event.isComposing || event.altKey || event.repeat || event.defaultPrevented) return;
       if (document.querySelector("dialog[open]")) return;
       if (event.key === "?") return setOpen(true);
       const control = controlFor(hasControl ? `Control+${event.key}` : event.key, target);

@@ -52,7 +52,7 @@ test("an API key is created, rotated and revoked", async () => {
   await page.getByRole("dialog").getByRole("alert").waitFor();
   await inspect(page);
   await field(page, "Name").fill("ci ");
-  await page.keyboard.press("Enter");
+  await page.keyboard.press("Control+Enter");
   const first = await takeSecret(page);
   const { grants, secrets, expiresAt } = await cluster.api("GET keys/ci");
   assert.deepEqual(new Set(grants), new Set([{ role: "writer", prefix: "shop/prod" }, { role: "reader" }]));
@@ -78,6 +78,25 @@ test("an API key is created, rotated and revoked", async () => {
   await submit(page, "Revoke key");
   await isRefused(second);
   await sees(page, "No API keys yet");
+});
+
+test("revoking a key names what it leaves behind", async () => {
+  const key = await cluster.key("leaver", ["admin:left"]);
+  await cluster.api("POST keys", { name: "left-ci", grants: [{ role: "reader", prefix: "left" }] }, key);
+  await cluster.api("PUT hooks/left-chat", { url: cluster.url, namespace: "left/quiet" }, key);
+  const ops = [{ set: { namespace: "left", key: "k", value: "v" } }];
+  const draft = { reason: "Later", ops, publishAt: "2099-01-01T00:00:00Z" };
+  const { id, digest } = await cluster.api("POST changes", draft, key);
+  await cluster.api(`POST changes/${id}/publish`, { digest }, key);
+  const page = await cluster.open("keys");
+  await button(page, "Revoke leaver").click();
+  for (const name of ["left-ci", "left-chat", id]) await page.getByRole("dialog").getByRole("link", { name }).waitFor();
+  await submit(page, "Revoke key");
+  await button(page, "Revoke left-ci").click();
+  await sees(page.getByRole("dialog"), "It leaves no keys");
+  await submit(page, "Revoke key");
+  await cluster.api("DELETE hooks/left-chat");
+  await cluster.api(`POST changes/${id}/reject`);
 });
 
 test("the admin of a team gets reasons, and rotates the key in use", async () => {
@@ -307,4 +326,98 @@ test("the picture follows a split and the loss of the leader", async () => {
   await inspect(page);
   await visit(page, "start");
   await page.getByRole("link", { name: `Node ${killed} is unreachable` }).waitFor();
+});
+
+/** Fails if a value lacks a member of its schema in OpenAPI. A new member needs a field, and a place in these tests. */
+async function assertComplete(values) {
+  const { components } = await (await fetch(`${cluster.url}/openapi.json`)).json();
+  for (const [name, value] of Object.entries(values)) {
+    assert.deepEqual(Object.keys(value).sort(), Object.keys(components.schemas[name].properties).sort());
+  }
+}
+
+async function assertStored(path, members) {
+  const stored = await cluster.api(`GET ${path}`);
+  assert.deepEqual(stored, { ...stored, ...members });
+}
+
+/** Edits the fields with these labels, and saves. */
+async function editFields(page, action, values) {
+  await button(page, "Edit").click();
+  for (const [label, value] of Object.entries(values)) {
+    if (typeof value === "boolean") await page.getByLabel(label).setChecked(value);
+    else if (Array.isArray(value)) await field(page, label).selectOption(value);
+    else await field(page, label).fill(value);
+  }
+  await submit(page, action);
+  await page.reload();
+}
+
+test("every member of a policy can be edited and seen, and saving loses none", async () => {
+  const stage = { percent: 5, bake: "1m", labels: { zone: "a" } };
+  const rollout = { stages: [stage], principals: ["canary"], timeout: "7m", toleratePercent: 10 };
+  const policy = {
+    approvals: 2,
+    selfApproval: true,
+    schemas: { "*.port": { type: "integer" } },
+    checkFormats: true,
+    required: ["a, b", "db.url"],
+    rollout,
+    rolloutRequired: true,
+    rolloutMinOutcomes: 30,
+  };
+  await assertComplete({ SetPolicyRequest: policy, Rollout: rollout, RolloutStage: stage });
+  await cluster.api("PUT policies/whole", { schemas: { port: { type: "integer" } } });
+  const page = await cluster.open("policies?prefix=whole");
+  await editFields(page, "Save policy", {
+    Approvals: "2",
+    "The approval of an author": true,
+    "Default stages": "5%:1m:zone=a",
+    "Require these stages": true,
+    "Principals of canaries": "canary",
+    Timeout: "7m",
+    "Tolerated share": "10%",
+    "Minimum outcomes": "30",
+    "Required keys": "a, b\n db.url \n",
+    "Check formats": true,
+    "Key pattern 1": "*.port",
+  });
+  await assertStored("policies/whole", policy);
+  for (const text of ["2 required, authors count", "are required", "zone=a", /canary.*7m.*10%.*30/])
+    await sees(page, text);
+  for (const text of ["db.url", "format refuses values", "*.port"]) await sees(page, text);
+  await editFields(page, "Save policy", { "Minimum outcomes": "31" });
+  await assertStored("policies/whole", { ...policy, rolloutMinOutcomes: 31 });
+
+  await button(page, "Edit").click();
+  await cluster.api("DELETE policies/whole");
+  await button(page, "Save policy").click();
+  await submit(page, "Overwrite policy");
+  await assertStored("policies/whole", { ...policy, rolloutMinOutcomes: 31 });
+  await page.reload();
+  await editFields(page, "Save policy", { "Required keys": "", "Check formats": false });
+  const { required, checkFormats } = await cluster.api("GET policies/whole");
+  assert.ok(!required?.length && !checkFormats);
+});
+
+test("every member of a hook can be edited and seen, and saving loses none", async () => {
+  const url = `${cluster.url}/receiver`;
+  const hook = { url, namespace: "quiet", effective: true, actions: ["change.*"], format: "slack", values: true };
+  await assertComplete({ SetHookRequest: hook });
+  const { secret } = await cluster.api("PUT hooks/whole", { url: `${url}/old`, namespace: "other" });
+  const page = await cluster.open("hooks?name=whole");
+  await editFields(page, "Save hook", {
+    URL: url,
+    Namespace: "quiet",
+    "what it inherits": true,
+    Actions: "change.*",
+    Format: ["slack"],
+    "Send the values": true,
+  });
+  await sees(page, /change.\* in quiet and what it inherits go to .* as text for Slack, with values/);
+  await editFields(page, "Save hook", {});
+  await button(page, "Rotate…").click();
+  await button(page, "Rotate secret").click();
+  assert.notEqual(await takeSecret(page), secret);
+  await assertStored("hooks/whole", hook);
 });

@@ -284,13 +284,13 @@ test("a few keys lead from a search hit to the preview", async () => {
   await shows(page.getByRole("dialog"), "Preview the unsaved edits");
   await press("Escape", "/", ..."k200", "Enter");
   await focused(page, "tr.selected .entries-value");
-  await press("Enter", "a", "Enter", "ArrowDown", "Delete", "ArrowDown", "Delete", "u", "End", "e");
+  await press("Enter", "a", "Enter", "ArrowDown", "Delete", "ArrowDown", "Delete", "Control+z", "End", "Shift+F2");
   await focused(page, ".cm-content");
   await press("z", "Enter", "Home", ...Array(5).fill("Tab"));
   await focused(page, ".entries-bar button");
   await press("t", "ArrowDown", "Enter", "b", "Control+Enter");
   await focused(page, "[type=submit][aria-disabled=false]");
-  await press("Enter");
+  await press("Control+Enter");
   await closed(page);
   const { items } = await cluster.api("GET audit/keys?limit=4");
   const written = Object.fromEntries(items.map(({ key, newValue }) => [key, newValue ?? null]));

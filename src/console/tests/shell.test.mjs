@@ -220,10 +220,10 @@ test("the tree and the search work by keyboard, and Back returns", async () => {
   await page.getByRole("button", { name: "New namespace" }).click();
   await page.getByLabel("Name", { exact: true }).fill("shop/prod");
   await page.getByLabel("Description").fill(MARKUP);
-  await page.keyboard.press("Enter");
+  await page.keyboard.press("Control+Enter");
   await page.getByText("shop/prod exists already.", { exact: false }).waitFor();
   await page.getByLabel("Name", { exact: true }).fill("shop/dev");
-  await page.keyboard.press("Enter");
+  await page.keyboard.press("Control+Enter");
   await page.getByRole("treeitem", { name: "dev", selected: true }).waitFor();
   assert.equal((await cluster.api("GET namespaces/shop/dev/-")).description, MARKUP);
   await cluster.set("billing", { currency: "EUR" });

@@ -201,3 +201,31 @@ test("the lines of Connect work in a shell", async (t) => {
   await page.getByText("Choose a namespace").waitFor();
   assert.equal(await page.locator("pre").count(), 0);
 });
+
+test("references show their values, and Connect fits inherited references and secrets", async () => {
+  const password = { value: "hunter2", secret: true };
+  await cluster.set("common", { url: "db://${host}/shop", dsn: "${url}?p=${password}", password });
+  await cluster.api("PUT namespaces/heir/-", { parents: ["common"] });
+  await cluster.set("heir", { host: "one", token: password });
+  const page = await cluster.open("entries?ns=heir");
+  const resolved = (text) => page.locator(".entries-resolved", { hasText: text }).first().waitFor();
+  const visit = (screen) => page.evaluate((screen) => (location.hash = `#/${screen}`), screen);
+  await resolved("db://one/shop");
+  await cluster.set("heir", { host: "two" });
+  await resolved("db://two/shop");
+  await visit("compare?ns=common&ns=heir");
+  for (const text of [/Broken: .*host/, "db://two/shop", "uses a secret"]) await resolved(text);
+  assert.ok(!(await page.content()).includes("hunter2"));
+  await inspect(page);
+
+  await visit("connect?ns=common");
+  await page.getByText(/^Cannot resolve .*host/).waitFor();
+  await visit("connect?ns=heir");
+  await page.getByText("--secrets common --secrets heir").waitFor();
+  const recipes = (kind) => page.locator(`[data-kind=${kind}] pre`).allTextContents();
+  const output = await shell((await recipes("shell")).slice(0, -1).join("\n"));
+  const file = readFileSync(join(cwd, "config.yaml"), "utf8");
+  for (const text of [output, file]) assert.ok(text.includes("db://two/shop?p=hunter2"), text);
+  const options = { python: "resolve=True)", typescript: "resolve: true }", rust: ".effective().resolved().list(" };
+  for (const [kind, option] of Object.entries(options)) assert.ok((await recipes(kind))[0].includes(option), kind);
+});

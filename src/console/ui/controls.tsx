@@ -5,6 +5,7 @@ import { useId, useLayoutEffect, useState } from "preact/hooks";
 import { namespaces } from "../api/namespaces";
 import { Icon, type IconName } from "./icon";
 import { toast } from "./toast";
+import { isCommand, isTyped } from "./typing";
 
 interface ButtonProps {
   children?: ComponentChildren;
@@ -16,20 +17,29 @@ interface ButtonProps {
   whyNot?: string;
   busy?: boolean;
   submit?: boolean;
+  /** Only a click or Ctrl+Enter presses a button that writes, and no typing. It defaults to `submit`. */
+  writes?: boolean;
   /** Tells the dialog which button has submitted it. */
   name?: string;
   autofocus?: boolean;
-  /** The keys that press it, like `R Control+Enter`. */
+  /** The keys that press it, like `Control+Enter`. */
   shortcut?: string;
   onClick?: () => void;
 }
 
 export function Button(props: ButtonProps): VNode {
-  const { children, kind, icon, label, whyNot, busy, submit, onClick } = props;
-  const click = (event: Event): void => {
-    if (!whyNot && !busy) return onClick?.();
+  const { children, kind, icon, label, whyNot, busy, submit, writes = submit, onClick } = props;
+  const click = (event: MouseEvent): void => {
+    const name = label ?? (event.currentTarget as HTMLElement).textContent;
+    const refusal = whyNot || (writes && isTyped(event) ? `Press Ctrl+Enter, or click "${name}".` : undefined);
+    if (!refusal && !busy) return onClick?.();
     event.preventDefault();
-    if (whyNot) toast(whyNot);
+    if (refusal) toast(refusal);
+  };
+  const press = (event: KeyboardEvent): void => {
+    if (event.key !== "Enter" || !isCommand(event)) return;
+    event.preventDefault();
+    if (!event.repeat) (event.currentTarget as HTMLElement).click();
   };
   return (
     <button
@@ -43,6 +53,7 @@ export function Button(props: ButtonProps): VNode {
       autofocus={props.autofocus}
       title={whyNot ?? label}
       onClick={click}
+      onKeyDown={writes ? press : undefined}
     >
       {icon && <Icon name={icon} />}
       {children}

@@ -1,7 +1,8 @@
-// Moves the focus through a table with the arrow keys. Tab visits only the current row.
+// Moves the focus through a table with the arrow keys. Tab visits only the current row, and Escape leaves it.
 
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { typedBy } from "./typing";
 
 const CONTROLS = "a[href], button:enabled, input, textarea";
 
@@ -66,6 +67,8 @@ export function useCursor(
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const [{ key }, target] = [event, event.target as HTMLElement];
+    // In a row, no character is a shortcut. A field may already have replaced the target.
+    if (target !== ref.current && typedBy(event) !== undefined) return event.stopPropagation();
     const isTyping = target.matches("textarea") && key !== "ArrowUp" && key !== "ArrowDown";
     if (isTyping || event.isComposing || event.altKey || event.metaKey || event.shiftKey) return;
     const page = Math.floor((ref.current?.clientHeight ?? 0) / height) - 1;
@@ -74,6 +77,7 @@ export function useCursor(
     const right = { ArrowRight: one, ArrowLeft: -one }[key];
     const enters = target === ref.current && key === "Enter";
     if (down !== undefined || enters) move(place.row + (down ?? 0), one ? place.column : cursor.column);
+    else if (key === "Escape") ref.current?.focus();
     else if (right) {
       const controls = controlsOf(target.closest("tr")).filter((it) => it.offsetParent);
       controls[controls.indexOf(target) + right]?.focus();

@@ -2,6 +2,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useId, useLayoutEffect, useRef } from "preact/hooks";
 import { Button } from "./controls";
 import { useLeaveGuard } from "./route";
+import { isCommand } from "./typing";
 
 interface Props {
   title: string;
@@ -9,7 +10,7 @@ interface Props {
   /** The buttons. The first one with `submit` is the main action. */
   actions?: ComponentChildren;
   onClose?: () => void;
-  /** Runs for Enter in a field, and for a button with `submit`. It gets the `name` of that button. */
+  /** Runs when a button with `submit` is pressed. It gets the `name` of that button. */
   onSubmit?: (button?: string | null) => void;
   /** Whether closing would lose what was typed. If so, it asks first. */
   hasEdits?: boolean;
@@ -46,8 +47,9 @@ export function Dialog({ title, children, actions, onClose, onSubmit, hasEdits =
     if (event.key === "Escape") instead(close)(event);
     if (event.key !== "Enter") return;
     // A key that is held down must not confirm the dialog that it has opened.
-    if (event.repeat && !(event.target instanceof HTMLTextAreaElement)) event.preventDefault();
-    else if (event.ctrlKey || event.metaKey) instead(() => submitAround(event.target as Element))(event);
+    const addsLine = event.target instanceof HTMLTextAreaElement && !isCommand(event);
+    if (event.repeat && !addsLine) event.preventDefault();
+    else if (isCommand(event)) instead(() => submitAround(event.target as Element))(event);
   };
   return (
     <dialog

@@ -10,7 +10,7 @@ interface Item {
 }
 
 /** A button that opens the actions that are rarely needed. */
-export function Menu({ label, shortcut, items }: { label: string; shortcut?: string; items: Item[] }): VNode {
+export function Menu({ label, items }: { label: string; items: Item[] }): VNode {
   const [isOpen, setOpen] = useState(false);
   const list = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
@@ -35,7 +35,7 @@ export function Menu({ label, shortcut, items }: { label: string; shortcut?: str
   };
   return (
     <>
-      <Button kind="quiet" icon="more" label={label} shortcut={shortcut} onClick={() => setOpen(true)} />
+      <Button kind="quiet" icon="more" label={label} onClick={() => setOpen(true)} />
       {isOpen && (
         <div
           ref={list}

@@ -17,15 +17,17 @@ interface Props {
   children: ComponentChildren;
   whyNot?: string;
   danger?: boolean;
+  /** False if the work changes nothing in the cluster. Enter then starts it. */
+  writes?: boolean;
   hasEdits?: boolean;
   wide?: boolean;
 }
 
 /** A form or a confirmation. */
-export function Prompt({ action, work, onClose, children, whyNot, danger, ...dialog }: Props): VNode {
+export function Prompt({ action, work, onClose, children, whyNot, danger, writes, ...dialog }: Props): VNode {
   const { run, busy, error } = useAction();
   const actions = (
-    <Button submit kind={danger ? "danger" : "primary"} busy={busy} whyNot={whyNot}>
+    <Button submit kind={danger ? "danger" : "primary"} {...{ writes, busy, whyNot }}>
       {action}
     </Button>
   );

@@ -65,6 +65,7 @@ export function Discussion({ change, onDone }: { change: Change; onDone: (change
         <Failure error={error} />
         <div>
           <Button
+            writes
             busy={busy}
             whyNot={forbidden ?? (text.trim() ? undefined : "Write a comment first.")}
             onClick={() => run(comment)}

@@ -7,6 +7,7 @@ import { Button } from "../../ui/controls";
 import { Badge, count } from "../../ui/layout";
 import { link } from "../../ui/route";
 import { toast } from "../../ui/toast";
+import { isCommand, typedBy } from "../../ui/typing";
 import { type Drafts, rowOf, stateOf } from "../entries/drafts";
 import type { Opening } from "../entries/entry";
 import type { EntryMap } from "../entries/live";
@@ -75,12 +76,20 @@ export function Cell({ of, environments, row: { key, entries, reference }, ...ed
     // A key that is a secret in one environment is one in all, even before it is saved.
     const others = environments.map((it) => it.drafts.all.get(key)?.after ?? it.entries.get(key));
     const start = { key, type: others.find(Boolean)?.type, secret: others.some((it) => it?.secret) || undefined };
+    const add = (value?: string): void => (whyNot ? toast(whyNot) : editing.onOpen({ start: { ...start, value } }));
+    const type = (event: KeyboardEvent): void => {
+      const typed = event.key === "F2" ? "" : typedBy(event);
+      if (typed === undefined || typed === " ") return;
+      event.preventDefault();
+      add(typed);
+    };
     return (
       <button
         type="button"
         class="entries-value"
         title={whyNot ?? `Add ${key} to ${namespace}`}
-        onClick={() => (whyNot ? toast(whyNot) : editing.onOpen({ start }))}
+        onClick={() => add()}
+        onKeyDown={type}
       >
         {of.isParent ? <em class="muted">not set</em> : <em class="problem">missing</em>}
       </button>
@@ -90,8 +99,12 @@ export function Cell({ of, environments, row: { key, entries, reference }, ...ed
   const isSaved = !draft && !editing.isEditing;
   const differs = isSaved && difference(reference, entry);
   const press = (event: KeyboardEvent): void => {
-    if (editing.isEditing || whyNot || event.ctrlKey || event.metaKey) return;
-    if (event.key === "u") drafts.drop([key]);
+    if (editing.isEditing || whyNot) return;
+    if (isCommand(event) && event.key.toLowerCase() === "z") {
+      // The browser would undo the typing in the filter.
+      event.preventDefault();
+      drafts.drop([key]);
+    }
     if (event.key === "Delete" && !draft && !entry?.from) drafts.put([{ key, before: entry }]);
   };
   return (
@@ -105,6 +118,7 @@ export function Cell({ of, environments, row: { key, entries, reference }, ...ed
         <ValueCell
           {...{ namespace, row, drafts }}
           {...editing}
+          entries={of.entries}
           mask={<Secret />}
           others={entries.map((it) => it?.value)}
         />

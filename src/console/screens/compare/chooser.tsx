@@ -56,7 +56,9 @@ export function Chooser({ names }: { names: string[] }): VNode {
         </span>
       ))}
       <NamespaceField compact label="Add a namespace" value={typed} onInput={setTyped} problem={problem} />
-      <Button submit>Add</Button>
+      <Button submit writes={false}>
+        Add
+      </Button>
       {!route.get().params.has("service") &&
         suggestions.map((name) => (
           <Button key={name} kind="quiet" icon="add" label={`Add ${name}`} onClick={() => choose([...names, name])}>

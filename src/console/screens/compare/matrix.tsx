@@ -239,7 +239,7 @@ export function Matrix({ names, lists, policies, reload }: Props): VNode {
           onClose={() => setOpening(undefined)}
         />
       )}
-      {opened && <Values row={opened} names={names} onClose={() => go(linkWith({ key: null }), true)} />}
+      {opened && <Values row={opened} {...{ names, lists }} onClose={() => go(linkWith({ key: null }), true)} />}
       {selection && (
         <Promote
           {...{ from, to, selection }}

@@ -1,6 +1,7 @@
 // The entries of one key in full.
 
 import type { VNode } from "preact";
+import { hasReferences } from "../../api/references";
 import { TextDiff } from "../../save/diff";
 import { labelsText } from "../../save/edit";
 import { Dialog } from "../../ui/dialog";
@@ -8,6 +9,8 @@ import { Icon } from "../../ui/icon";
 import { Age, Badge, count } from "../../ui/layout";
 import { FILE_LINES_MIN, lineCount } from "../../ui/lines";
 import { link } from "../../ui/route";
+import type { EntryMap } from "../entries/live";
+import { Resolved } from "../entries/resolved";
 import { difference, type Row } from "./rows";
 
 export function Secret(): VNode {
@@ -31,12 +34,21 @@ function Text({ value }: { value: string }): VNode {
   );
 }
 
-export function Values({ row, names, onClose }: { row: Row; names: string[]; onClose: () => void }): VNode {
+interface Props {
+  row: Row;
+  names: string[];
+  /** The entries of each name. */
+  lists: EntryMap[];
+  onClose: () => void;
+}
+
+export function Values({ row, names, lists, onClose }: Props): VNode {
   const { key, entries, reference } = row;
   return (
     <Dialog wide title={key} onClose={onClose}>
       {names.map((ns, at) => {
         const entry = entries[at];
+        const list = lists[at];
         return (
           <section class="card stack" aria-label={ns}>
             <div class="row">
@@ -59,6 +71,7 @@ export function Values({ row, names, onClose }: { row: Row; names: string[]; onC
             ) : (
               <em class={entry ? "muted" : "problem"}>{entry ? "empty" : "missing"}</em>
             )}
+            {entry && list && hasReferences(entry) && <Resolved isFull entry={entry} entries={list} />}
             {difference(reference, entry) === "value" && entry?.value && /\n|.{40}/.test(entry.value) && (
               <>
                 <p class="muted">Compared with {names[entries.indexOf(reference)]}:</p>

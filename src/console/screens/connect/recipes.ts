@@ -1,6 +1,7 @@
 // The ways to connect an application. A new one is one more row.
 
-import { base, pathOf } from "../../api/client";
+import { base, pathOf, search } from "../../api/client";
+import type { Needs } from "./needs";
 
 export interface Recipe {
   title: string;
@@ -16,7 +17,7 @@ export function word(text: string): string {
 }
 
 /** The lines never contain a key: people paste them into chats and scripts. */
-export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
+export function recipesOf(namespace: string, addresses: string[], { resolves, secrets }: Needs): Recipe[] {
   const name = `${namespace
     .replace(/[^a-z\d]+/gi, "-")
     .toLowerCase()
@@ -24,16 +25,27 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
   const curl = (path: string): string =>
     `curl -fsS -H "X-API-Key: $CONFMAN_KEY" -o config.yaml \\\n  ${word(`${base}api/v1/${path}`)}`;
   const cache = `${namespace.split("/")[0]}.cache`;
+  const hasSecrets = secrets.length > 0;
+  const ifResolving = (text: string): string => (resolves ? text : "");
+  const ifSecrets = (text: string): string => (hasSecrets ? text : "");
+  // A cache that lacks a secret starts nothing, and the user must choose to store secrets in one.
+  const ifCached = (text: string): string => (hasSecrets ? "" : text);
+  const python = ifResolving(", resolve=True") + ifCached(`, cache="${cache}"`);
+  const typescript = ifResolving(", resolve: true") + ifCached(`, cache: "${cache}"`);
+  const rights = secrets.map((it) => ` --secrets ${word(it)}`).join("");
+  const file = search({ format: "yaml", effective: true, resolve: resolves || undefined });
   return [
     {
       title: "Python",
-      text: "Live, typed values that take part in rollouts. Settings is your pydantic model. The address and the key come from the variables below.",
+      text:
+        "Live, typed values that take part in rollouts. Settings is your pydantic model. The address and the key come from the variables below." +
+        ifSecrets(" To start during an outage, add cache and cache_secrets. That file has the secrets in plain text."),
       kind: "python",
       lines: [
         "# With the wheel of a release: pip install ./confman-*.whl",
         "import confman",
         "",
-        `config = confman.live("${namespace}", parse=Settings.model_validate, cache="${cache}")`,
+        `config = confman.live("${namespace}", parse=Settings.model_validate${python})`,
         "config.get().pool.size",
       ],
     },
@@ -45,17 +57,19 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
         "// With the archive of a release: npm install ./confman-VERSION.tgz",
         'import { live } from "confman";',
         "",
-        `const config = await live("${namespace}", { parse: Settings.parse, cache: "${cache}" });`,
+        `const config = await live("${namespace}", { parse: Settings.parse${typescript} });`,
         "config.get().pool.size;",
       ],
     },
     {
       title: "Create a key",
-      text: `Run this with the key of an admin in CONFMAN_KEY. The new key replaces it, and can only read. If the namespace has secrets, add --secrets ${namespace}.`,
+      text:
+        "Run this with the key of an admin in CONFMAN_KEY. The new key replaces it, and can only read." +
+        ifSecrets(` It gets the right to the secrets of ${secrets.join(" and ")}.`),
       kind: "shell",
       lines: [
         `export CONFMAN_ADDRESS=${word(addresses.join())}`,
-        `NEW_KEY=$(confman key create ${name} --grant reader:${namespace}) &&`,
+        `NEW_KEY=$(confman key create ${name} --grant reader:${namespace}${rights}) &&`,
         `  export CONFMAN_KEY="$NEW_KEY"`,
       ],
     },
@@ -63,17 +77,21 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
       title: "Environment variables",
       text: "Replace env with your command. It gets db.url as DB_URL. With --watch, it is restarted after each change. Then add --health-url http://localhost:8080/health, so that a rollout stops a value that breaks it.",
       kind: "shell",
-      lines: [`confman run --namespace ${namespace} -- env`],
+      lines: [`confman run --namespace ${namespace}${ifResolving(" --resolve")} -- env`],
     },
     {
       title: "A file",
-      text: "The other formats are json, properties, env and dotenv.",
+      text:
+        "The other formats are json, properties, env and dotenv." +
+        ifSecrets(" The file has the secrets in plain text."),
       kind: "shell",
-      lines: [curl(`${pathOf("config", namespace)}?format=yaml`)],
+      lines: [curl(pathOf("config", namespace) + file)],
     },
     {
       title: "Follow changes",
-      text: "Prints each change once and in order, also when a node fails.",
+      text:
+        "Prints each change once and in order, also when a node fails." +
+        ifResolving(" It shows references as they are stored."),
       kind: "shell",
       lines: [`confman watch ${namespace}`],
     },
@@ -87,7 +105,7 @@ export function recipesOf(namespace: string, addresses: string[]): Recipe[] {
         `let config = ClientConfig::new([${addresses.map((it) => JSON.stringify(it)).join(", ")}])?`,
         `    .with_key(std::env::var("CONFMAN_KEY")?);`,
         "let client = Client::new(config, confman::real::client_host()?);",
-        `let entries = client.list("${namespace}", "")?.all().await?;`,
+        `let entries = client.effective()${ifResolving(".resolved()")}.list("${namespace}", "")?.all().await?;`,
       ],
     },
   ];

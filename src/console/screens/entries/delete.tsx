@@ -72,7 +72,7 @@ export function DeleteNamespace({ details, entries, drafts, needsChange, onClose
       onClose={onClose}
       onSubmit={() => (edits.length > 0 ? setPreviewing(true) : run(remove))}
       actions={
-        <Button submit kind="danger" {...{ busy, whyNot }}>
+        <Button submit writes={edits.length === 0} kind="danger" {...{ busy, whyNot }}>
           {edits.length > 0 ? "Preview the deletion" : "Delete"}
         </Button>
       }

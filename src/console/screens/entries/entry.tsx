@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { lacks } from "../../api/me";
+import { hasReferences } from "../../api/references";
 import { readSecret, replacing, whyNotReveal } from "../../api/secrets";
 import { Editor, focusEditor } from "../../editor/editor";
 import { type Content, own } from "../../save/edit";
@@ -16,6 +17,7 @@ import { Conflict } from "./conflict";
 import { baseOf, type Drafts, isOutdated, type Row } from "./drafts";
 import { keyProblem, labelLines, parseLabels, valueProblem, withValue } from "./fields";
 import type { EntryMap } from "./live";
+import { Resolved } from "./resolved";
 
 const TYPES = ["string", "number", "boolean", "json", "yaml"].map((type) => [type, type] as const);
 
@@ -100,10 +102,12 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
       problems={problem && value !== "" ? [{ line: 1, message: problem }] : undefined}
     />
   );
+  const resolved = current && hasReferences(current) && <Resolved isFull entry={current} entries={entries} />;
   if (whyNotWrite) {
     return (
       <Dialog wide title={key} onClose={onClose}>
         {editor}
+        {resolved}
         <p class="muted">You can only read this entry. {whyNotWrite}</p>
       </Dialog>
     );
@@ -122,7 +126,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
       actions={
         <>
           <span class="grow muted">Nothing is saved before the preview.</span>
-          <Button kind="primary" submit whyNot={whyNot}>
+          <Button kind="primary" submit writes={false} whyNot={whyNot}>
             Apply
           </Button>
         </>
@@ -161,6 +165,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
           <small class="muted">{isLine ? "Enter applies. Shift+Enter adds a line." : "Ctrl+Enter applies."}</small>
         </div>
         {editor}
+        {resolved}
         <small class="entries-strays row" role="status">
           {strays && [
             `The value ${strays.description}.`,

@@ -83,7 +83,7 @@ export function Export({
     <Checkbox label={label} checked={values[name]} onInput={(checked) => set({ [name]: checked })} />
   );
   return (
-    <Prompt title={`Export ${namespace}`} action="Download" {...{ work, whyNot, onClose }}>
+    <Prompt writes={false} title={`Export ${namespace}`} action="Download" {...{ work, whyNot, onClose }}>
       <Field
         autofocus
         label="Format"

@@ -208,7 +208,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
           <Below namespace={namespace} />
         </Empty>
       ) : (
-        <EntryTable {...{ namespace, rows, drafts, isComplete }} onOpen={setOpen} />
+        <EntryTable {...{ namespace, entries, rows, drafts, isComplete }} onOpen={setOpen} />
       )}
       {entries && isComplete && (
         <Unsaved

@@ -43,7 +43,7 @@ export function Rename({ row, entries, drafts, onClose }: Props): VNode {
     go(linkWith({ key, filter: null }), true);
   };
   return (
-    <Prompt title={`Rename ${row.key}`} action="Rename" whyNot={problem} {...{ work, onClose }}>
+    <Prompt writes={false} title={`Rename ${row.key}`} action="Rename" whyNot={problem} {...{ work, onClose }}>
       <Field
         autofocus
         label="New key"

@@ -12,6 +12,7 @@ import { type Column, Table } from "../../ui/table";
 import { type Drafts, type Row, stateOf } from "./drafts";
 import type { Opening } from "./entry";
 import { labelLines } from "./fields";
+import type { EntryMap } from "./live";
 import { whyNotRename } from "./rename";
 import { ValueCell } from "./value";
 
@@ -20,6 +21,7 @@ export type RowDialog = { entry: Opening } | { rename: Row } | { erase: string }
 
 interface Props {
   namespace: string;
+  entries: EntryMap;
   rows: Row[];
   drafts: Drafts;
   isComplete?: boolean;
@@ -33,7 +35,7 @@ function matches({ key, content }: Row, filter: string): boolean {
   return texts.some((text) => text.toLowerCase().includes(filter));
 }
 
-export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }: Props): VNode {
+export function EntryTable({ namespace, entries, rows: all, drafts, isComplete, onOpen }: Props): VNode {
   const { params } = route.use();
   const [filter, marked] = [params.get("filter")?.toLowerCase(), params.get("key")];
   const [editing, setEditing] = useState<string>();
@@ -58,7 +60,7 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
     <div class="entries-line">
       <div class="grow">
         <ValueCell
-          {...{ namespace, row, drafts }}
+          {...{ namespace, entries, row, drafts }}
           others={around(rows, at, 3).map(({ content }) => (content.secret ? undefined : content.value))}
           isEditing={row.key === editing}
           onEditing={(isEditing) => setEditing((old) => (isEditing ? row.key : old === row.key ? undefined : old))}
@@ -79,13 +81,12 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
           icon="edit"
           label={`${entry?.from && !draft ? "Override" : "Edit"} ${key}`}
           whyNot={whyNot}
-          shortcut="E"
           onClick={() => onOpen({ entry: { row } })}
         />
         {(draft || canDelete) && (
           <Button
             kind="quiet"
-            shortcut={draft ? "U" : "Delete"}
+            shortcut={draft ? "Control+Z" : "Delete"}
             icon={draft ? "undo" : "delete"}
             label={`${draft ? "Undo the edit of" : "Delete"} ${key}`}
             whyNot={draft ? undefined : whyNot}
@@ -95,7 +96,6 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
         {entry && !lacks("reader", source) && (
           <a
             class="button quiet square"
-            aria-keyshortcuts="H"
             href={link("history", { ns: source, key })}
             aria-label={`History of ${key}`}
             title={`History of ${key}`}
@@ -105,7 +105,6 @@ export function EntryTable({ namespace, rows: all, drafts, isComplete, onOpen }:
         )}
         <Menu
           label={`More for ${key}`}
-          shortcut="M"
           items={[
             { title: "Rename…", whyNot: whyNot ?? whyNotRename(row), onClick: () => onOpen({ rename: row }) },
             {

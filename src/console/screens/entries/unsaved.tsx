@@ -97,7 +97,7 @@ export function Unsaved(props: Props): VNode {
           </Button>
           <Button
             kind="primary"
-            shortcut="R Control+Enter"
+            shortcut="Control+Enter"
             whyNot={lacks("writer", namespace) ?? (conflicts.length > 0 ? "Resolve the conflicts first." : undefined)}
             onClick={() => setPreviewing(true)}
           >

@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
+import { hasReferences } from "../../api/references";
 import { readSecret, whyNotReveal } from "../../api/secrets";
 import { loadEditor } from "../../editor/load";
 import { Button, CopyButton } from "../../ui/controls";
@@ -11,9 +12,12 @@ import { count } from "../../ui/layout";
 import { FILE_LINES_MIN, lineCount } from "../../ui/lines";
 import { messageOf, useAction } from "../../ui/load";
 import { toast } from "../../ui/toast";
+import { isCommand, typedBy } from "../../ui/typing";
 import { baseOf, type Drafts, type Row, stateOf } from "./drafts";
 import type { Opening } from "./entry";
 import { valueProblem, withValue } from "./fields";
+import type { EntryMap } from "./live";
+import { Resolved } from "./resolved";
 
 /** More characters do not fit into a row. */
 const SHOWN_MAX = 300;
@@ -48,6 +52,7 @@ export function Preview({ value = "", others = [] }: { value?: string; others?: 
 
 interface Props {
   namespace: string;
+  entries: EntryMap;
   row: Row;
   drafts: Drafts;
   /** The values to tell this one from. */
@@ -60,19 +65,27 @@ interface Props {
 }
 
 export function ValueCell(props: Props): VNode {
-  const { namespace, row, others, mask, isEditing, onEditing, onOpen } = props;
+  const { namespace, entries, row, others, mask, isEditing, onEditing, onOpen } = props;
   const { entry, draft, content } = row;
   if (isEditing) return <InPlace {...props} />;
   const problem = draft?.after?.value === undefined ? undefined : valueProblem(draft.after);
-  const mayWrite = !lacks("writer", namespace);
+  const whyNot = lacks("writer", namespace);
+  const mayWrite = !whyNot;
   const edit = (): void => (mayWrite && fitsInPlace(row) ? onEditing(true) : onOpen({ row }));
-  const press = (event: KeyboardEvent): void => {
-    const hasControl = event.ctrlKey || event.metaKey;
-    // The field gets the focus in time for the pasted text.
-    if (event.key === (hasControl ? "v" : "F2")) edit();
-    if (event.key !== "e" || hasControl || event.altKey) return;
+  const replace = (event: KeyboardEvent, value: string): void => {
+    // The field gets the focus in time for the key, so the browser types or composes it there.
+    if (mayWrite && fitsInPlace(row)) return onEditing(true);
     event.preventDefault();
-    onOpen({ row });
+    if (whyNot) toast(whyNot);
+    else onOpen({ row, start: { value } });
+  };
+  const press = (event: KeyboardEvent): void => {
+    const typed = typedBy(event);
+    const isPaste = isCommand(event) && event.key === "v";
+    if (event.key === "F2" && event.shiftKey) onOpen({ row });
+    else if (event.key === "F2" || isPaste) edit();
+    // Space presses the button, and keeps the value.
+    else if (typed !== undefined && typed !== " ") replace(event, typed);
   };
   const button = (text: VNode): VNode => (
     <button
@@ -85,6 +98,7 @@ export function ValueCell(props: Props): VNode {
       onFocus={() => void loadEditor().catch(() => undefined)}
     >
       {text}
+      {!draft && entry && hasReferences(entry) && <Resolved {...{ entry, entries }} />}
     </button>
   );
   if (!content.secret)
@@ -126,6 +140,15 @@ function Secret({ row: { key, entry, draft }, button }: { row: Row; button: (tex
   );
 }
 
+/** In the matrix, Tab skips the button that would undo what was just typed. */
+function focusNextValue(event: KeyboardEvent): void {
+  const nextCell = (event.target as Element).closest("td")?.nextElementSibling;
+  const value = nextCell?.querySelector<HTMLElement>(".entries-value");
+  if (!value) return;
+  event.preventDefault();
+  value.focus();
+}
+
 /** Each keystroke goes into the draft, so that the row can scroll out of view. Escape restores the earlier one. */
 function InPlace({ row, drafts, onEditing, onOpen }: Props): VNode {
   const onDone = (): void => onEditing(false);
@@ -154,9 +177,11 @@ function InPlace({ row, drafts, onEditing, onOpen }: Props): VNode {
     input(withValue(opened.content, whole).value ?? "");
   };
   const press = (event: KeyboardEvent): void => {
-    if (event.isComposing || event.shiftKey || (event.key !== "Enter" && event.key !== "Escape")) return;
+    if (event.isComposing || event.shiftKey) return;
+    if (event.key === "Tab") return focusNextValue(event);
+    if (event.key !== "Enter" && event.key !== "Escape") return;
     // With Ctrl, the key goes on to open the preview.
-    if (!event.ctrlKey && !event.metaKey) event.preventDefault();
+    if (!isCommand(event)) event.preventDefault();
     if (event.key === "Escape") drafts.put([opened.draft ?? { key: row.key }]);
     onDone();
   };

@@ -139,7 +139,7 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
             {shown && (problems.length > 0 ? count(problems.length, "error") : summary(shown))}
             {warnings.length > 0 && ` · ${count(warnings.length, "warning")}`}
           </span>
-          <Button submit kind="primary" busy={action.busy || !(shown || planning.error)}>
+          <Button submit writes={false} kind="primary" busy={action.busy || !(shown || planning.error)}>
             Apply
           </Button>
         </>
