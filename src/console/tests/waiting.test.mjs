@@ -42,12 +42,17 @@ test("each person sees all that waits for them, and nothing else", async (t) => 
   await step(await propose(alice, "approved", "pay"), "approve", bob);
   await step(await propose(alice, "later", "free/a", { publishAt: "2099-01-01T00:00:00Z" }), "publish");
   await step(await propose(alice, "unconfirmed", "free/a", { confirmWithin: "1h" }), "publish");
-  const failed = await propose(alice, "failed", "free/b", { confirmWithin: "5s" });
-  await step(failed, "publish");
-  await cluster.set("free/b", { failed: "2" });
+  // A later write makes the revert fail. If the deadline comes first, this is tried again.
+  await eventually(async () => {
+    const failed = await propose(alice, "failed", "free/b", { confirmWithin: "2s" });
+    const stateOf = async () => (await cluster.api(`GET changes/${failed.id}`)).state;
+    await step(failed, "publish");
+    await cluster.set("free/b", { failed: "2" });
+    await eventually(async () => assert.notEqual(await stateOf(), "unconfirmed"));
+    assert.equal(await stateOf(), "published");
+  });
   const staged = await propose(alice, "staged", "free", { rollout: { stages: [{ percent: 50 }] } });
   await step(staged, "publish");
-  await eventually(async () => assert.ok((await cluster.api(`GET changes/${failed.id}`)).notice));
 
   const reviewer = await cluster.open("changes", { key: bob });
   // Each page of a list has one change.

@@ -28,8 +28,9 @@
 < GET /api/v1/changes/{id}/instances (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < HEAD /api/v1/changes/{id}/instances (reader): 200 307 400 401 403 404 406 408 409 429 431 500 503
 < POST /api/v1/changes/{id}/publish (admin): 200 307 400 401 403 404 406 408 409 412 413 415 422 429 431 500 501 503 504 507
-< POST /api/v1/changes/{id}/reject (admin): 200 307 400 401 403 404 406 408 409 412 413 422 429 431 500 503 504 507
+< POST /api/v1/changes/{id}/reject (admin): 200 307 400 401 403 404 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < POST /api/v1/changes/{id}/revert (admin): 200 201 307 400 401 403 404 406 408 409 412 413 422 429 431 500 503 504 507
+< POST /api/v1/changes/{id}/withdraw (admin): 200 307 400 401 403 404 406 408 409 412 413 422 429 431 500 503 504 507
 < GET /api/v1/cluster (reader): 200 400 401 403 406 408 429 431 500 503
 < HEAD /api/v1/cluster (reader): 200 400 401 403 406 408 429 431 500 503
 < POST /api/v1/cluster/finish-upgrade (admin): 200 307 400 401 403 406 408 409 429 431 500 503 504 507

@@ -334,7 +334,7 @@ A change is published with its approvals.
 <   "publishedRevision": "<r7>"
 < }
 
-> leader admin POST /api/v1/changes/{{change}}/reject
+> leader admin POST /api/v1/changes/{{change}}/withdraw
 < 409 Conflict
 < content-type: application/problem+json
 < x-confman-version: <r9>
@@ -344,7 +344,7 @@ A change is published with its approvals.
 <   "title": "Change conflict",
 <   "status": 409,
 <   "detail": "nothing was written: the state of the change is published, which does not allow this step",
-<   "instance": "/api/v1/changes/<change 1>/reject",
+<   "instance": "/api/v1/changes/<change 1>/withdraw",
 <   "requestId": "<request id>",
 <   "state": "published"
 < }
@@ -542,7 +542,10 @@ Its revert is a draft, which a write makes stale.
 <   "approvalsNeeded": 1,
 <   "stale": true,
 <   "comments": [],
-<   "reverts": "<change 1>"
+<   "reverts": "<change 1>",
+<   "selfApprovalIn": [
+<     "prod"
+<   ]
 < }
 
 > leader reader HEAD /api/v1/changes/{{change}}

@@ -61,7 +61,20 @@ fn unpack(record: &Record) -> Cluster {
     cluster
 }
 
-/// A node must show all that the release showed. No JSON fields were added since, so the items must be equal, except
+/// A change without what version 0.5.0 has added.
+fn released_members(mut change: Value) -> Value {
+    let members = change.as_object_mut().expect("an object");
+    members.remove("editors");
+    members.remove("selfApprovalIn");
+    if members.contains_key("publishedRevision") {
+        for item in change["diff"].as_array_mut().expect("a list") {
+            item.as_object_mut().expect("an object").remove("inherited");
+        }
+    }
+    change
+}
+
+/// A node must show all that the release showed. The items must be equal in the released members, except
 /// where only some of their members were recorded.
 fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
     let get_at = |path: &str| {
@@ -93,9 +106,12 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         };
         let now = match what.as_str() {
             "keys" | "quotas" | "policies" | "hooks" => items(&get(&path)["items"]).cloned().collect(),
-            "changes" => {
-                cluster.pages(id, &path).iter().map(|it| get(&format!("{path}/{}", text(&it["id"])))).collect()
-            }
+            "changes" => cluster
+                .pages(id, &path)
+                .iter()
+                .map(|it| get(&format!("{path}/{}", text(&it["id"]))))
+                .map(released_members)
+                .collect(),
             "consul" => items(&get_at(&path)).cloned().collect(),
             _ => cluster.pages(id, &path),
         };

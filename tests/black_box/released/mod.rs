@@ -9,6 +9,7 @@ mod data;
 mod interface;
 mod recent;
 mod record;
+mod reviews;
 mod rollouts;
 mod teams;
 mod timers;
