@@ -5,7 +5,7 @@ use http::Method;
 
 use super::call::Call;
 use super::{Client, Deleted, Error, path};
-use crate::wire::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, RotateApiKeyRequest};
+use crate::wire::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, RotateApiKeyRequest};
 
 const KEYS: &str = "/api/v1/keys";
 
@@ -25,6 +25,22 @@ impl Client {
     pub async fn rotate_api_key(&self, name: &str, keep_old: Option<&str>) -> Result<ApiKeySecret, Error> {
         let request = RotateApiKeyRequest { keep_old: keep_old.map(str::to_owned) };
         self.change(Method::POST, format!("{}/rotate", path::api_key(name)?), false, &request).await
+    }
+
+    /// The principal and the grants of this client.
+    pub async fn me(&self) -> Result<Me, Error> {
+        self.must_read("/api/v1/me").await
+    }
+
+    /// The addresses of the configuration.
+    #[cfg(feature = "program")]
+    pub(crate) fn given_addresses(&self) -> Vec<String> {
+        self.inner.config.addresses.clone()
+    }
+
+    /// What would stay in effect if this API key were revoked. It requires a node of version 0.5.0.
+    pub async fn key_leftovers(&self, name: &str) -> Result<KeyLeftovers, Error> {
+        self.must_read_state(&format!("{}/leftovers", path::api_key(name)?)).await
     }
 
     /// Revokes an API key. `None` if this client may manage no API key of this name.

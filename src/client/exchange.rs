@@ -214,7 +214,7 @@ impl Client {
         let random =
             || format!("{:032x}", self.inner.rng.lock().expect("no holder of this lock can panic").random::<u128>());
         let key = self.idempotency_key.clone().unwrap_or_else(random);
-        let invalid = || "the idempotency key contains a character that is not allowed in a header".to_owned();
+        let invalid = || "the idempotency key contains a character that is not allowed".to_owned();
         HeaderValue::from_str(&key).map_err(|_| Error::Invalid(invalid()))
     }
 
@@ -389,9 +389,8 @@ impl Client {
                 Credentials::ApiKey if !operation.needs_forwarding => (X_API_KEY, key.clone()),
                 Credentials::ApiKey | Credentials::Bearer => (AUTHORIZATION, format!("Bearer {key}")),
             };
-            let mut value = HeaderValue::from_str(&value).map_err(|_| {
-                Error::Invalid("the API key contains a character that is not allowed in a header".to_owned())
-            })?;
+            let mut value = HeaderValue::from_str(&value)
+                .map_err(|_| Error::Invalid("the API key contains a character that is not allowed".to_owned()))?;
             value.set_sensitive(true);
             request = request.header(name, value);
         }

@@ -176,6 +176,11 @@ struct Listing {
 }
 
 impl Feed {
+    #[cfg(feature = "program")]
+    pub(crate) fn client(&self) -> &Client {
+        &self.client
+    }
+
     pub fn new(client: &Client, selection: Selection, cache: Option<Arc<dyn CacheFile>>, caches_secrets: bool) -> Feed {
         let client =
             Client { is_effective: !selection.own, is_masked: false, is_resolved: selection.resolve, ..client.clone() };

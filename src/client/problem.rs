@@ -2,8 +2,8 @@
 
 use crate::wire::Problem;
 
-/// Nodes up to version 0.3.0 send no `cause`. Their advice for REST clients begins with one of these texts, which can no
-/// longer change. Add none for a newer node.
+/// Nodes up to version 0.3.0 send no `cause`, and some problems of version 0.4.0 have none either. Their advice for REST
+/// clients begins with one of these texts, which can no longer change. Add none for a newer problem.
 const ADVICE_OF_OLD_NODES: &[&str] = &[
     ": try again after the time in Retry-After",
     ". Try again after the time in Retry-After",
@@ -20,6 +20,14 @@ const ADVICE_OF_OLD_NODES: &[&str] = &[
     ": GET /api/",
     " (GET /api/",
     ", or follow the Location",
+    ": a '+' in a URL is written",
+    ": GET the ",
+    ": GET its history",
+    ": add ?effective=true",
+    ": to remove it, DELETE it",
+    ". Send one like {",
+    ". GET /openapi.json",
+    ". A '/' within a namespace or a key is written",
 ];
 
 /// The detail of a problem, without advice that names headers, parameters or paths.

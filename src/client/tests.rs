@@ -314,7 +314,7 @@ async fn all_attempts_of_a_write_have_the_same_idempotency_key() {
     assert!(keys[..3].iter().all(|key| *key == keys[0]) && keys[3] == keys[4] && keys[2] != keys[3], "{keys:?}");
     assert_eq!(keys[5..], [Some("mine".to_owned()), None, None]);
     let error = write(&client.with_idempotency_key("a\nb")).await;
-    assert!(error.contains("not allowed in a header"), "{error}");
+    assert!(error.contains("character that is not allowed"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -59,6 +59,7 @@ mod stores;
 #[cfg(feature = "node")]
 mod temporary;
 #[cfg(feature = "tls")]
+pub(crate) mod time_zone;
 mod tls;
 #[cfg(feature = "node")]
 mod traces;

@@ -16,7 +16,7 @@ const STEPS: &[(&[&str], &str)] = &[
     (&["[wrong-secret]", "[secret-"], "Give all nodes the same peer.secret, and restart those that had another"),
     (&["[other-directory]"], "Its data directory was deleted or exchanged: use `confman cluster replace`"),
     (&["[versions]"], "Install the newer version on all nodes"),
-    (&["is starting"], "Wait for its start: GET /health/ready shows the progress"),
+    (&["is starting"], "Wait for its start"),
     (&["refused in the handshake"], "Correct the cluster name, the node id or the address in the configuration"),
     (&["certificate", "tls "], "Correct or renew the files of peer.tls, and check the clocks"),
     (&["lookup", "look up", "resolve"], "Check the host name in its address, and the name service (DNS)"),

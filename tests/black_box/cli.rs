@@ -70,7 +70,7 @@ fn history_diff_rollback_export_and_import() {
     run(confman(&leader, READER, &["history", "past", "never"]), 1);
     assert_eq!(admin(&["get", "past", "a/k", "--at", first]), "one");
     run(confman(&leader, READER, &["get", "past", "a/k", "--at", deleted]), 1);
-    run(confman(&leader, READER, &["get", "past", "a/k", "--at", "yesterday"]), 2);
+    run(confman(&leader, READER, &["get", "past", "a/k", "--at", "lately"]), 2);
     assert_eq!(admin(&["diff", "past", "--from", first]), "removed\ta/k\tone\t\nadded\tlimits\t\t[1]\n");
     assert_eq!(admin(&["diff", "past", "--from", deleted]), "");
 

@@ -26,6 +26,7 @@ mod environments;
 mod formats;
 mod golden;
 mod groups;
+mod guidance;
 mod history;
 mod hostile;
 mod import;

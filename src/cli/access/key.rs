@@ -1,16 +1,13 @@
 //! `confman key`: API keys of the cluster, and keys for the configuration files of the nodes.
 
-use std::time::SystemTime;
-
 use clap::{Subcommand, ValueEnum};
 use sha2::{Digest, Sha256};
 
-use super::secrets;
-use crate::base::WallTime;
+use super::{revoke, secrets};
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
-use crate::config::parse_duration;
+use crate::cli::terminal::times;
 use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, Role};
 
 #[derive(clap::Args)]
@@ -53,9 +50,9 @@ enum Command {
         /// [default: the name].
         #[arg(long)]
         principal: Option<String>,
-        /// When the key expires: a duration like 90d, or a time like 2030-01-02T03:04:05Z [default: never].
-        #[arg(long, value_name = "DURATION|TIME", value_parser = expiry)]
-        expires: Option<WallTime>,
+        /// When the key expires: a duration like 90d, or a time like '2030-01-02 19:16' [default: never].
+        #[arg(long, value_name = "DURATION|TIME", value_parser = times::future)]
+        expires: Option<String>,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -74,7 +71,7 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Revoke an API key of the cluster, and name the keys that it has created.
+    /// Revoke an API key of the cluster, and name its keys, hooks, scheduled changes and rollouts, which stay.
     Revoke {
         /// The name of the key.
         name: String,
@@ -115,27 +112,12 @@ fn grant(text: &str) -> Result<Grant, String> {
     Ok(Grant { role, prefix: prefix.map(str::to_owned) })
 }
 
-fn expiry(text: &str) -> Result<WallTime, String> {
-    let after_now = |duration| {
-        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        WallTime(0).after(now).after(duration)
-    };
-    let time = parse_duration(text).map(after_now).or_else(|| WallTime::parse(text));
-    time.ok_or_else(|| "use a duration like 90d, or a time like 2030-01-02T03:04:05Z".to_owned())
-}
-
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::Create { name, grants, secrets, principal, expires, connection } => {
             let format = connection.format()?;
             let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
-            let new = NewApiKey {
-                name,
-                principal,
-                grants,
-                secrets: secrets.clone(),
-                expires_at: expires.map(|time| time.to_string()),
-            };
+            let new = NewApiKey { name, principal, grants, secrets: secrets.clone(), expires_at: expires.clone() };
             let created = connection.run(async |client| Ok(client.create_key(&new).await?))?;
             show_secret(&created, "created", format)
         }
@@ -150,49 +132,12 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
                 async |client: crate::client::Client| Ok(client.rotate_api_key(name, keep_old.as_deref()).await?);
             show_secret(&connection.run(rotate)?, "rotated", format)
         }
-        Command::Revoke { name, connection } => {
-            let format = connection.format()?;
-            let (revoked, created) = connection.run_linearizable(async |client| {
-                let before = client.api_keys().await?;
-                let revoked = client.revoke_api_key(name).await?;
-                // The key may have created others meanwhile. This fails if it is the key of this command.
-                let after = client.api_keys().await.unwrap_or_else(|_| before.clone());
-                Ok((revoked, created_by(before.iter().find(|key| key.name == *name), &after)))
-            })?;
-            let not_found = || Failure::not_found(format!("API key not found: {name}"));
-            let revision = revoked.ok_or_else(not_found)?.revision;
-            let text = format!("revoked API key {name}: revision {revision}\n");
-            let mut result = serde_json::json!({ "name": name, "revision": revision });
-            if !created.is_empty() {
-                output::note(&format!(
-                    "these keys stay valid, and {name} or one of them has created them: {}",
-                    created.join(", ")
-                ));
-                result["createdKeys"] = created.into();
-            }
-            output::print_result(format, &result, &text)
-        }
+        Command::Revoke { name, connection } => revoke::run(name, connection),
         Command::New { name, principal, role } => {
             let key = secrets::api_key()?;
             output::print(&describe(&key, name, principal.as_deref(), *role))
         }
     }
-}
-
-/// The names of the keys that the principal of a key has created since the key exists, and of those that they created.
-fn created_by(key: Option<&ApiKey>, all: &[ApiKey]) -> Vec<String> {
-    let (mut found, mut next) = (Vec::from_iter(key), 0);
-    while let Some(creator) = found.get(next).copied() {
-        for other in
-            all.iter().filter(|other| other.created_by == creator.principal && other.created_at >= creator.created_at)
-        {
-            if found.iter().all(|known| known.name != other.name) {
-                found.push(other);
-            }
-        }
-        next += 1;
-    }
-    found.into_iter().skip(1).map(|key| key.name.clone()).collect()
 }
 
 /// Prints the secret alone, so that a script can store it.
@@ -207,14 +152,18 @@ fn show_secret(key: &ApiKeySecret, what: &str, format: Format) -> Result<(), Fai
 
 const HEADING: &[&str] = &["NAME", "GRANTS", "PRINCIPAL", "CREATED", "EXPIRES"];
 
-fn row(key: ApiKey) -> Vec<Cell> {
+/// Like `writer:shop secrets:shop/prod`.
+pub(super) fn grant_names(grants: &[Grant], secrets: &[String]) -> String {
     let name_of = |role: Role| ROLES.iter().find(|(_, known)| *known == role).map_or("", |(name, _)| name);
-    let grants = key.grants.iter().map(|grant| match &grant.prefix {
+    let grants = grants.iter().map(|grant| match &grant.prefix {
         Some(prefix) => format!("{}:{prefix}", name_of(grant.role)),
         None => name_of(grant.role).to_owned(),
     });
-    let grants =
-        grants.chain(key.secrets.iter().map(|prefix| format!("secrets:{prefix}"))).collect::<Vec<_>>().join(" ");
+    Vec::from_iter(grants.chain(secrets.iter().map(|prefix| format!("secrets:{prefix}")))).join(" ")
+}
+
+fn row(key: ApiKey) -> Vec<Cell> {
+    let grants = grant_names(&key.grants, &key.secrets);
     let expires = key.expires_at.unwrap_or_else(|| "never".to_owned());
     [key.name, grants, key.principal, key.created_at, expires].map(plain).to_vec()
 }
@@ -256,11 +205,5 @@ mod tests {
         for bad in ["", "owner", "writer:", ":a", "teams/payments"] {
             assert!(grant(bad).is_err(), "{bad}");
         }
-        assert_eq!(
-            expiry("2030-01-02T03:04:05Z").map(|time| time.to_string()).as_deref(),
-            Ok("2030-01-02T03:04:05.000Z")
-        );
-        assert!(expiry("30d").expect("a duration") > expiry("29d").expect("a duration"));
-        assert!(expiry("soon").is_err());
     }
 }

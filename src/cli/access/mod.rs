@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
 //! | `key.rs`, `keyring.rs` | `confman key` and `secrets` |
+//! | `revoke.rs`, `whoami.rs` | `confman key revoke` and `whoami` |
 //! | `secrets.rs` | random keys, secrets and names |
 //! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
 
@@ -11,5 +12,7 @@ pub(super) mod authority;
 pub(super) mod key;
 pub(super) mod keyring;
 pub(super) mod profile;
+mod revoke;
 pub(super) mod secrets;
 pub(super) mod tls;
+pub(super) mod whoami;

@@ -65,7 +65,11 @@ pub(super) const RECOVERED: &str = "recovered: receiving changes from a current 
 
 /// Reads the first entries, and warns if they may be old.
 pub(super) async fn start(feed: &mut Feed) -> Result<Start, Failure> {
-    let start = feed.start().await?;
+    let start = feed.start().await;
+    if let Err(LiveError::NotFound(namespace)) = &start {
+        namespaces::below::note(feed.client(), namespace).await;
+    }
+    let start = start?;
     feed.forget_staleness();
     match &start.source {
         Source::CurrentNode => {}

@@ -49,6 +49,9 @@ pub(in crate::cli) fn run(Arguments { namespace, wait, min, connection }: &Argum
     let (format, limit) = (connection.format()?, connection.endpoints(WAIT_DEFAULT)?.timeout);
     let (list, outcome) = connection.run_linearizable(async |client| {
         let mut list = client.instances(namespace).await.map_err(or_too_old)?;
+        if list.items.is_empty() {
+            namespaces::below::note(&client, namespace).await;
+        }
         if list.items.is_empty() && client.namespace(namespace).await?.is_none() {
             return Err(namespaces::not_found(namespace));
         }

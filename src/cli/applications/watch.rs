@@ -8,6 +8,7 @@ use super::feed::RECOVERED;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::entries::{for_output, inheriting};
+use crate::cli::namespaces::below;
 use crate::cli::output::{self, Screen, plain};
 use crate::cli::signals::{self, Signals};
 use crate::client::{Client, Error, Watch};
@@ -51,7 +52,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     connection.run(async |client| {
         let mut signals = Signals::catch().map_err(signals::unhandled)?;
         let client = for_output(inheriting(client, *own), format);
-        let began = pin!(client.watch(namespace.as_deref(), prefix, from.as_deref()));
+        let began = pin!(async {
+            let watch = client.watch(namespace.as_deref(), prefix, from.as_deref()).await;
+            if let (Ok(_), Some(namespace)) = (&watch, namespace) {
+                below::note(&client, namespace).await;
+            }
+            watch
+        });
         let mut watch = match select(began, pin!(signals.next_stop())).await {
             Either::Left((watch, _)) => watch.map_err(watch_failure)?.reporting_outages(),
             Either::Right(_) => return Ok(()),

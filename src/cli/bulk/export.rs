@@ -10,7 +10,9 @@ use clap::builder::PossibleValuesParser;
 use super::formats::LayoutOptions;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::entries::{completed, read_all, references, resolving};
+use crate::cli::namespaces::below;
 use crate::cli::progress::Progress;
+use crate::cli::terminal::times;
 use crate::cli::{Failure, namespaces, output};
 use crate::client::Client;
 use crate::formats::export::StoreFormat;
@@ -23,9 +25,9 @@ use crate::wire::Entry;
 pub(in crate::cli) struct Export {
     /// The namespaces [default: all].
     namespaces: Vec<String>,
-    /// Export the entries at a revision, like 5:42, or at a time, like 2026-01-02T03:04:05Z [default: now]. Requires
+    /// Export the entries at a revision, like 5:42, or at a time, like 1h or 'today 19:16' [default: now]. Requires
     /// the names of the namespaces.
-    #[arg(long, value_name = "REVISION|TIME", requires = "namespaces")]
+    #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time, requires = "namespaces")]
     at: Option<String>,
     /// Write one namespace as a file of this format [default: lines of JSON].
     #[arg(long, value_name = "FORMAT", value_parser = PossibleValuesParser::new(format_names()))]
@@ -157,6 +159,9 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
             }
             // With `--at`, a namespace without entries that has been deleted since is also reported as missing.
             if !namespaces.is_empty() {
+                if is_empty {
+                    below::note(&client, &name).await;
+                }
                 let found = client.namespace(&name).await?;
                 missing.extend((is_empty && found.is_none()).then_some(name));
                 exported.extend(found);

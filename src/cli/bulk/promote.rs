@@ -2,6 +2,7 @@
 
 use super::plan::{self, PlanOptions};
 use crate::cli::connection::ConnectionOptions;
+use crate::cli::namespaces::below;
 use crate::cli::review::change::ReviewOptions;
 use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, output};
@@ -49,7 +50,11 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
     let promotion = PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune };
     connection.run_linearizable(async |client| {
-        let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await?;
+        let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await;
+        let plan = below::note_if_missing(&client, from, plan).await?;
+        if plan.is_empty() {
+            below::note(&client, from).await;
+        }
         let reason = format!("Promote {from} to {to}");
         let made = plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::NewValues).await?;
         if plan.notes.skipped.iter().any(|note| note.kind == kind::SECRET) {

@@ -20,7 +20,7 @@ impl Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
-        let mut what = error.to_string();
+        let mut what = without_http_terms(&error).unwrap_or_else(|| error.to_string());
         what.extend(violations(&error).iter().flatten().map(|it| format!("\n{}", policy::violation_line(it))));
         let failure = match &error {
             Error::Invalid(_) => Failure::invalid(what),
@@ -36,6 +36,27 @@ impl From<Error> for Failure {
         };
         Failure { advice: advice(&error), ..failure }
     }
+}
+
+/// Another text for the problems that a node can describe only in terms of HTTP.
+fn without_http_terms(error: &Error) -> Option<String> {
+    let Error::Refused(Refusal { status, problem: Some(problem) }) = error else { return None };
+    let slug = problem.slug()?;
+    let is_unknown = error.is_unknown_parameter()
+        || slug == Slug::MethodNotAllowed
+        || problem.detail.starts_with("there is no such path");
+    let cause = if is_unknown {
+        "the node is too old for this command, or for one of its options: upgrade the cluster"
+    } else if problem.detail.starts_with("q is the text to find") {
+        "the text to find must have 1 to 256 characters"
+    } else if slug == Slug::HeaderTooLarge {
+        "an argument or the API key is too long"
+    } else if problem.members.contains_key("session") {
+        "nothing was written: the clocks of the nodes differ by more than a minute, or the addresses are of several clusters"
+    } else {
+        return None;
+    };
+    Some(format!("{status} {}: {cause}", slug.as_str()))
 }
 
 /// The values that a schema has refused.

@@ -7,10 +7,12 @@ use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::{self, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, WriteOptions};
+use crate::cli::namespaces::below;
 use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::{self, Purpose};
 use crate::cli::terminal::diff::section;
+use crate::cli::terminal::times;
 use crate::client::{Client, Deleted, Error, RolledBack, Written};
 use crate::plan::{Pace, Wish};
 use crate::wire::latest::HistoryItem;
@@ -47,14 +49,14 @@ pub(in crate::cli) struct Diff {
     namespace: String,
     /// Another namespace. The first one is then shown as before, and this one as after.
     other: Option<String>,
-    /// The start: a revision, like 5:42, or a time, like 2026-01-02T03:04:05Z. Required for one namespace.
-    #[arg(long, value_name = "REVISION|TIME", required_unless_present = "other")]
+    /// The start: a revision, like 5:42, or a time, like 1h or 'today 19:16'. Required for one namespace.
+    #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time, required_unless_present = "other")]
     from: Option<String>,
     /// Include what the namespaces inherit.
     #[arg(long)]
     effective: bool,
     /// The end: a revision or a time [default: now].
-    #[arg(long, value_name = "REVISION|TIME")]
+    #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time)]
     to: Option<String>,
     #[command(flatten)]
     connection: ConnectionOptions,
@@ -67,7 +69,7 @@ output has the complete entries, and a JSON patch (RFC 6902) if both values have
 Examples:
   confman diff staging/payments prod/payments
   confman diff payments --from 5:42
-  confman diff payments --from 2026-01-02T00:00:00Z --to 2026-01-03T00:00:00Z
+  confman diff payments --from 'yesterday 19:16' --to 1h
   confman diff payments --from 5:42 --output json
 
 Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable, 6 the requested history is no longer kept.";
@@ -83,7 +85,7 @@ pub(in crate::cli) struct Rollback {
     /// A revision of the entry, like 5:42.
     revision: Option<String>,
     /// Roll all entries of the namespace back to a revision or a time.
-    #[arg(long, value_name = "REVISION|TIME", conflicts_with = "idempotency_key")]
+    #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time, conflicts_with = "idempotency_key")]
     to: Option<String>,
     /// With --to, do not restore secrets. Otherwise your key must be able to read those that are restored.
     #[arg(long)]
@@ -105,7 +107,7 @@ Where a policy requires stages, taking back the latest write is immediate, and o
 Examples:
   confman history payments db.url
   confman rollback payments db.url 5:42
-  confman rollback payments --to 2026-01-02T03:04:05Z
+  confman rollback payments --to 'yesterday 19:16'
 
 Exit codes: 0 success, 1 revision not found or rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was written),
 5 outcome unknown, 6 the requested history is no longer kept.";
@@ -133,7 +135,9 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     };
     connection.run(async |client| {
         let refused = |error| or_not_found(error, || not_found(namespace, key));
-        listing.print_pages(for_output(client, format).revisions(namespace, key)?, *limit, row, refused).await
+        let pages = for_output(client.clone(), format).revisions(namespace, key)?;
+        let printed = listing.print_pages(pages, *limit, row, refused).await;
+        below::note_if_missing(&client, namespace, printed).await
     })?;
     listing.end()?;
     output::print(&changes.into_inner().text)
@@ -216,6 +220,11 @@ pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
                 output::note(&format!("namespace not found: {name}"));
             }
         }
+        if listing.is_empty {
+            for name in [namespace].into_iter().chain(other) {
+                below::note(&client, name).await;
+            }
+        }
         Ok(())
     })?;
     listing.end()?;
@@ -239,7 +248,11 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
         let rollback = PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets };
-        let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await?;
+        let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
+        let plan = below::note_if_missing(&client, namespace, plan).await?;
+        if plan.is_empty() {
+            below::note(&client, namespace).await;
+        }
         notes::refuse_problems(&plan.notes.problems, &Files::new())
             .map_err(|failure| failure.advise("Add --keep-secrets, and roll each secret back by its key"))?;
         let reason = format!("Roll {namespace} back to {to}");
@@ -262,11 +275,12 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
         return change::print_created(format, &draft);
     }
     let rolled = options.run(async |client| {
-        let rolled = review.writer(client).rollback(namespace, key, revision).await;
-        staged::unless_required(rolled).map_err(|error| {
+        let rolled = review.writer(client.clone()).rollback(namespace, key, revision).await;
+        let rolled = staged::unless_required(rolled).map_err(|error| {
             let what = error.to_string();
             or_not_found(error, || Failure::not_found(what))
-        })
+        });
+        below::note_if_missing(&client, namespace, rolled).await
     })?;
     let rolled = match rolled {
         Some(rolled) => rolled,

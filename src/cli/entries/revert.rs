@@ -8,6 +8,7 @@ use crate::cli::bulk::plan::{self, Made, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::{self, Purpose};
+use crate::cli::terminal::times;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client};
 use crate::plan::{Pace, Plan, Revert, Wish, kind};
@@ -48,10 +49,13 @@ Examples:
 Exit codes: 0 success, 1 revision not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown,
 6 the requested history is no longer kept.";
 
-fn revision(text: &str) -> Result<LogId, &'static str> {
+fn revision(text: &str) -> Result<LogId, String> {
     text.parse().map_err(|_| {
+        if times::time_of_day(text).is_some() {
+            return format!("expected a revision like 5:42. `confman recent --since 'today {text}'` lists them");
+        }
         "expected a revision like 5:42, as `confman recent` lists them. For a time, use `confman rollback NAMESPACE --to \
-         TIME`, and for a change `confman change revert ID`"
+         TIME`, and for a change `confman change revert ID`".to_owned()
     })
 }
 

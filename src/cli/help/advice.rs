@@ -12,7 +12,7 @@ impl Failure {
     pub(in crate::cli) fn for_command_line(self, program: &Command, matches: &ArgMatches) -> Failure {
         match matches.subcommand().and_then(|(name, below)| Some((program.find_subcommand(name)?, below))) {
             Some((command, below)) => self.for_command_line(command, below),
-            None => self.for_command(program),
+            None => self.with_time_of_day(program, matches).for_command(program),
         }
     }
 

@@ -1,5 +1,6 @@
 //! `confman namespaces`.
 
+pub(super) mod below;
 pub(super) mod quota;
 
 use clap::Subcommand;
@@ -96,8 +97,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::List { prefix, options } => list(prefix, options),
         Command::Get { namespace, options } => {
             let format = options.format()?;
-            let found = options.run(async |client| Ok(client.namespace(namespace).await?))?;
-            show(found.ok_or_else(|| not_found(namespace))?, format)
+            let found = options.run(async |client| {
+                let found = client.namespace(namespace).await?.ok_or_else(|| not_found(namespace));
+                below::note_if_missing(&client, namespace, found).await
+            })?;
+            show(found, format)
         }
         Command::Set { namespace, owner, description, parents, no_parents, override_reason, connection } => {
             let format = connection.format()?;

@@ -2,13 +2,16 @@
 
 use crate::cli::Failure;
 use crate::cli::connection::ReadOptions;
-use crate::cli::output::{Listing, plain};
-use crate::wire::AuditEvent;
+use crate::cli::namespaces::below;
+use crate::cli::output::{Listing, Screen, plain};
+use crate::cli::terminal::times;
+use crate::client::{Error, Pages};
+use crate::wire::{AuditEvent, Slug};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(in crate::cli) struct Arguments {
-    /// The namespace [default: all that the key may read, which requires an admin key].
+    /// The namespace, without those below it [default: all that the key may read, which requires an admin key].
     namespace: Option<String>,
     /// Also show the events of ancestors that have changed what the namespace inherits.
     #[arg(long, requires = "namespace")]
@@ -17,7 +20,44 @@ pub(in crate::cli) struct Arguments {
     #[arg(long, value_name = "NUMBER")]
     limit: Option<usize>,
     #[command(flatten)]
+    filters: Filters,
+    #[command(flatten)]
     options: ReadOptions,
+}
+
+#[derive(clap::Args)]
+#[command(next_help_heading = "Filters")]
+struct Filters {
+    /// Only actors that contain this text, ignoring case.
+    #[arg(long, value_name = "TEXT")]
+    actor: Option<String>,
+    /// Only keys that contain this text, ignoring case. (--key is your API key.)
+    #[arg(long, value_name = "TEXT")]
+    entry: Option<String>,
+    /// Only this action, like config.set, or all of a kind, like config.
+    #[arg(long, value_name = "ACTION")]
+    action: Option<String>,
+    /// Only writes with which an admin has overridden a policy.
+    #[arg(long = "override")]
+    only_overrides: bool,
+    /// Only events at or after this time, like 1h or 'today 19:16'.
+    #[arg(long, value_name = "TIME", value_parser = times::past)]
+    since: Option<String>,
+    /// Only events at or before this time.
+    #[arg(long, value_name = "TIME", value_parser = times::end_of_period)]
+    until: Option<String>,
+}
+
+impl Filters {
+    fn apply(&self, pages: Pages<AuditEvent>) -> Pages<AuditEvent> {
+        pages
+            .with_filter("actor", self.actor.as_deref())
+            .with_filter("key", self.entry.as_deref())
+            .with_filter("action", self.action.as_deref())
+            .with_filter("override", self.only_overrides.then_some("true"))
+            .with_filter("since", self.since.as_deref())
+            .with_filter("until", self.until.as_deref())
+    }
 }
 
 const EXAMPLES: &str = "\
@@ -27,12 +67,13 @@ digests and the hash chain.
 Examples:
   confman audit payments
   confman audit --limit 20
+  confman audit payments --since 1h --actor alice --entry db.
   confman audit payments --output json
 
 Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { namespace, effective, limit, options } = arguments;
+    let Arguments { namespace, effective, limit, filters, options } = arguments;
     let mut listing = Listing::new(options.format()?, &["TIME", "ACTION", "NAMESPACE", "KEY", "ACTOR", "REVISION"]);
     let row = |event: AuditEvent| {
         let key = event.key.unwrap_or_default();
@@ -43,7 +84,27 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Some(heir) if *effective => client.effective_audit(heir),
             namespace => client.audit(namespace),
         };
-        listing.print_pages(pages?, *limit, row, Failure::from).await
+        listing.print_pages(filters.apply(pages?), *limit, row, with_advice).await?;
+        // A person could also take a few events of the namespace itself for all.
+        if let Some(namespace) = namespace
+            && (listing.is_empty || Screen::stdout().is_terminal())
+        {
+            below::note(&client, namespace).await;
+        }
+        Ok(())
     })?;
     listing.end()
+}
+
+fn with_advice(error: Error) -> Failure {
+    let is_forbidden = error.slug() == Some(Slug::Forbidden);
+    let is_unknown_key = matches!(&error, Error::Refused(refusal) if refusal.status == 401);
+    let mut failure = Failure::from(error);
+    if is_forbidden {
+        return failure.advise("`confman recent` shows what has changed in all namespaces that your key may read");
+    }
+    if is_unknown_key && let Some(advice) = &mut failure.advice {
+        advice.push_str(". To filter by the key of an entry, use --entry");
+    }
+    failure
 }

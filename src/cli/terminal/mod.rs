@@ -7,3 +7,4 @@ pub(super) mod order;
 pub(super) mod output;
 pub(super) mod progress;
 pub(super) mod signals;
+pub(super) mod times;

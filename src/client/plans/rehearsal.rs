@@ -99,7 +99,7 @@ impl<'a> Rehearsal<'a> {
 
     /// `None` unless it matters, and the cluster tells.
     async fn me(&self) -> Option<Me> {
-        if self.is_check { self.client.must_read("/api/v1/me").await.ok() } else { None }
+        if self.is_check { self.client.me().await.ok() } else { None }
     }
 
     async fn entries(&mut self, review: Review) -> Result<Route, Refused> {

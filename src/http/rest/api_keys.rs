@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
+use super::key_leftovers;
 use crate::base::{LogId, WallTime};
 use crate::config::parse_duration;
 use crate::http::HttpState;
@@ -15,7 +16,7 @@ use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::latest::{Applied, Op, Outcome};
 use crate::model::{ApiKeyName, ApiKeyState, Grant, Grants, Namespace, NewApiKey, Role};
-use crate::wire::{self, ApiKeyList, ApiKeySecret, RotateApiKeyRequest, Slug};
+use crate::wire::{self, ApiKeyList, ApiKeySecret, KeyLeftovers, RotateApiKeyRequest, Slug};
 
 const KEYS: &str = "/api/v1/keys";
 const KEY: &str = "/api/v1/keys/{name}";
@@ -54,6 +55,15 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         ..reads(KEY, MANAGES, |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
+        id: "getApiKeyLeftovers",
+        summary: "List what revoking an API key leaves behind",
+        description: "The keys, hooks, scheduled changes and rollouts of its principal in all groups, as far as the \
+                      request may read them.",
+        answers: &[answer(200, "What stays in effect.", &[json::<KeyLeftovers>()])],
+        problems: &[Slug::NotFound],
+        ..reads("/api/v1/keys/{name}/leftovers", MANAGES, |s, c| Box::pin(leftovers(s, c)))
+    },
+    Endpoint {
         id: "revokeApiKey",
         summary: "Revoke an API key",
         description: "Writes with this key that come later in the log have no effect. Other nodes refuse its reads as \
@@ -87,6 +97,15 @@ async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
     let found = state.api().api_keys()?;
     let key = found.value.get(&name).filter(|key| manages(&call, key)).ok_or_else(|| absent(found.applied))?;
     Ok(shape::json(StatusCode::OK, found.applied, &of_wire(key)))
+}
+
+async fn leftovers(state: HttpState, call: Call) -> Result<Response, Problem> {
+    let name = name(&call)?;
+    let found = state.api().api_keys()?;
+    let managed = Vec::from_iter(found.value.iter().filter(|key| manages(&call, key)).map(|key| of_wire(key)));
+    let key = managed.iter().find(|key| key.name == name.as_str()).ok_or_else(|| absent(found.applied))?;
+    let left = key_leftovers::of_key(&call.reader(&state), key, &managed).await?;
+    Ok(shape::json(StatusCode::OK, found.applied, &left))
 }
 
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -166,14 +185,18 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn revoke(state: HttpState, call: Call) -> Result<Response, Problem> {
     let name = name(&call)?;
-    let (context, hooks) =
-        (call.context.clone(), state.services().hooks.hooks_of_key(&name, call.caller().grants.clone()).await);
-    let warning =
-        format!("these hooks stay, and {name} has set them: {}. Check them, or delete them", hooks.join(", "));
+    let principal = state.api().api_keys().ok().and_then(|keys| Some(keys.value.get(&name)?.principal.clone()));
+    // A revocation must not wait for other groups, so its response cannot name the changes.
+    let hooks = match principal {
+        Some(principal) => key_leftovers::hooks(&call.reader(&state), &principal).await.unwrap_or_default(),
+        None => Vec::new(),
+    };
+    let warnings = KeyLeftovers { hooks, ..KeyLeftovers::default() }.warnings(name.as_str());
+    let context = call.context.clone();
     let applied = change(&state, call, Op::RevokeApiKey { name }).await?;
     match applied.outcome {
         Outcome::Deleted => {
-            context.warn((!hooks.is_empty()).then_some(warning));
+            context.warn(warnings);
             Ok(shape::empty(StatusCode::NO_CONTENT, Some(applied.revision)))
         }
         Outcome::Absent => Err(absent(Some(applied.revision))),

@@ -110,7 +110,7 @@ export function Keys(): VNode {
           kind="quiet"
           icon="delete"
           label={`Revoke ${key.name}`}
-          onClick={() => setDialog(<RevokeKey of={key} all={keys.data ?? []} onClose={close} />)}
+          onClick={() => setDialog(<RevokeKey of={key} onClose={close} />)}
         />,
       ],
     },

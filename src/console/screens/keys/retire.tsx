@@ -9,6 +9,7 @@ import { Field } from "../../ui/controls";
 import { Notice } from "../../ui/layout";
 import { Prompt } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
+import { Leftovers } from "./leftovers";
 
 type ApiKey = Schemas["ApiKey"];
 
@@ -47,13 +48,7 @@ export function RotateKey({ of, onClose, onRotated }: RotateProps): VNode {
   );
 }
 
-export function RevokeKey({ of, all, onClose }: { of: ApiKey; all: ApiKey[]; onClose: () => void }): VNode {
-  // The loop also visits the keys that it adds.
-  const family = new Set([of]);
-  for (const { principal, createdAt } of family) {
-    for (const key of all) if (key.createdBy === principal && key.createdAt >= createdAt) family.add(key);
-  }
-  const created = [...family].slice(1).map(({ name }) => name);
+export function RevokeKey({ of, onClose }: { of: ApiKey; onClose: () => void }): VNode {
   const revoke = async (): Promise<void> => {
     await request("DELETE", `keys/${of.name}`);
     toast(`Revoked ${of.name}.`);
@@ -63,11 +58,7 @@ export function RevokeKey({ of, all, onClose }: { of: ApiKey; all: ApiKey[]; onC
     <Prompt danger title={`Revoke ${of.name}?`} action="Revoke key" work={revoke} onClose={onClose}>
       <p>All nodes refuse this key at once. This cannot be undone.</p>
       {isOwn(of) && <Notice tone="danger">You have signed in with this key.</Notice>}
-      {created.length > 0 && (
-        <Notice tone="warning">
-          Its principal has created further keys, directly or through them. They remain valid: {created.join(", ")}
-        </Notice>
-      )}
+      <Leftovers of={of} />
     </Prompt>
   );
 }
