@@ -105,7 +105,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase" | "backup.download" | "member.add" | "member.promote" | "member.remove" | "member.replace" | "member.move";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "change.withdraw" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase" | "backup.download" | "member.add" | "member.promote" | "member.remove" | "member.replace" | "member.move";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -173,9 +173,9 @@ export interface components {
         ChangeDiff: {
             /** @description The entry when the change was written. Absent if there was none. */
             base?: components["schemas"]["Entry"];
-            /** @description Which of `base` and `proposed` have lost their value in an erasure. */
+            /** @description Which of `base`, `proposed` and `inherited` have lost their value in an erasure. */
             erased?: string[];
-            /** @description The inherited value that a new entry replaces or a delete uncovers, until the change is published. Absent after 4 MiB of such values. */
+            /** @description The inherited value that a new entry replaces or a delete uncovers. Once the change is published, only reads have it, with the value of that time. Absent after 4 MiB of such values. */
             inherited?: {
                 /**
                  * @description The namespace that stores it.
@@ -270,6 +270,8 @@ export interface components {
                 }[];
                 timestamp: components["schemas"]["Time"];
             };
+            /** @description Who has edited it, besides its author. */
+            editors?: string[];
             /** @example 19b7d5c1a2e4f09c */
             id: string;
             /** @description How far its last rollout had got when it ended. */
@@ -291,7 +293,7 @@ export interface components {
                 /** @description From 1. */
                 stage: number;
             };
-            /** @description Why it was not published or reverted at its time, or why its rollout was aborted. */
+            /** @description Why it was not published or reverted at its time, why its rollout was aborted, or why it was rejected. */
             notice?: string;
             /** @description Only while it is rolling out. */
             progress?: {
@@ -376,6 +378,8 @@ export interface components {
             rolloutMinOutcomes?: number;
             /** @description Whether a policy requires these stages, until it is published. */
             rolloutRequired?: boolean;
+            /** @description The namespaces in which the approval of its author or an editor counts. Only in the responses to reads of drafts. */
+            selfApprovalIn?: string[];
             /** @description Whether an entry has changed since it was written. It must be edited before it can be published. */
             stale: boolean;
             state: components["schemas"]["ChangeState"];
@@ -1095,6 +1099,37 @@ export interface components {
          * @example db/url
          */
         Key: string;
+        /** @description What the principal of an API key has set up, and what stays in effect without the key. Empty lists are absent. */
+        KeyLeftovers: {
+            /**
+             * @description The keys that it has created since the key exists, and those that they have created.
+             * @example [
+             *       "payments-ci"
+             *     ]
+             */
+            createdKeys?: string[];
+            /**
+             * @description The hooks that it has set last.
+             * @example [
+             *       "chat"
+             *     ]
+             */
+            hooks?: string[];
+            /**
+             * @description The same for the changes that are rolling out.
+             * @example [
+             *       "19b7d5c1a2e4f09d"
+             *     ]
+             */
+            rollouts?: string[];
+            /**
+             * @description The ids of the changes that wait for their time, and that it has written, edited or published.
+             * @example [
+             *       "19b7d5c1a2e4f09c"
+             *     ]
+             */
+            scheduledChanges?: string[];
+        };
         /** @description The keys that encrypt secrets. A master key is named by its id. */
         Keyring: {
             /**
@@ -1277,9 +1312,11 @@ export interface components {
         PeerAddress: string;
         /** @description What would change, and the transactions that do it. */
         Plan: {
+            /** @description The change that a reverted revision has published. There are no transactions then: revert that change. */
+            change?: string;
             /** @description The format in which the file was read. */
             format?: string;
-            /** @description What cannot be written, and has no step. With a problem, a file deletes nothing. */
+            /** @description What cannot be written, and has no step. With a problem, a file deletes nothing, and a revert has no steps. */
             problems: components["schemas"]["PlanNote"][];
             /** @description What is left alone on purpose. */
             skipped: components["schemas"]["PlanNote"][];
@@ -1291,6 +1328,8 @@ export interface components {
             unchanged: number;
             /** @description What is probably a mistake. No message quotes a value. */
             warnings: components["schemas"]["PlanNote"][];
+            /** @description The response to `eventsOnly`. */
+            written?: components["schemas"]["PlanEvents"];
         };
         /** @description One entry to set or delete. */
         PlanEdit: {
@@ -1301,6 +1340,13 @@ export interface components {
             key: string;
             /** @description Absent: the entry is deleted. */
             set?: components["schemas"]["SetRequest"];
+        };
+        /** @description What one revision did. */
+        PlanEvents: {
+            /** @description Those of its events that the key may read, in their order, without values. */
+            events: components["schemas"]["AuditEvent"][];
+            /** @description Whether it also wrote entries that the key may not read. */
+            incomplete: boolean;
         };
         /** @description A file, with the options of `confman import`. */
         PlanFile: {
@@ -1351,7 +1397,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `unchecked`, `round-trip`, `layout`, `replaced-keys`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`. Skipped: `promote-never`, `secret`, `settings`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`, `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
@@ -1381,17 +1427,33 @@ export interface components {
             /** @description The secrets to include. Other secrets are skipped, also those in `keys`. */
             secrets?: string[];
         };
-        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback` and `check`. */
+        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert` and `check`. */
         PlanRequest: {
             /** @description The operations of a transaction. The plan then has only warnings, and reads only the entries that those depend on. */
             check?: components["schemas"]["TxnOp"][];
             /** @description Entries to set or delete. Each key at most once. */
             edits?: components["schemas"]["PlanEdit"][];
             file?: components["schemas"]["PlanFile"];
-            /** @description The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none. */
+            /** @description The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none. It limits a `revert` to this namespace and those below it. */
             namespace?: components["schemas"]["NamespacePath"];
             promote?: components["schemas"]["PlanPromotion"];
+            revert?: components["schemas"]["PlanRevert"];
             rollback?: components["schemas"]["PlanRollback"];
+        };
+        /** @description A revert, with the options of `confman revert`. */
+        PlanRevert: {
+            /**
+             * @description Return only `written`, for a client that makes the plan itself. By default false.
+             * @example false
+             */
+            eventsOnly?: boolean;
+            /** @description The revision to take back. */
+            revision: components["schemas"]["Revision"];
+            /**
+             * @description Also take back what it did to secrets. Otherwise they are skipped. By default false.
+             * @example false
+             */
+            secrets?: boolean;
         };
         /** @description A rollback, with the options of `confman rollback --to`. */
         PlanRollback: {
@@ -1606,6 +1668,91 @@ export interface components {
             leader: components["schemas"]["Url"];
             /** @constant */
             status: "ready";
+        };
+        /** @description The change of one entry, namespace, policy or quota. */
+        RecentDiff: {
+            /**
+             * @description The action in the audit log.
+             * @example config.set
+             */
+            action: string;
+            /** @description Whether it did not exist before. */
+            created: boolean;
+            /** @description The new parents of a namespace, or the first 80 characters of the settings of a policy. */
+            detail?: string;
+            key?: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description The same part of the new value. */
+            new?: string;
+            /** @description Up to 80 characters of the old value, around the first difference, with `…` where it was cut. Absent if there was none, or if it is erased or no longer kept. */
+            old?: string;
+            /** @description Whether the entry was or is a secret. It has no values then. */
+            secret: boolean;
+        };
+        /** @description A page of revisions, newest first. It can be short or empty although more follow. */
+        RecentList: {
+            items: components["schemas"]["RecentRevision"][];
+            /**
+             * @description A sentence for each group or node whose part is missing.
+             * @example []
+             */
+            missing: string[];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What is wrong now. Only the first page has it. */
+            problems: components["schemas"]["RecentProblem"][];
+            /** @description The revisions that this page was read from, one for each group. */
+            revision?: components["schemas"]["Revision"];
+        };
+        /** @description Something that is wrong now. */
+        RecentProblem: {
+            /** @description The revision after which the instances began to fail, with what it has changed for them. */
+            after?: components["schemas"]["RecentRevision"];
+            /** @description The id of the change. */
+            change?: string;
+            /**
+             * @description Of instances: `rejecting` or `crashing`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later versions may add more.
+             * @example rejecting
+             */
+            kind: string;
+            /** @example 3 of 3 instances reject their values: pool.size: invalid value */
+            message: string;
+            namespace: components["schemas"]["NamespacePath"];
+        };
+        /** @description What one revision has changed in the selected namespaces. */
+        RecentRevision: {
+            actor: components["schemas"]["Principal"];
+            /** @description The author of the change that it has published, if the key may read that change. */
+            author?: components["schemas"]["Principal"];
+            /** @description The change that it has published or reverted. */
+            change?: string;
+            /** @description Whether it seems to belong to the same import as the item before it on this page: both are direct writes of 20 entries or more, by one actor, within ten seconds. */
+            continues: boolean;
+            /** @description The number of all its differences. */
+            count: number;
+            /** @description The first five of them. */
+            diffs: components["schemas"]["RecentDiff"][];
+            /**
+             * @example [
+             *       "payments"
+             *     ]
+             */
+            namespaces: string[];
+            /** @description Why an admin has skipped approvals or stages. */
+            override?: string;
+            /** @description The reason of that change, if the key may read it. A revert has `Revert: ` before it. */
+            reason?: string;
+            /** @description Whether it has written entries or parents, and history has the state before it. */
+            revertible: boolean;
+            revision: components["schemas"]["Revision"];
+            timestamp: components["schemas"]["Time"];
+        };
+        /** @description The rejection of a change. */
+        RejectRequest: {
+            /**
+             * @description The change shows it in its `notice`.
+             * @example The replica is not ready
+             */
+            reason?: string;
         };
         /** @description The values that a process cannot use. */
         Rejection: {

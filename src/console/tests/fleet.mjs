@@ -7,7 +7,8 @@ const PAUSE_MS = 200;
 export class Fleet {
   /** Starts one process for each name, and returns when all are current. */
   static async start(cluster, key, namespace, names, labels) {
-    const fleet = Object.assign(new Fleet(), { key, url: `${cluster.nodes[0].url}/api/v1/instances/${namespace}/-` });
+    const url = `${cluster.nodes[0].url}/api/v1/instances/${namespace}/-?effective=true`;
+    const fleet = Object.assign(new Fleet(), { key, url });
     fleet.reports = names.map((name, at) => ({ name, process: `${at}`, sequence: 0, labels }));
     await fleet.poll();
     await fleet.poll();

@@ -31,11 +31,11 @@ async function publish(namespace, value, terms) {
 
 test("a writer finds a bad value in a parent, and takes it back with two clicks", async (t) => {
   await cluster.set("platform/base", { pool: "10", timeout: "30" });
-  await cluster.api("PUT namespaces/shop/prod", { parents: ["platform/base"] });
+  await cluster.api("PUT namespaces/shop/prod/-", { parents: ["platform/base"] });
   const fleet = await Fleet.start(cluster, alice, "shop/prod", ["a", "b"]);
   t.after(() => fleet.stop());
   const page = await cluster.open("", { key: await cluster.key("bob", ["writer"]) });
-  await says(health(page), /All nodes respond/);
+  await hasCount(rows(page), 2);
 
   const good = fleet.reports[0].applied;
   await cluster.set("platform/base", { pool: "ten" }, alice);
@@ -54,15 +54,18 @@ test("a writer finds a bad value in a parent, and takes it back with two clicks"
   assert.deepEqual(await values("platform/base"), ["10", "30"]);
   await says(rows(page).first(), /bob[^]*pool ten → 10/);
   delete fleet.reports[0].rejected;
-  await says(health(page), /All nodes respond/);
+  await button(health(page), "Revert").waitFor({ state: "detached" });
 });
 
-test("an aborted rollout shows under any filter, and an unknown state is not green", async () => {
+test("an aborted rollout shows under any filter, and an unknown state is not green", async (t) => {
+  await cluster.set("search", { pool: "10" });
+  const fleet = await Fleet.start(cluster, alice, "search", ["a", "b"]);
+  t.after(() => fleet.stop());
   const { id } = await publish("search", "0", {
     reason: "No pool",
     rollout: { stages: [{ percent: 50, bake: "5m" }] },
   });
-  await cluster.api(`POST changes/${id}/abort`, {});
+  await cluster.api(`POST changes/${id}/abort`, { reason: "Too slow" });
   const page = await cluster.open("start?ns=blog", { key: alice });
   await says(health(page), /search: .*aborted/);
   await health(page).getByRole("link", { name: "search" }).click();
@@ -71,7 +74,8 @@ test("an aborted rollout shows under any filter, and an unknown state is not gre
   const json = { problems: [], items: [], missing: ["group 2 does not respond"], pagination: {} };
   await page.route("**/api/v1/recent?*", (route) => route.fulfill({ json }));
   await page.goBack();
-  await says(health(page), /^Group 2 does not respond$/);
+  await says(health(page), /^Group 2 does not respond/);
+  assert.doesNotMatch(await health(page).innerText(), /All nodes respond/);
 });
 
 test("a reader pages and filters the changes that it may read", async () => {
@@ -132,11 +136,11 @@ test("a revert names conflicts, spans namespaces, and includes secrets only if a
 });
 
 test("an import is one row, and is reverted as a whole", async () => {
-  const edits = Array.from({ length: 600 }, (_, at) => ({ key: `k${at}`, set: { value: "v" } }));
-  const { transactions } = await cluster.api("POST plans", { namespace: "bulk", edits });
-  for (const txn of transactions) await cluster.api("POST txn", txn);
+  // It has more revisions than the first page.
+  for (let part = 0; part < 23; part++)
+    await cluster.set("bulk", Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`k${part}.${at}`, "v"])));
   const page = await cluster.open("start?ns=bulk", { key: alice });
-  await says(rows(page), /and 595 more\s+Written in \d revisions/);
+  await says(rows(page), /and 455 more\s+Written in 23 revisions/);
   await button(rows(page), "Revert").click();
   await confirm(page);
   assert.deepEqual(await values("bulk"), []);

@@ -92,7 +92,7 @@ test("the overview leads to namespaces and changes, and imports a dropped file a
   await cluster.api("PUT namespaces/about", { description: MARKUP, owner: "alice" });
   await cluster.api("POST changes", { reason: "r", ops: [{ set: { namespace: "about", key: "a", value: "1" } }] });
   const page = await cluster.open("");
-  await page.getByRole("link", { name: "1 change waits for review" }).waitFor();
+  await page.getByRole("link", { name: "1 waits for review" }).waitFor();
   assert.match(await page.locator(".start").getByRole("link", { name: MARKUP }).getAttribute("href"), /ns=about$/);
   await inspect(page);
   const dataTransfer = await page.evaluateHandle(() => {

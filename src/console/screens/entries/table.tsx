@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { lacks } from "../../api/me";
 import { labelsText, own } from "../../save/edit";
+import { Below } from "../../ui/below";
 import { Button } from "../../ui/controls";
 import { around, Excerpt } from "../../ui/excerpt";
 import { Icon } from "../../ui/icon";
@@ -130,7 +131,12 @@ export function EntryTable({ namespace, entries, rows: all, drafts, isComplete, 
     { title: "Changed", width: "92px", optional: true, cell: age },
     { title: "", width: "var(--actions, 120px)", cell: actions },
   ];
-  if (rows.length === 0 && isComplete) return <Empty title="No entry matches the filter" />;
+  if (rows.length === 0 && isComplete)
+    return (
+      <Empty title="No entry matches the filter">
+        <Below namespace={namespace} />
+      </Empty>
+    );
   const classOf = (row: Row): string | undefined => stateOf(row) ?? (row.key === marked ? "selected" : undefined);
   return (
     <Table

@@ -1,9 +1,10 @@
 // Reads what has changed in all that the caller may read, and what is wrong now.
 
 import { useEffect, useMemo } from "preact/hooks";
-import { get, type Schemas, writes } from "../../api/client";
+import { get, type Schemas } from "../../api/client";
 import { clusterNow } from "../../api/clock";
 import { type Load, useLoad } from "../../ui/load";
+import { Store } from "../../ui/store";
 
 export type Revision = Schemas["RecentRevision"];
 /** One revision, or those of an import that took several transactions. Newest first. */
@@ -12,6 +13,8 @@ type List = Schemas["RecentList"];
 
 /** How many writes are shown at first, and how many each click adds. */
 const STEP = 20;
+/** The node recognizes the parts of an import only within one page. */
+const IMPORT_PAGE = 100;
 /** A page can be short, or be filled by one import. */
 const REQUESTS_PER_STEP_MAX = 5;
 const PAUSE_PER_REQUEST_MS = 4000;
@@ -26,10 +29,17 @@ export interface Feed extends Load<Writes> {
   more: () => void;
 }
 
+const refreshes = new Store(0);
+
+/** Reads the problems and the feed again at once. */
+export function refreshFeeds(): void {
+  refreshes.set(refreshes.get() + 1);
+}
+
 /** A hook: the first page of everything, for its problems. A filter of the feed must not hide them. */
 export function useProblems(): Load<List> {
   const load = useLoad((signal) => get<List>("recent", { limit: 1 }, signal), [], PAUSE_PER_REQUEST_MS);
-  useReloadAfterWrites(load);
+  useRefresh(load);
   return load;
 }
 
@@ -38,7 +48,7 @@ export function useProblems(): Load<List> {
  * values. A long list is read less often. An empty namespace and a period of 0 stand for all.
  */
 export function useFeed(namespace: string, periodMs: number): Feed {
-  const extent = useMemo(() => ({ steps: 1, stepsRead: 0, requests: 1 }), [namespace, periodMs]);
+  const extent = useMemo(() => ({ steps: 1, stepsRead: 0, requests: 1, limit: STEP + 1 }), [namespace, periodMs]);
   const read = async (signal: AbortSignal): Promise<Writes> => {
     const { steps } = extent;
     const wanted = steps * STEP;
@@ -48,7 +58,11 @@ export function useFeed(namespace: string, periodMs: number): Feed {
     let requests = 0;
     // Only the write after the last one shows that the last one is complete.
     do {
-      const page: List = await get("recent", { namespace, since, cursor, limit: STEP + 1 }, signal);
+      const page: List = await get("recent", { namespace, since, cursor, limit: extent.limit }, signal);
+      if (extent.limit < IMPORT_PAGE && page.pagination.nextCursor && page.items.at(-1)?.continues) {
+        extent.limit = IMPORT_PAGE;
+        return read(signal);
+      }
       for (const revision of page.items) append(items, revision);
       cursor = page.pagination.nextCursor;
       requests += 1;
@@ -57,7 +71,7 @@ export function useFeed(namespace: string, periodMs: number): Feed {
     return { items: items.slice(0, wanted), hasMore: Boolean(cursor) || items.length > wanted };
   };
   const load = useLoad(read, [extent], extent.requests * PAUSE_PER_REQUEST_MS);
-  useReloadAfterWrites(load);
+  useRefresh(load);
   const more = (): void => {
     extent.steps += 1;
     load.reload();
@@ -71,6 +85,6 @@ function append(items: Write[], revision: Revision): void {
   else items.push([revision]);
 }
 
-function useReloadAfterWrites({ data, reload }: Load<object>): void {
-  useEffect(() => data && reload(), [writes.use()]);
+function useRefresh({ data, reload }: Load<object>): void {
+  useEffect(() => data && reload(), [refreshes.use()]);
 }

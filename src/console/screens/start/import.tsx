@@ -76,7 +76,13 @@ export function Import({ namespace, onNamespace }: { namespace: string; onNamesp
         />
         <div class="row">
           {file && (
-            <Button submit kind="primary" busy={action.busy} whyNot={namespace ? problem : "Name a namespace first."}>
+            <Button
+              submit
+              writes={false}
+              kind="primary"
+              busy={action.busy}
+              whyNot={namespace ? problem : "Name a namespace first."}
+            >
               Import {file.name}
             </Button>
           )}

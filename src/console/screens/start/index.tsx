@@ -15,6 +15,7 @@ import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
 import { RevertRevisions, type Revisions } from "../history/revert";
+import { refreshFeeds } from "./feed";
 import { Health } from "./health";
 import { Import } from "./import";
 import { Recent } from "./recent";
@@ -26,6 +27,10 @@ export function Start(): VNode {
   const all = namespaces.use();
   const [namespace, setNamespace] = useState("");
   const [reverting, setReverting] = useState<Revisions>();
+  const closeRevert = (): void => {
+    setReverting(undefined);
+    refreshFeeds();
+  };
   const isEmpty = all?.length === 0;
   const welcome = lacks("reader", "") ? "The namespaces that you may read do not exist yet." : "This cluster is empty.";
   return (
@@ -49,7 +54,7 @@ export function Start(): VNode {
           <Loading />
         )}
       </div>
-      {reverting && <RevertRevisions revisions={reverting} onClose={() => setReverting(undefined)} />}
+      {reverting && <RevertRevisions revisions={reverting} onClose={closeRevert} />}
     </Screen>
   );
 }
@@ -63,7 +68,7 @@ function OpenChanges(): VNode | null {
       <div class="row">
         <h2 class="grow">{count(open.length, "open change")}</h2>
         <a href={link("changes", { tab: "open" })}>
-          {waiting > 0 ? `${count(waiting, "change waits", "changes wait")} for review` : "Show all"}
+          {waiting > 0 ? `${count(waiting, "waits", "wait")} for review` : "Show all"}
         </a>
       </div>
       <Items label="Open changes" changes={open.slice(0, CHANGES_SHOWN)} />

@@ -124,7 +124,7 @@ function ShortDiff({ diff, showsNamespace }: { diff: Diff; showsNamespace: boole
       {old !== undefined && <del class="mono">{visible(old) || <i>empty</i>}</del>}
       {hasBoth && <span class="muted"> → </span>}
       {diff.new !== undefined && <ins class="mono">{visible(diff.new) || <i>empty</i>}</ins>}
-      {detail && <span> {detail}</span>}
+      {detail && <span class="muted">· {detail}</span>}
     </div>
   );
 }
