@@ -25,7 +25,7 @@ use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep, sleep_until};
 use crate::schedule::{FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
-use crate::workload::{Draw, Drawn, Memory, PLAN, REVIEWER, Session, WATCH, key_name};
+use crate::workload::{Draw, Drawn, Memory, REVIEWER, Session, WATCH, is_executed_plan, key_name};
 
 /// A write with an idempotency key is sent at most this often, each time after a pause up to `AGAIN_WITHIN_MS`.
 const ATTEMPTS_MAX: usize = 4;
@@ -307,7 +307,7 @@ impl Client {
         };
         let (is_write, manages) = (drawn.plain.method != Method::GET, team.workload.has_option(Share::Managed, rng));
         let by_library = match &mut self.library {
-            _ if kind == PLAN => {
+            _ if is_executed_plan(kind) => {
                 let mut command = Library::new(&team, self.number, plain.patience);
                 command.executes(*node, id, &drawn.plain, rng.random()).await;
                 Some(None)

@@ -1,8 +1,8 @@
-//! Makes, rehearses and executes a plan, as `promote`, `rollback --to` and `import` do. The model checks its requests.
+//! Makes, rehearses and executes a plan, as `promote`, `revert`, `rollback --to` and `import` do. The model checks its requests.
 
 use confman::client::Client;
 use confman::client::plans::{Event, Execution, Rehearsal, Review};
-use confman::plan::{self, Pace, Plan, Wish};
+use confman::plan::{self, Pace, Plan, Revert, Wish};
 use confman::wire::{PlanRequest, TxnAnswer};
 use serde_json::{Value, json};
 
@@ -14,6 +14,13 @@ pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: 
         Ok(PlanRequest { namespace: Some(of), edits: Some(edits), .. }) => Wish::Edits(of, edits),
         Ok(PlanRequest { namespace: Some(of), promote: Some(promotion), .. }) => Wish::Promotion(of, promotion),
         Ok(PlanRequest { namespace: Some(of), rollback: Some(rollback), .. }) => Wish::Rollback(of, rollback),
+        Ok(PlanRequest { namespace, revert: Some(revert), .. }) => Wish::Revert(Revert {
+            revisions: revert.revision.parse().into_iter().collect(),
+            within: namespace,
+            includes_secrets: revert.secrets,
+            writes_settings: false,
+            avoids_change: true,
+        }),
         _ => return Ok(()),
     };
     let Some(plan) = plan::make(client, wish, pace).await.ok().filter(|it| it.notes.problems.is_empty()) else {

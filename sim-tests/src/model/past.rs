@@ -109,7 +109,8 @@ impl<'a> Reading<'a> {
                     let moments = sides.iter().filter(|(of, _)| Some(of.as_str()) == namespace).map(|(_, at)| at);
                     all.extend(moments.map(|it| it.as_ref().map_or_else(|| from(self.oldest_current(group)), at)));
                 }
-                (Read::Plan(_), _) => {
+                (Read::Plan(wish), _) => {
+                    all.extend(wish.reverted().map(|revision| exactly(revision.index.0.saturating_sub(1))));
                     all.extend(read.moments().into_iter().map(at));
                     all.push(from(self.oldest_current(group)));
                 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
 use super::{At, Fault, FollowerWrites, GroupChange, History, Point, Schedule, Share, What, When, Who};
-use crate::workload::PLAN;
+use crate::workload::is_executed_plan;
 
 /// A fault ends with its outcome, and after this time without it. A request times out after 5 s.
 const LASTS_MS: u64 = 3_000;
@@ -194,7 +194,8 @@ fn time_before(schedule: &Schedule, milestone: Milestone, rng: &mut StdRng) -> O
 /// Aims at the entry of any write, of one kind of write, or of a later step of a write.
 fn aim_at_write(schedule: &mut Schedule, at: &mut At, rng: &mut StdRng) {
     let workload = &schedule.workload;
-    let has_steps = workload.mix.contains_key(PLAN) || workload.has_reviews() || workload.has_environments();
+    let has_steps =
+        workload.mix.keys().any(|kind| is_executed_plan(kind)) || workload.has_reviews() || workload.has_environments();
     if has_steps && rng.random_ratio(1, 5) {
         at.point = Point::LaterEntrySent;
     } else if rng.random_ratio(2, 3) {

@@ -3,7 +3,7 @@
 use super::Failure;
 use super::simpler::with_operations;
 use crate::schedule::{Operation, Schedule};
-use crate::workload::PLAN;
+use crate::workload::is_executed_plan;
 
 /// The smallest first. Each comes without faults, and with them.
 pub fn slices(schedule: &Schedule, Failure { causes, at_ms, .. }: &Failure) -> Vec<Schedule> {
@@ -12,7 +12,7 @@ pub fn slices(schedule: &Schedule, Failure { causes, at_ms, .. }: &Failure) -> V
     let earlier =
         all.iter().enumerate().filter(|(n, it)| it.at_ms.map_or(own.is_none_or(|own| *n <= own), |at| at <= *at_ms));
     // The requests of a plan have IDs of their own.
-    let is_cause = |it: &Operation| causes.contains(&it.id) || it.kind == PLAN;
+    let is_cause = |it: &Operation| causes.contains(&it.id) || is_executed_plan(&it.kind);
     // An earlier read can have filled a cache, or given its ETag.
     let is_near = |it: &Operation| is_cause(it) || own.is_some_and(|own| all[own].namespace == it.namespace);
     let tests: [&dyn Fn(&Operation) -> bool; 3] = [&is_cause, &is_near, &|_| true];

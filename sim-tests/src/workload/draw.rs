@@ -11,7 +11,7 @@ use rand::seq::IndexedRandom;
 use serde_json::Value;
 
 use super::credentials::TICKET;
-use super::{AGAIN, ASK_PLAN, Memory, PLAN, Session, WATCH, kind_named};
+use super::{AGAIN, Memory, PLAN_KINDS, Session, WATCH, kind_named};
 use crate::confidential::ADMIN_KEY;
 use crate::model::{Name, is_within};
 use crate::plain::Plain;
@@ -65,7 +65,8 @@ impl Draw<'_> {
         self.prefer_nested_key();
         self.prefer_reviewed_key();
         self.prefer_shared_namespace(kind);
-        let is_usual = !["consulSet", "consulDelete", "spring", "ticket", PLAN, ASK_PLAN].contains(&kind);
+        let is_plan = PLAN_KINDS.iter().any(|(name, ..)| *name == kind);
+        let is_usual = !is_plan && !["consulSet", "consulDelete", "spring", "ticket"].contains(&kind);
         if is_usual {
             self.stretch_name();
         }

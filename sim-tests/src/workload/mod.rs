@@ -27,7 +27,7 @@ pub use erasure::ERASURE_KINDS;
 pub use hooks::HOOK_KINDS;
 pub use kinds::{AGAIN, KINDS, Kind, WATCH, all_kinds, kind_named};
 pub use memory::{Memory, Session};
-pub use plans::{ASK_PLAN, PLAN, PLAN_KINDS};
+pub use plans::{PLAN_KINDS, is_executed_plan};
 pub use protocols::{CONSUL_KINDS, SPRING_KINDS};
 pub use reviews::{REVIEW_KINDS, REVIEWED, REVIEWER};
 pub use rollouts::ROLLOUT_KINDS;

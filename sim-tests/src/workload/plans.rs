@@ -14,6 +14,14 @@ use crate::schedule::{NAMESPACES, Share};
 pub const PLAN: &str = "plan";
 /// A node makes the plan, as for the console.
 pub const ASK_PLAN: &str = "askPlan";
+/// The same two for the revert of a revision.
+pub const REVERT: &str = "revertRevision";
+pub const ASK_REVERT: &str = "askRevert";
+
+/// Whether the client makes many requests for an operation of this kind.
+pub fn is_executed_plan(kind: &str) -> bool {
+    [PLAN, REVERT].contains(&kind)
+}
 
 pub const PLAN_KINDS: &[Kind] = &[
     (PLAN, 2, |d| Plain::post("/api/v1/plans", Some(d.wish()))),
@@ -37,6 +45,8 @@ pub const PLAN_KINDS: &[Kind] = &[
         }
         Plain::post("/api/v1/plans", Some(wish))
     }),
+    (REVERT, 1, |d| Plain::post("/api/v1/plans", Some(d.wish_of_revert()))),
+    (ASK_REVERT, 2, |d| Plain::post("/api/v1/plans", Some(d.wish_of_revert()))),
 ];
 
 impl Draw<'_> {
@@ -62,6 +72,14 @@ impl Draw<'_> {
             _ => json!({ "rollback": { "to": self.version().to_string(), "keepSecrets": self.one_in(2) } }),
         };
         wish["namespace"] = json!(self.name.0);
+        wish
+    }
+
+    fn wish_of_revert(&mut self) -> Value {
+        let mut wish = json!({ "revert": { "revision": self.version().to_string(), "secrets": self.one_in(2) } });
+        if self.one_in(5) {
+            wish["namespace"] = json!(self.name.0);
+        }
         wish
     }
 

@@ -36,9 +36,23 @@ impl Reading<'_> {
         }
     }
 
+    /// Whether it shows an erased value as a secret. So do lists and diffs that want no values of secrets.
+    fn masks_erased(&self) -> bool {
+        let has_many = matches!(self.read(), Some(Read::List { .. } | Read::Diff { .. } | Read::Comparison(_)));
+        has_many && self.request.is_masked && !self.request.resolves
+    }
+
     /// Replaces an erased value with one that no response has. A client may keep the copy that it has.
     pub(in crate::model) fn unless_erased<'v>(&self, mut entry: Cow<'v, Value>) -> Cow<'v, Value> {
-        if self.told.status == 200 && self.is_erased(&entry, || false) {
+        if self.masks_erased() {
+            let is_shown_as_secret = || {
+                let mut shown = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
+                shown.any(|it| it["key"] == entry["key"] && it["revision"] == entry["revision"] && it["secret"] == true)
+            };
+            if self.is_erased(&entry, is_shown_as_secret) {
+                entry.to_mut()["secret"] = true.into();
+            }
+        } else if self.told.status == 200 && self.is_erased(&entry, || false) {
             let value = format!("the value of {} is erased, so the status must be 410", text(&entry["revision"]));
             let entry = entry.to_mut();
             entry["value"] = value.into();
@@ -98,6 +112,7 @@ impl Reading<'_> {
         let is_source = |namespace: &str| namespace == of || inherits;
         let has = |namespace: &str, at: Option<&Moment>| is_source(namespace) && self.is_in_state(entry, group, at);
         match read {
+            _ if self.masks_erased() => false,
             Read::Entry { name, at, .. } => (name.1 == key || resolves) && has(&name.0, at.as_ref()),
             Read::List { filter, .. } | Read::File(filter, _) => {
                 (key.starts_with(&filter.prefix) || resolves) && has(&filter.namespace, filter.at.as_ref())

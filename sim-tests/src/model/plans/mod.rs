@@ -8,6 +8,7 @@
 //! | `items.rs`, `file.rs` | the items of a file, and the entries that they become |
 //! | `reads.rs` | the states that a plan can have read |
 //! | `steps.rs` | what a plan says about one key |
+//! | `revert.rs` | the plan of a revert |
 //! | `checks.rs` | the warnings of a transaction or a draft |
 //! | `warnings.rs` | the warnings that concern several keys |
 
@@ -15,6 +16,7 @@ mod checks;
 mod file;
 mod items;
 mod reads;
+mod revert;
 mod steps;
 mod warnings;
 mod wishes;
@@ -44,6 +46,9 @@ fn warnings_of<'a>(plan: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a V
 
 impl Reading<'_> {
     pub(super) fn check_plan(&self, wish: &Wish) -> Result<(), String> {
+        if let Goal::Revert(revert) = &wish.goal {
+            return self.check_revert(revert, &wish.namespace);
+        }
         if let Goal::Check(ops) = &wish.goal {
             self.check_status(200)?;
             return self.check_warnings(ops, &self.during(&wish.namespace), false);
@@ -63,6 +68,10 @@ impl Reading<'_> {
             }
         }
         check_transactions(&self.told.body)?;
+        let only_deletes = self.was_empty(wish, then.as_ref()) && !items(&self.told.body["steps"]).is_empty();
+        if only_deletes != warnings_of(&self.told.body, "no-entries").next().is_some() {
+            return Err("it must warn exactly if it returns to a state without entries".to_owned());
+        }
         let has_list = warnings_of(&self.told.body, "unknown-heirs").next().is_none();
         if !has_list && !self.logs.has_groups() {
             return Err("it cannot lack a Raft group, because there is only one".to_owned());
@@ -72,10 +81,13 @@ impl Reading<'_> {
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
 
+    fn was_empty(&self, wish: &Wish, then: Option<&Cut>) -> bool {
+        then.is_some_and(|cut| self.state.entries(&wish.namespace, cut).all(|(name, _)| name.0 != wish.namespace))
+    }
+
     /// Whether the response is the 404 for a namespace that a wish needs. Fails if it must be, and is not.
     fn lacks_namespace(&self, wish: &Wish, then: Option<&Cut>) -> Result<bool, String> {
-        let was_empty = |cut| self.state.entries(&wish.namespace, cut).all(|(name, _)| name.0 != wish.namespace);
-        let Some(needed) = wish.origin().or(then.is_some_and(was_empty).then_some(&wish.namespace)) else {
+        let Some(needed) = wish.origin().or(self.was_empty(wish, then).then_some(&wish.namespace)) else {
             return Ok(false);
         };
         let is_reported = self.told.status == 404 && self.told.slug() == "not-found";

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::WallTime;
+use confman::base::{LogId, WallTime};
 use serde_json::Value;
 
 use super::file::File;
 use super::reads::KeyState;
+use super::revert::Revert;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
@@ -30,6 +31,8 @@ pub enum Goal {
     /// An edit without a content deletes its entry.
     Edits(BTreeMap<String, Option<Content>>),
     File(File),
+    /// The namespace of its wish is empty, unless that limits it.
+    Revert(Revert),
     /// Only the warnings of these operations. Clients draw them in one namespace.
     Check(Ops),
     /// Without `keys`, it is about all keys. So is a rollback.
@@ -66,6 +69,10 @@ impl Wish {
             let ops = Ops::from_iter(ops.iter().map(op));
             let ((namespace, _), _) = ops.first()?.clone();
             return Some(Wish { namespace, goal: Goal::Check(ops) });
+        }
+        if let Some(revert) = body.get("revert") {
+            let namespace = body["namespace"].as_str().unwrap_or_default().to_owned();
+            return Some(Wish { namespace, goal: Goal::Revert(Revert::parse(revert)?) });
         }
         let texts = |list: &Value| serde_json::from_value::<Vec<String>>(list.clone()).unwrap_or_default();
         let goal = if let Some(edits) = body["edits"].as_array() {
@@ -106,7 +113,11 @@ impl Wish {
 
     /// The namespaces that it names, the one to change first.
     pub fn namespaces(&self) -> Vec<&str> {
-        [self.namespace.as_str()].into_iter().chain(self.origin()).collect()
+        [self.namespace.as_str()].into_iter().chain(self.origin()).filter(|it| !it.is_empty()).collect()
+    }
+
+    pub fn reverted(&self) -> Option<LogId> {
+        if let Goal::Revert(revert) = &self.goal { Some(revert.revision) } else { None }
     }
 
     pub fn moment(&self) -> Option<&Moment> {
@@ -127,6 +138,7 @@ impl Wish {
         match &self.goal {
             Goal::Edits(edits) => edits.keys().map(String::as_str).collect(),
             Goal::File(file) => file.keys(),
+            Goal::Revert(_) => Vec::new(),
             Goal::Check(ops) => ops.iter().map(|((_, key), _)| key.as_str()).collect(),
             Goal::Promotion { keys, .. } | Goal::Rollback { keys, .. } => keys.iter().map(String::as_str).collect(),
         }
@@ -188,7 +200,7 @@ impl Wish {
                 Some(Some(new)) if !new.has_its_type() || new.has_duplicate_keys() => Decision::Problem("invalid"),
                 Some(Some(new)) => Decision::Set(new.clone()),
             },
-            Goal::Check(_) => Decision::Nothing,
+            Goal::Check(_) | Goal::Revert(_) => Decision::Nothing,
             Goal::File(file) => file.wanted(key, own, effective, caller),
             Goal::Promotion { from, keys, secrets, prunes } => {
                 let origin = state.own(from);
