@@ -273,6 +273,6 @@ test("a reviewer sees the warnings of a change before the button that approves i
   await see(warnings, "nowhere");
   assert.ok((await warnings.boundingBox()).y < (await button(page, "Approve").boundingBox()).y);
   await button(page, "Approve").click();
-  await refuses(page, "Approve", /approved/);
+  await button(page, "Withdraw approval…").waitFor();
   assert.ok(await warnings.isVisible());
 });

@@ -4,6 +4,7 @@ import { randomId, request, type Query, type Schemas } from "../../api/client";
 import { lacks, me, type Role } from "../../api/me";
 
 export type Change = Schemas["ChangeRequest"];
+export type Policy = Schemas["Policy"];
 
 export function namespacesOf(change: Change): string[] {
   return [...new Set(change.diff.map(({ namespace }) => namespace))];
