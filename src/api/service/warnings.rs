@@ -210,7 +210,7 @@ impl Warnings {
     }
 
     /// The warnings of the reverts that the publishing of a draft would disarm.
-    pub(crate) fn of_draft<'a>(
+    pub(crate) fn warnings_of_draft<'a>(
         &'a self,
         draft: &ChangeRequest,
         rights: &Arc<Grants>,

@@ -188,7 +188,7 @@ async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (version, found) = resources::find::<ChangeRequest>(&state, &mut call).await?;
     let Found::Change(_, change) = found else { return Err(resources::absent::<ChangeRequest>(version)) };
     let revision = change.revision;
-    let disarmed = state.services().warnings.of_draft(&change.change, &call.caller().rights);
+    let disarmed = state.services().warnings.warnings_of_draft(&change.change, &call.caller().rights);
     let mut shown = details(*change, &call.caller().grants);
     // Clients poll a change in its other states, and nobody reviews it then.
     if shown.state == wire::ChangeState::Draft {
