@@ -70,6 +70,7 @@ pub const REVIEW_KINDS: &[Kind] = &[
     ("deletePolicy", 1, |d| Plain::delete(d.of_a_parent("policies"))),
     ("policy", 1, |d| Plain::get(d.of_a_parent("policies") + d.pick(&["", "/check"]))),
     ("policies", 1, |d| Plain::get("/api/v1/policies").asking("limit", d.limit())),
+    ("leftovers", 1, |d| Plain::get(format!("/api/v1/keys/{}/leftovers", d.api_key()))),
     ("setHook", 2, |d| d.set_hook()),
     // Mostly the same one, so that the others live long.
     ("deleteHook", 1, |d| Plain::delete(if d.one_in(8) { d.hook() } else { "/api/v1/hooks/hook2".to_owned() })),

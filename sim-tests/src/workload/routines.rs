@@ -12,7 +12,6 @@ use crate::schedule::{NAMESPACES, Share};
 
 pub(super) const ROUTINE_KINDS: &[Kind] = &[
     ("inherit", 0, |d| Plain::put(d.of("namespaces"), json!({ "parents": [parent_of(&d.name.0)] }))),
-    ("leftovers", 0, |d| Plain::get(format!("/api/v1/keys/{}/leftovers", d.api_key()))),
     ("disinherit", 0, |d| Plain::put(d.of("namespaces"), json!({ "parents": [] }))),
     // One transaction sets or deletes the key in the namespace and in its parent.
     ("writeBoth", 0, |d| {
