@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{LogId, WallTime};
+use confman::base::{GroupId, LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::items;
