@@ -3,11 +3,16 @@
 //! A repair takes back the latest write of its entries, so it restores values that all instances have run. Taking back a
 //! revert is not a repair, because it restores the values that somebody had to remove.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use super::latest::{ChangeRequest, ClosedChange, KeyState, TxnOp, View};
+use super::latest::{ChangeRequest, ClosedChange, KeyState, Policies, TxnOp, View};
 use super::{Key, Namespace, Resource, ResourceId, ResourceKind};
-use crate::base::{Level, LogId, sha256};
+use crate::base::{Level, LogId, WallTime, sha256};
+
+/// For how long a writer can take back the creation of an entry.
+const NEW_ENTRY_AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A small row for each entry that was reverted or rolled back under required stages. It has the revision of the last
 /// such write.
@@ -54,7 +59,27 @@ fn is_repairing_op<V: View>(view: &V, op: &TxnOp) -> Result<bool, V::Error> {
     Ok(previous.is_some_and(|entry| entry.content == content.stored(labels.as_ref())))
 }
 
+/// Whether an entry was created lately, and after the last write of each policy that requires stages for it.
+fn is_new_entry<V: View>(view: &V, namespace: &Namespace, key: &Key, now: WallTime) -> Result<bool, V::Error> {
+    let Some(entry) = view.key(namespace, key)?.and_then(KeyState::live) else { return Ok(false) };
+    let policies = Policies::above(view, [namespace])?;
+    let has_later_policy =
+        policies.0.values().any(|(revision, policy)| policy.requires_stages() && *revision > entry.revision);
+    Ok(!has_later_policy && now < entry.created_at.after(NEW_ENTRY_AGE_MAX))
+}
+
 impl ChangeRequest {
+    /// Whether this repair deletes an entry that instances may never have run without.
+    pub(super) fn deletes_established_entry<V: View>(&self, view: &V, now: WallTime) -> Result<bool, V::Error> {
+        for op in self.draft.txn.ops() {
+            let (namespace, key) = op.name();
+            if matches!(op, TxnOp::Delete { .. }) && !is_new_entry(view, namespace, key, now)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Whether its operations are a repair, by their contents. Two encryptions of a secret never have the same content.
     pub(super) fn restores_previous_values<V: View>(&self, view: &V) -> Result<bool, V::Error> {
         for op in self.ops_to_publish(view)?.iter() {

@@ -76,6 +76,7 @@ fn audit_has_the_filters_of_the_api() {
         let rows = run(&cluster, &format!("audit shop --action config {filter}"));
         assert_eq!(Vec::from_iter(rows.lines().filter_map(|row| row.split('\t').nth(3))), keys, "{filter}");
     }
+    User::admin(&cluster).says("audit shop --action bogus", 0, "no event matches the filters");
 }
 
 #[test]
@@ -142,7 +143,7 @@ fn revoking_a_key_names_what_stays_in_all_groups() {
     leaver.propose(later("draft"));
     let approved = admin.propose(later("reviewed"));
     leaver.step("approve", &approved).expect(200);
-    publish(&leaver, approved);
+    let stopped = publish(&leaver, approved);
     cluster.set("app", "k", "old");
     admin.send("POST instances/app", json!({ "name": "one", "process": "1" })).expect(200);
     let staged = json!({ "reason": "r", "ops": [set("app", "k", "v")], "rollout": { "stages": [{ "percent": 100 }] } });
@@ -156,7 +157,7 @@ fn revoking_a_key_names_what_stays_in_all_groups() {
     });
     assert_eq!(revoked, expected);
     let notes = String::from_utf8_lossy(&output.stderr);
-    for name in ["child", "chat", text(&written), text(&published), text(&rolling)] {
+    for name in ["child", "chat", text(&written), text(&published), text(&rolling), text(&stopped), "drafts again"] {
         assert_eq!(notes.matches(name).count(), 1, "{name}: {notes}");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join;
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -29,7 +30,8 @@ pub(super) fn run(name: &str, connection: &ConnectionOptions) -> Result<(), Fail
 
 async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failure> {
     let before = client.api_keys().await?;
-    let found = timeout(SEARCH_TIME, client.key_leftovers(name)).await.ok().and_then(Result::ok);
+    let (found, approved) = join(timeout(SEARCH_TIME, client.key_leftovers(name)), approved_by(client, name)).await;
+    let found = found.ok().and_then(Result::ok);
     let Some(deleted) = client.revoke_api_key(name).await? else {
         return Err(Failure::not_found(format!("API key not found: {name}")));
     };
@@ -45,8 +47,16 @@ async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failu
     if let Some(key) = before.iter().find(|key| key.name == name) {
         left.created_keys = key.descendants(&after);
     }
-    remove_stopped_changes(client, &mut left).await;
-    let warnings = left.warnings(name);
+    let stopped = stopped_changes(client, approved).await;
+    left.scheduled_changes.retain(|id| !stopped.contains(id));
+    left.rollouts.retain(|id| !stopped.contains(id));
+    let mut warnings = left.warnings(name);
+    if !stopped.is_empty() {
+        warnings.push(format!(
+            "these changes are drafts again, because they needed the approval of {name}: {}. Approve and publish them again",
+            stopped.join(", ")
+        ));
+    }
     // The response to the revocation names the hooks too, as far as they fit.
     let mut of_node = client.take_warnings();
     of_node.retain(|text| !warnings.iter().any(|warning| warning.starts_with(text.as_str())));
@@ -56,13 +66,19 @@ async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failu
     Ok(Revoked { name, revision: deleted.revision, left })
 }
 
+/// The ids of the scheduled and rolling changes that have an approval of this key.
+async fn approved_by(client: &Client, name: &str) -> Vec<String> {
+    let listed = timeout(SEARCH_TIME, client.list_changes("", Some(ChangeState::Scheduled)).all()).await;
+    let Ok(Ok(mut changes)) = listed else { return Vec::new() };
+    changes.retain(|change| change.approvals.iter().any(|approval| approval.principal == name));
+    changes.into_iter().map(|change| change.id).collect()
+}
+
 /// A change that needed an approval of the revoked key becomes a draft again.
-async fn remove_stopped_changes(client: &Client, left: &mut KeyLeftovers) {
-    if left.scheduled_changes.is_empty() && left.rollouts.is_empty() {
-        return;
+async fn stopped_changes(client: &Client, mut approved: Vec<String>) -> Vec<String> {
+    if !approved.is_empty() {
+        let drafts = client.list_changes("", Some(ChangeState::Draft)).all().await.unwrap_or_default();
+        approved.retain(|id| drafts.iter().any(|draft| draft.id == *id));
     }
-    let Ok(drafts) = client.list_changes("", Some(ChangeState::Draft)).all().await else { return };
-    for ids in [&mut left.scheduled_changes, &mut left.rollouts] {
-        ids.retain(|id| drafts.iter().all(|draft| draft.id != *id));
-    }
+    approved
 }

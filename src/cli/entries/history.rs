@@ -256,7 +256,14 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         notes::refuse_problems(&plan.notes.problems, &Files::new())
             .map_err(|failure| failure.advise("Add --keep-secrets, and roll each secret back by its key"))?;
         let reason = format!("Roll {namespace} back to {to}");
-        let made = plan::carry_out(&client, &plan, (plan_options, review, format), &reason, Purpose::Rollback).await?;
+        let made = plan::carry_out(
+            &client,
+            &plan,
+            (plan_options, review, format),
+            &reason,
+            Purpose::Rollback { reason: &reason },
+        )
+        .await?;
         plan::report(&plan, &made, format, namespace, &format!("rolled back {namespace} to {to}"))
     })
 }

@@ -76,11 +76,19 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             output::note(&format!("revision {revision} is by {actor}, at {timestamp}"));
         }
         refuse_problems(&plan)?;
+        plan::revisions::warn_of_partial_import(&client, &plan, namespace.as_deref(), &selection(arguments)).await;
         let made = match &plan.notes.change {
             Some(id) => revert_change(&client, &plan, id, arguments, format).await?,
             None => {
                 let reason = format!("Revert {names}");
-                plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::Rollback).await?
+                plan::carry_out(
+                    &client,
+                    &plan,
+                    (options, review, format),
+                    &reason,
+                    Purpose::Rollback { reason: &reason },
+                )
+                .await?
             }
         };
         tell_what_remains(&client, &plan, &made).await?;
@@ -88,6 +96,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let nothing = format!("{names}: it is already reverted, or changed no value");
         plan::report(&plan, &made, format, &nothing, &format!("reverted {part}{names}"))
     })
+}
+
+/// The options that select entries, each after a space.
+fn selection(arguments: &Arguments) -> String {
+    let namespace = arguments.namespace.as_ref().map(|name| format!(" --namespace {name}")).unwrap_or_default();
+    let secrets = if arguments.secrets { " --secrets" } else { "" };
+    format!("{namespace}{secrets}")
 }
 
 fn has(notes: &[PlanNote], kind: &str) -> bool {
@@ -129,6 +144,7 @@ async fn revert_change(
     if result.state != ChangeState::Draft {
         Ok(Made::Written(result.revision))
     } else if result.rollout_required && result.approvals_needed == 0 {
+        output::note(&format!("this needs stages, because it is no repair. {}", staged::OVERRIDE_ADVICE));
         let published = staged::publish(client, result).await?;
         Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
     } else {

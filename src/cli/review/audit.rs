@@ -3,7 +3,7 @@
 use crate::cli::Failure;
 use crate::cli::connection::ReadOptions;
 use crate::cli::namespaces::below;
-use crate::cli::output::{Listing, Screen, plain};
+use crate::cli::output::{self, Listing, Screen, plain};
 use crate::cli::terminal::times;
 use crate::client::{Error, Pages};
 use crate::wire::{AuditEvent, Slug};
@@ -49,6 +49,11 @@ struct Filters {
 }
 
 impl Filters {
+    fn is_any_set(&self) -> bool {
+        let texts = [&self.actor, &self.entry, &self.action, &self.since, &self.until];
+        self.only_overrides || texts.iter().any(|text| text.is_some())
+    }
+
     fn apply(&self, pages: Pages<AuditEvent>) -> Pages<AuditEvent> {
         pages
             .with_filter("actor", self.actor.as_deref())
@@ -85,6 +90,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             namespace => client.audit(namespace),
         };
         listing.print_pages(filters.apply(pages?), *limit, row, with_advice).await?;
+        if listing.is_empty && filters.is_any_set() {
+            output::note("no event matches the filters");
+        }
         // A person could also take a few events of the namespace itself for all.
         if let Some(namespace) = namespace
             && (listing.is_empty || Screen::stdout().is_terminal())

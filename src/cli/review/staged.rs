@@ -4,6 +4,7 @@
 //! are often jobs that repeat: `draft.rs` finds what earlier runs have left.
 
 mod draft;
+mod secret;
 
 use std::pin::pin;
 
@@ -21,11 +22,17 @@ use crate::wire::{ChangeState, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, T
 
 /// What a command writes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Purpose {
+pub(in crate::cli) enum Purpose<'a> {
     NewValues,
     /// Earlier values. They skip the stages if the cluster accepts them as a repair.
-    Rollback,
+    Rollback {
+        reason: &'a str,
+    },
 }
+
+/// The way around the stages of a revert or a rollback that is no repair.
+pub(in crate::cli) const OVERRIDE_ADVICE: &str =
+    "In an emergency, an admin can run this command with --override REASON";
 
 /// A transaction whose values are live: its change is published, or the entries already had them.
 pub(in crate::cli) struct StagedWrite {
@@ -124,14 +131,29 @@ pub(in crate::cli) async fn write(
 }
 
 /// Like [`write()`], but without stages if the transaction takes back the latest write of its entries.
-pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest) -> Result<StagedWrite, Failure> {
-    let draft = draft::replace_earlier(client, txn).await?;
+pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest, reason: &str) -> Result<TxnAnswer, Failure> {
+    if let Some(response) = Box::pin(secret::repair(client, &txn)).await? {
+        return Ok(response);
+    }
+    let has_secret_among_others =
+        txn.ops.len() > 1 && txn.ops.iter().any(|op| matches!(op, TxnOp::SetSecret { secret: true, .. }));
+    let draft = draft::replace_earlier(client, txn, reason).await?;
     let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
     let change = match client.act_on_change(&draft.id, repair).await {
-        Err(Error::Refused(refusal)) if refusal.status == 403 => publish(client, draft).await?,
+        Err(error) if matches!(&error, Error::Refused(refusal) if refusal.status == 403) => {
+            let why = if has_secret_among_others {
+                "a secret is only repaired alone. Roll each secret back by its key first: see `confman rollback --help`"
+            } else if error.is_rollout_required() {
+                "it restores older values than the previous ones, or takes back a repair"
+            } else {
+                "only a publisher may skip them here"
+            };
+            output::note(&format!("this needs stages, because {why}. {OVERRIDE_ADVICE}"));
+            publish(client, draft).await?
+        }
         repaired => repaired?,
     };
-    Ok(StagedWrite { change })
+    Ok(StagedWrite { change }.response())
 }
 
 /// Publishes a change if it is a draft, and waits for its publication.

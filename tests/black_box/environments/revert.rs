@@ -144,3 +144,43 @@ fn a_rollback_to_before_the_namespace_warns() {
         admin.says(&format!("rollback a --to {to} --deny-warnings"), 3, "warning: a had no entries at");
     }
 }
+
+#[test]
+fn a_new_entry_and_a_secret_are_repaired_without_stages() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let writer = User::create(&cluster, "writer", "writer");
+    let established = revision(admin.put("s/old", "1"));
+    admin.put_secret("s/pw", "first");
+    let rotated = revision(admin.put_secret("s/pw", "second"));
+    let rollout = json!({ "stages": [{ "percent": 5, "bake": "1h" }], "principals": ["shop"] });
+    admin.send("PUT policies/s", json!({ "rollout": rollout, "rolloutRequired": true })).expect(201);
+    let refusal = writer.says(&format!("revert {established}"), 3, "only a publisher");
+    assert!(refusal.contains("--override"), "{refusal}");
+
+    admin.says("set s pool 0 --override hurry", 0, "");
+    let created = revision(admin.get("config/s/pool"));
+    writer.says(&format!("revert {created}"), 0, "reverted");
+    writer.says("recent", 0, &format!("Revert {created}"));
+
+    admin.says(&format!("revert {rotated} --secrets"), 0, "reverted");
+    assert_eq!(admin.pairs("s"), "old=1 pw=first");
+    assert!(admin.get("recent")["items"][0]["change"].is_null(), "a secret is repaired by a direct write");
+}
+
+#[test]
+fn a_revert_explains_an_inherited_revision_and_a_part_of_an_import() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let team = User::with(&cluster, json!({ "name": "team", "grants": [{ "role": "writer", "prefix": "prod" }] }));
+    admin.put("base/pool", "10");
+    admin.inherit("prod", &["base"]).expect(201);
+    let bad = revision(admin.put("base/pool", "0"));
+    assert!(!team.says(&format!("revert {bad}"), 3, "requires writer on base").contains("today"));
+
+    let import =
+        |prefix: &str| admin.write_all(&Vec::from_iter((0..20).map(|n| set("bulk", &format!("{prefix}{n}"), "1"))));
+    let [first, second] = ["a", "b"].map(import);
+    admin.says(&format!("revert {first} --dry-run"), 0, &format!("confman revert {first} {second}"));
+    assert!(!admin.says(&format!("revert {first} {second}"), 0, "40 changes").contains("part of an import"));
+}

@@ -94,7 +94,8 @@ impl Writing<'_> {
     pub(super) fn waive_stages(&self, change: &mut Value) -> Result<Option<String>, Expected> {
         change["waived"] = self.requiring_stages(changed(change)).into();
         let is_repair = self.is_repair(change);
-        if is_repair && changes::ops(change).iter().all(|(_, content)| content.is_some()) {
+        if is_repair && changes::ops(change).iter().all(|(name, content)| content.is_some() || self.is_new_entry(name))
+        {
             return Ok(None);
         }
         let lacks_evidence = self.logs.entry(self.stamp.at).is_some_and(|it| it.lacks_evidence);
@@ -114,6 +115,19 @@ impl Writing<'_> {
     /// The latest write of an entry, unless it was a revert.
     fn repairable_write(&self, name: &Name) -> Option<&Change> {
         self.state.changes(&Id::Entry(name.clone())).next_back().filter(|it| !it.is_revert)
+    }
+
+    /// Whether the latest write of an entry is less than a day old, and later than the policies that require its stages.
+    fn is_new_entry(&self, name: &Name) -> bool {
+        let Some(write) = self.repairable_write(name) else { return false };
+        let is_earlier = |prefix: String| {
+            self.state
+                .changes(&Id::Policy(prefix))
+                .rfind(|it| it.after.is_some())
+                .is_some_and(|it| it.stamp.at < write.stamp.at)
+        };
+        let is_recent = self.stamp.time < write.stamp.time.after(Duration::from_secs(86_400));
+        is_recent && self.requiring_stages([name.0.as_str()]).into_iter().all(is_earlier)
     }
 
     /// Whether the history has what a revision has replaced.

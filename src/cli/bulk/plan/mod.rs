@@ -4,10 +4,12 @@
 //! |---|---|
 //! | here | options, and all steps for `promote`, `revert`, `rollback --to` and `namespaces delete` |
 //! | `notes.rs` | warnings and problems as text |
+//! | `revisions.rs` | what the recent changes tell about the revisions of a revert |
 //! | `show.rs` | the steps as a diff, as rows and as JSON |
 //! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
 
 pub(in crate::cli) mod notes;
+pub(in crate::cli) mod revisions;
 pub(in crate::cli) mod show;
 pub(in crate::cli) mod write;
 
@@ -48,7 +50,12 @@ pub(in crate::cli) enum Made {
 
 pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
     let is_rollback = matches!(wish, Wish::Rollback(..));
-    plan::make(client, wish, pace).await.map_err(|unplanned| match unplanned {
+    let is_whole_revert = matches!(&wish, Wish::Revert(revert) if revert.within.is_none());
+    let made = plan::make(client, wish, pace).await;
+    if is_whole_revert && let Err(Unplanned::NoRevision(revision)) = &made {
+        revisions::refuse_inherited(client, *revision).await?;
+    }
+    made.map_err(|unplanned| match unplanned {
         Unplanned::Unread(error) if is_rollback && error.is_erased() => {
             Failure::from(error).advise("Add --keep-secrets to leave that entry and all secrets as they are")
         }
@@ -83,7 +90,7 @@ pub(in crate::cli) async fn carry_out(
     plan: &Plan,
     (options, review, format): (&PlanOptions, &ReviewOptions, Format),
     reason: &str,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
 ) -> Result<Made, Failure> {
     present(plan, options, format)?;
     let writer = review.writer(client.clone());

@@ -70,7 +70,7 @@ pub(in crate::cli) async fn execute<'a>(
     client: &Client,
     plan: &'a Plan,
     writes: Vec<Write>,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
     mut tell: impl FnMut(Event),
 ) -> Result<Execution<'a>, Failure> {
     let mut execution = Execution::new(client.clone(), plan, writes);
@@ -117,14 +117,14 @@ pub(in crate::cli) async fn execute<'a>(
 }
 
 /// Takes the next transaction through its stages.
-async fn roll_out(client: &Client, execution: &mut Execution<'_>, purpose: Purpose) -> Result<Event, Failure> {
+async fn roll_out(client: &Client, execution: &mut Execution<'_>, purpose: Purpose<'_>) -> Result<Event, Failure> {
     let txn = execution.pending_transaction().expect("a refused transaction is still pending");
     let written = match purpose {
-        Purpose::NewValues => staged::write(client, txn, None).await,
-        Purpose::Rollback => staged::roll_back(client, txn).await,
+        Purpose::NewValues => staged::write(client, txn, None).await.map(|written| written.response()),
+        Purpose::Rollback { reason } => staged::roll_back(client, txn, reason).await,
     };
     match written {
-        Ok(written) => Ok(execution.complete(written.response())),
+        Ok(response) => Ok(execution.complete(response)),
         Err(failure) if execution.done == 0 => Err(failure),
         Err(failure) => {
             let what = format!("{}\n{} of {} changes were made before", failure.what, execution.done, execution.total);

@@ -72,8 +72,10 @@ async fn prepare_once(client: &Client, request: DraftRequest, key: &str) -> Resu
 }
 
 /// Creates a change, even if another one is rolling out to its entries.
-pub(super) async fn replace_earlier(client: &Client, txn: TxnRequest) -> Result<ChangeRequest, Failure> {
-    let created = client.create_change(change::draft(&reason(&txn), txn)).await?;
+pub(super) async fn replace_earlier(client: &Client, txn: TxnRequest, reason: &str) -> Result<ChangeRequest, Failure> {
+    // A revert can name any number of revisions.
+    let reason = format!("{MARK} {reason:.200}");
+    let created = client.create_change(change::draft(&reason, txn)).await?;
     reject_replaced(client, &earlier_drafts(client, &created).await?, &created).await;
     Ok(created)
 }

@@ -2,7 +2,7 @@
 
 use super::{Stepped, Subject, refuse, unless};
 use crate::model::apply::Transition;
-use crate::model::latest::{ChangeRequest, Denial, Draft, Policies, TxnOp, View};
+use crate::model::latest::{ChangeRequest, Denial, Draft, Policies, View};
 use crate::model::rollout::RolloutAttempt;
 use crate::model::{Role, RolloutPlan, Shortcut};
 
@@ -25,8 +25,8 @@ impl<V: View> Transition<'_, V> {
         subject.change.rollout_terms.waived = policies.requiring_stages().cloned().collect();
         if policies.require_stages() && subject.change.restores_previous_values(self.view)? {
             // Most entries were written only once, so almost any delete takes back the latest write.
-            let deletes = subject.change.draft.txn.ops().iter().any(|op| matches!(op, TxnOp::Delete { .. }));
-            return self.must_have_role(if deletes { Role::Publisher } else { Role::Writer }, subject);
+            let is_risky = subject.change.deletes_established_entry(self.view, self.effects.log_time)?;
+            return self.must_have_role(if is_risky { Role::Publisher } else { Role::Writer }, subject);
         }
         // Instances may report again by the time of a schedule.
         if !lacks_evidence || subject.change.draft.publish_at.is_some() {

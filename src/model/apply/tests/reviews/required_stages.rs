@@ -75,10 +75,13 @@ fn a_writer_takes_back_the_latest_write_unless_that_was_a_revert() {
     check_bound(&format!("create a=2; ben writer: publish no-rollout -> published; {no_way_back}"));
     check_bound("create a=4; publish; pass; ben writer: revert -> reverted; rollback a 1:7 -> n refuses DirectWrite");
     check_bound("create a=2; publish no-rollout; revert -> draft; publish -> picking 1");
-    check_bound(
-        "txn b=1 override; create a=2 del:b; ben writer: publish no-rollout -> requires publisher on n
-         ben publisher: publish no-rollout -> published",
-    );
+    check_bound("txn b=1 override; create a=2 del:b; ben writer: publish no-rollout -> published");
+    for since in ["clock 90000", "policy n 0 stages 2 binding"] {
+        check_bound(&format!(
+            "txn b=1 override; {since}; create a=2 del:b; ben writer: publish no-rollout -> requires publisher on n
+             ben publisher: publish no-rollout -> published"
+        ));
+    }
     for more in ["a=1", "del:a", "a=2 b=1"] {
         check_bound(&format!("create {more}; publish no-rollout -> n refuses NoRollout"));
     }
