@@ -30,7 +30,9 @@ pub(super) fn run(name: &str, connection: &ConnectionOptions) -> Result<(), Fail
 
 async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failure> {
     let before = client.api_keys().await?;
-    let (found, approved) = join(timeout(SEARCH_TIME, client.key_leftovers(name)), approved_by(client, name)).await;
+    let principal = before.iter().find(|key| key.name == name).map_or(name, |key| key.principal.as_str());
+    let (found, approved) =
+        join(timeout(SEARCH_TIME, client.key_leftovers(name)), approved_by(client, principal)).await;
     let found = found.ok().and_then(Result::ok);
     let Some(deleted) = client.revoke_api_key(name).await? else {
         return Err(Failure::not_found(format!("API key not found: {name}")));
@@ -66,11 +68,11 @@ async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failu
     Ok(Revoked { name, revision: deleted.revision, left })
 }
 
-/// The ids of the scheduled and rolling changes that have an approval of this key.
-async fn approved_by(client: &Client, name: &str) -> Vec<String> {
+/// The ids of the scheduled and rolling changes that have an approval of this principal.
+async fn approved_by(client: &Client, principal: &str) -> Vec<String> {
     let listed = timeout(SEARCH_TIME, client.list_changes("", Some(ChangeState::Scheduled)).all()).await;
     let Ok(Ok(mut changes)) = listed else { return Vec::new() };
-    changes.retain(|change| change.approvals.iter().any(|approval| approval.principal == name));
+    changes.retain(|change| change.approvals.iter().any(|approval| approval.principal == principal));
     changes.into_iter().map(|change| change.id).collect()
 }
 
