@@ -19,6 +19,9 @@ limits! {
     STABLE_AFTER: Duration = Duration::from_secs(60);
 }
 
+/// How `confman run` reports the death of its command.
+const DIED: &str = "the command died: ";
+
 /// The namespaces in which a node has the report of a rejection or a crash.
 #[derive(Default)]
 pub(in crate::api) struct Suspects {
@@ -43,6 +46,10 @@ pub(in crate::api) struct Symptom {
     pub onset: Onset,
     /// The time of its last crash, unless it has rejected the current values. A later write may have mended them.
     pub crashed_at: Option<WallTime>,
+    /// When its command first died, if that was on the newest values.
+    pub died_at: Option<WallTime>,
+    /// It has run well on all that was written before this time.
+    pub proven_until: Option<WallTime>,
 }
 
 /// When an instance began to fail. Earlier variants are more exact.
@@ -73,6 +80,7 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
     for of_namespace in all.chunk_by(|(one, _), (other, _)| one.namespace == other.namespace) {
         let last_start =
             of_namespace.iter().flat_map(|(_, processes)| processes.running()).map(Report::started_ago).min();
+        let good_by_rejection = good_by_rejection(of_namespace.iter().flat_map(|(_, processes)| processes.reports()));
         let mut instances = 0;
         let mut by_kind = BTreeMap::<Kind, Vec<Failing<'_>>>::new();
         for (key, processes) in of_namespace {
@@ -81,14 +89,18 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
                 instances += usize::from(processes.alive().next().is_some());
                 continue;
             };
-            let (kind, first) = match report.end {
-                Some(End::Crash) => (Kind::Crashing, first_crash(processes).unwrap_or(report)),
-                _ => (Kind::Rejecting, report),
-            };
+            let kind = if report.end == Some(End::Crash) { Kind::Crashing } else { Kind::Rejecting };
+            let Series { first, good } = series(processes, report);
+            // Its predecessor may have had another name.
+            let good = good.or_else(|| good_by_rejection.get(&rejected_values(report)?).copied());
+            let is_stable = is_crash(first) && first.applied.is_some() && first.lifetime() >= STABLE_AFTER.get();
+            let ended_at = now.before(first.age);
             let symptom = Symptom {
                 followed: report.followed.clone(),
                 key: report.rejected.as_ref().and_then(|rejected| rejected.key.clone()),
-                onset: onset(first, now),
+                onset: good.map_or_else(|| onset(first, now), Onset::After),
+                died_at: exit_status(first).map(|_| ended_at),
+                proven_until: (is_stable && good.is_none()).then(|| ended_at.before(STABLE_AFTER.get())),
                 crashed_at: rejection.is_none().then(|| now.before(report.age)),
             };
             instances += 1;
@@ -130,30 +142,68 @@ fn applied_tag(report: &Report) -> Option<&String> {
     report.applied.as_ref().map(|applied| &applied.tag)
 }
 
-/// The first crash of the latest series.
-fn first_crash(processes: &Processes) -> Option<&Report> {
-    let mut ended = Vec::from_iter(processes.reports().filter(|report| report.end.is_some()));
-    ended.sort_by_key(|report| report.age);
-    let mut first = None;
-    for report in ended.into_iter().take_while(|report| is_crash(report)) {
-        first = Some(report);
-        if last_good_revision(report).is_some() || report.lifetime() >= STABLE_AFTER.get() {
+fn applied_revision(report: &Report) -> Option<LogId> {
+    report.applied.as_ref()?.revision
+}
+
+/// The processes of an instance that have failed one after the other.
+struct Series<'a> {
+    first: &'a Report,
+    /// The last revision that worked before them.
+    good: Option<LogId>,
+}
+
+fn series<'a>(processes: &'a Processes, last: &'a Report) -> Series<'a> {
+    let mut earlier = Vec::from_iter(processes.reports().filter(|report| report.age > last.age));
+    earlier.sort_by_key(|report| report.age);
+    let mut first = last;
+    for report in earlier {
+        let was_stable = first.applied.is_some() && first.lifetime() >= STABLE_AFTER.get();
+        if was_stable || last_good_revision(first).is_some() {
             break;
         }
+        if is_crash(report) || rejected_values(report).is_some() {
+            first = report;
+        } else if report.applied.is_some() {
+            // It may have read values that fail only at a start.
+            let good = applied_revision(report).filter(|_| report.seen != first.seen);
+            return Series { first, good };
+        }
     }
-    first
+    Series { first, good: last_good_revision(first) }
 }
 
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RejectedValues<'a> {
+    followed: &'a Followed,
+    tag: &'a str,
+}
+
+fn rejected_values(report: &Report) -> Option<RejectedValues<'_>> {
+    let rejected = report.rejected.as_ref().filter(|rejected| rejected.rollout.is_none())?;
+    Some(RejectedValues { followed: &report.followed, tag: &rejected.tag })
+}
+
+fn good_by_rejection<'a>(reports: impl Iterator<Item = &'a Report>) -> BTreeMap<RejectedValues<'a>, LogId> {
+    reports.filter_map(|report| rejected_values(report).zip(last_good_revision(report))).collect()
+}
+
+fn exit_status(report: &Report) -> Option<&str> {
+    report.rejected.as_ref()?.error.strip_prefix(DIED)
+}
+
+/// The revision that a failed process ran, unless those values may be at fault.
 fn last_good_revision(report: &Report) -> Option<LogId> {
-    let rejected = report.rejected.as_ref()?;
-    report.applied.as_ref().filter(|applied| applied.tag != rejected.tag)?.revision
+    let applied = report.applied.as_ref()?;
+    let failed_on = report.rejected.as_ref().map(|rejected| &rejected.tag).or(report.seen.as_ref());
+    let has_failed_on_others = failed_on.is_some_and(|tag| *tag != applied.tag);
+    let was_killed = exit_status(report).is_some_and(|status| status.contains("SIGKILL") || status.contains("SIGTERM"));
+    applied.revision.filter(|_| has_failed_on_others || was_killed || applied.time >= STABLE_AFTER.get())
 }
 
+/// For a process whose last good values are unknown.
 fn onset(report: &Report, now: WallTime) -> Onset {
-    if let Some(good) = last_good_revision(report) {
-        return Onset::After(good);
-    }
-    match report.applied.as_ref().and_then(|applied| applied.revision) {
+    match applied_revision(report) {
         Some(revision) => Onset::With(revision),
         None => Onset::Since(now.before(report.started_ago())),
     }

@@ -148,12 +148,21 @@ fn problem_lines(problems: &[RecentProblem]) -> Vec<String> {
             (Some(id), _) => format!("    confman change show {id}"),
             // For new parents, that command says how to get the old ones back.
             (None, Some(after)) if after.revertible => {
-                format!("    confman revert {}", after.revision)
+                format!("    {}", revert_command(std::slice::from_ref(after)))
             }
             (None, _) => format!("    confman instances {}", first.namespace),
         });
     }
     lines
+}
+
+fn revert_command(series: &[RecentRevision]) -> String {
+    let has_secret = series.iter().flat_map(|item| &item.diffs).any(|diff| diff.secret);
+    format!("confman revert {}{}", revisions_of(series), if has_secret { " --secrets" } else { "" })
+}
+
+fn revisions_of(series: &[RecentRevision]) -> String {
+    Vec::from_iter(series.iter().map(|item| item.revision.as_str())).join(" ")
 }
 
 /// One revision, or the revisions of an import.
@@ -176,7 +185,8 @@ fn row_lines(series: &[RecentRevision]) -> Vec<String> {
     }
     let total: u64 = series.iter().map(|item| item.count).sum();
     if series.len() > 1 {
-        let revisions = Vec::from_iter(series.iter().map(|item| item.revision.as_str())).join(" ");
+        let is_revertible = series.iter().all(|item| item.revertible);
+        let revisions = if is_revertible { revert_command(series) } else { revisions_of(series) };
         lines.push(format!("    ... {total} entries in all, in {} revisions: {revisions}", series.len()));
     } else if total > newest.diffs.len() as u64 {
         lines.push(format!("    ... {total} entries in all"));

@@ -75,7 +75,7 @@ fn a_reader_sees_its_namespaces_and_what_they_inherit_however_much_follows() {
     assert_eq!(outline(&items(&user, &format!("since={}", text(&inherited["updatedAt"]))))[..5], expected[..5]);
     user.says("recent base", 3, "requires reader on base");
     user.says("recent shop/none --since 1h", 0, "No changes in shop/none or below it since");
-    let printed = admin.says("recent", 0, "entries in all, in 24 revisions");
+    let printed = admin.says("recent", 0, "entries in all, in 24 revisions: confman revert ");
     assert!(printed.contains("pool: (none) -> 1"), "{printed}");
 }
 
@@ -161,7 +161,8 @@ fn failing_instances_name_the_change_in_their_parent_until_it_is_reverted() {
         assert_eq!([&problem["kind"], &problem["after"]["revision"]], [&json!(kind), cause], "{problem}");
     }
     assert_eq!(admin.get("recent?namespace=base")["problems"], json!([]));
-    let printed = user.says("recent", 0, "Wrong now:\n  shop: 1 of 1 instance rejects its values: no number\n");
+    let printed = user.says("recent", 0, "Wrong now:\n  shop: 1 of 1 instance rejects its values: no number");
+    assert!(printed.contains(&format!("(the cause can also be revision {})", text(&later))), "{printed}");
     assert!(printed.contains(&format!("pool: 10 -> ten\n    confman revert {}\n", text(&bad))), "{printed}");
     // A process that has crashed cannot tell that a later write is no repair.
     report(json!({ "applied": good, "rejected": { "tag": tag }, "crashed": true }));
@@ -177,10 +178,15 @@ fn failed_timers_and_aborted_rollouts_are_problems_until_somebody_acts() {
     let admin = User::admin(&cluster);
     let kinds =
         |user: &User<'_>| Value::from_iter(list(&user.get("recent")["problems"]).iter().map(|it| it["kind"].clone()));
-    let timed = admin.propose(json!({ "reason": "a test", "ops": [set("app", "a", "1")], "confirmWithin": "3s" }));
+    let ops = [set("app", "a", "1"), set("app", "c", "1")];
+    let timed = admin.propose(json!({ "reason": "a test", "ops": ops, "confirmWithin": "3s" }));
     admin.step("publish", &timed).expect(200);
     admin.put("app/a", "2");
     wait_for("the timer", || kinds(&admin).such_that(|kinds| *kinds == json!(["timer-failed"])));
+    admin.ask("DELETE config/app/c").expect(204);
+    assert_eq!(kinds(&admin), json!([]));
+    admin.put("app/c", "1");
+    admin.says("recent", 0, "to dismiss this: confman change comment");
 
     let values = admin.send("POST instances/app", json!({ "name": "web", "process": "1" })).expect(200).json();
     admin
@@ -197,4 +203,56 @@ fn failed_timers_and_aborted_rollouts_are_problems_until_somebody_acts() {
     admin.step("reject", &staged).expect(200);
     run(&cluster, &format!("change comment {} seen", text(&timed["id"])));
     assert_eq!(kinds(&admin), json!([]));
+}
+
+/// Sends a report of the instance of `app`, and returns the tag and the revision of the current values.
+fn poll(user: &User<'_>, process: &str, mut report: Value) -> Value {
+    report["name"] = json!("web");
+    report["process"] = json!(process);
+    report.as_object_mut().expect("an object").retain(|_, member| !member.is_null());
+    user.send("POST instances/app", report).with_status(&[200, 204]).expect("a poll");
+    let values = user.send("POST instances/app", json!({ "name": "probe", "process": "1" })).expect(200).json();
+    json!({ "tag": values["tag"], "revision": values["revision"] })
+}
+
+/// A process gets the current values, and crashes. Returns the revision that is blamed.
+fn crash(user: &User<'_>, process: &str, applied: &Value, error: &str) -> Value {
+    let rejected = json!({ "tag": poll(user, process, json!({}))["tag"], "error": error });
+    poll(user, process, json!({ "applied": applied, "rejected": rejected, "crashed": true }));
+    let problem = user.get("recent")["problems"][0].clone();
+    assert_eq!(problem["kind"], "crashing");
+    problem["after"]["revision"].clone()
+}
+
+#[test]
+fn a_command_has_died_of_the_newest_values_unless_it_was_killed() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/pool", "10");
+    let good = poll(&admin, "1", json!({}));
+    assert_eq!(crash(&admin, "1", &good, "the command died: signal: 9 (SIGKILL)"), Value::Null);
+    admin.put("app/log", "x");
+    let bad = admin.put("app/pool", "0")["revision"].clone();
+    assert_eq!(crash(&admin, "2", &good, "the command died: exit status: 1"), bad);
+    admin.put_secret("app/password", "wrong");
+    let secret = crash(&admin, "3", &good, "the command died: exit status: 1");
+    admin.says("recent", 0, &format!("confman revert {} --secrets", text(&secret)));
+}
+
+#[test]
+fn the_advice_survives_restarts_and_leads_to_the_last_good_value() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/pool", "10");
+    let good = poll(&admin, "1", json!({}));
+    let bad = admin.put("app/pool", "0")["revision"].clone();
+    let worse = admin.put("app/pool", "-1")["revision"].clone();
+    admin.put("app/log", "x");
+    let rejected = json!({ "tag": poll(&admin, "1", json!({}))["tag"] });
+    poll(&admin, "1", json!({ "applied": good, "rejected": rejected, "leaving": true }));
+    for (process, cause) in [("2", worse), ("3", bad)] {
+        assert_eq!(crash(&admin, process, &Value::Null, "bad pool"), cause);
+        run(&cluster, &format!("revert {} --yes", text(&cause)));
+    }
+    assert_eq!(admin.get("recent")["problems"], json!([]));
 }

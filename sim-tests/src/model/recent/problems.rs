@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::{Page, rows};
+use crate::model::environments::is_secret;
 use crate::model::reviews::changes::{changed, due, is_readable, may_be_removed};
 use crate::model::reviews::items;
 use crate::model::state::{Id, revision, text};
@@ -37,10 +38,26 @@ impl Page<'_> {
         let last =
             self.state.changes(id).rfind(|it| self.cut.has(it.stamp.at) && it.action != "change.approval-void")?;
         if last.action.ends_with("-failed") {
-            return Some("timer-failed");
+            let is_over =
+                request["state"] == "published" && !items(&request["diff"]).iter().any(|it| self.remains(request, it));
+            return (!is_over).then_some("timer-failed");
         }
         let is_aborted = request["state"] == "draft" && request["attempt"].is_object() && request["notice"].is_string();
         is_aborted.then_some("rollout-aborted")
+    }
+
+    /// Whether an item of the diff of a published change is still in effect, for all that its group knows.
+    fn remains(&self, request: &Value, item: &Value) -> bool {
+        let namespace = text(&item["namespace"]);
+        if self.owner(namespace, &self.cut) != self.owner(text(&request["home"]), &self.cut) {
+            return true;
+        }
+        let id = Id::Entry((namespace.to_owned(), text(&item["key"]).to_owned()));
+        let Some(now) = self.state.row(&id, &self.cut) else {
+            return item["proposed"].is_null() && item["base"].is_object();
+        };
+        let equals = |other: &Value| !is_secret(now) && !is_secret(other) && now["value"] == other["value"];
+        (now["revision"] == request["publishedRevision"] || equals(&item["proposed"])) && !equals(&item["base"])
     }
 
     fn allows(&self, problem: &Value) -> bool {

@@ -6,12 +6,17 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::row::Row;
-use super::scope::{Scope, writes_entry};
+use super::scope::Scope;
+use super::suspects::{self, is_of_rejected_key, reaches};
 use super::walk::{Place, States, Visit, Walk};
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::rollouts::{Onset, Symptom};
+use crate::base::LogId;
 use crate::host::StoreError;
 use crate::model::{AuditEvent, Grants};
+
+/// The number of further suspects that a message names.
+const NAMED_MAX: usize = 3;
 
 /// Requests the cause of each symptom.
 #[derive(Clone, Serialize, Deserialize)]
@@ -23,7 +28,11 @@ pub(in crate::api) struct CauseQuery {
 #[derive(Serialize, Deserialize)]
 pub(in crate::api) enum Cause {
     Unknown,
-    Revision(Box<Row>),
+    /// The most likely revision, and the next likely ones.
+    Revision {
+        row: Box<Row>,
+        others: Vec<LogId>,
+    },
     /// What that revision has changed was written again after the crash.
     Mended,
 }
@@ -44,11 +53,36 @@ impl Rpc for CauseQuery {
 fn cause(states: &States, grants: &Grants, symptom: &Symptom) -> Result<Cause, StoreError> {
     let followed = &symptom.followed;
     let scope = Scope::only(&states.own, &followed.namespace, followed.is_effective || followed.resolves)?;
-    let Some(found) = find(Walk::new(states, &scope, None)?, symptom)? else { return Ok(Cause::Unknown) };
-    if is_mended(Walk::new(states, &scope, None)?, symptom, &found)? {
-        return Ok(Cause::Mended);
+    let walk = || Walk::new(states, &scope, None);
+    let mut suspects = suspects::find(walk()?, symptom, None)?;
+    suspects.retain(|visit| !is_after_crash(symptom, visit.place));
+    if symptom.crashed_at.is_some()
+        && let Some(at_crash) = suspects::find(walk()?, symptom, symptom.crashed_at)?.first()
+        && is_mended(walk()?, symptom, at_crash)?
+    {
+        // A return to an earlier bad value mends nothing.
+        let keys = BTreeSet::from_iter(at_crash.events.iter().map(|event| &event.key));
+        suspects.retain(|visit| visit.place < at_crash.place && visit.events.iter().any(|it| keys.contains(&it.key)));
+        if suspects.is_empty() || !matches!(symptom.onset, Onset::After(_)) {
+            return Ok(Cause::Mended);
+        }
     }
-    Ok(Cause::Revision(Box::new(Row::read(&states.own, grants, &found)?)))
+    let Some((found, rest)) = suspects.split_first() else { return Ok(Cause::Unknown) };
+    // For a command that has died, the key is a guess.
+    let is_certain = symptom.died_at.is_none() && found.events.iter().any(|event| is_of_rejected_key(symptom, event));
+    let count = if is_certain { 0 } else { NAMED_MAX + 1 };
+    let others = rest.iter().take(count).map(|visit| visit.place.revision).collect();
+    Ok(Cause::Revision { row: Box::new(Row::read(&states.own, grants, found)?), others })
+}
+
+/// The end of a message that names the other suspects.
+pub(super) fn doubt(others: &[LogId]) -> String {
+    if others.is_empty() {
+        return String::new();
+    }
+    let named = Vec::from_iter(others.iter().take(NAMED_MAX).map(LogId::to_string)).join(" or ");
+    let more = if others.len() > NAMED_MAX { " or another one" } else { "" };
+    format!(" (the cause can also be revision {named}{more})")
 }
 
 fn is_mended(mut walk: Walk<'_>, symptom: &Symptom, cause: &Visit) -> Result<bool, StoreError> {
@@ -68,58 +102,4 @@ fn is_mended(mut walk: Walk<'_>, symptom: &Symptom, cause: &Visit) -> Result<boo
 
 fn is_after_crash(symptom: &Symptom, place: Place) -> bool {
     symptom.crashed_at.is_some_and(|time| place.time > time)
-}
-
-/// The last change of the rejected key, unless the instance has run that. Otherwise the change at the onset.
-fn find(mut walk: Walk<'_>, symptom: &Symptom) -> Result<Option<Visit>, StoreError> {
-    let knows_good_values = matches!(symptom.onset, Onset::After(_));
-    let mut at_onset = None;
-    while let Some(mut visit) = walk.step()? {
-        if matches!(symptom.onset, Onset::After(good) if visit.place.revision.index <= good.index) {
-            break;
-        }
-        visit.events.retain(|event| reaches(symptom, event));
-        if !is_after_crash(symptom, visit.place)
-            && let Some(position) = visit.events.iter().position(|event| is_of_rejected_key(symptom, event))
-        {
-            // The row shows only the first events.
-            visit.events[..=position].rotate_right(1);
-            return Ok(Some(visit));
-        }
-        if let Some(first) = visit.events.first() {
-            if knows_good_values {
-                at_onset = Some(visit);
-            } else if is_before_failure(symptom.onset, visit.place) {
-                // New parents can change any key.
-                if symptom.key.is_none() || first.is_of_parents() {
-                    return Ok(Some(visit));
-                }
-                at_onset.get_or_insert(visit);
-            }
-        }
-        if walk.is_exhausted() {
-            // The first change after the good values is further back.
-            return Ok(if knows_good_values { None } else { at_onset });
-        }
-    }
-    Ok(at_onset)
-}
-
-fn is_before_failure(onset: Onset, place: Place) -> bool {
-    match onset {
-        Onset::After(revision) | Onset::With(revision) => place.revision.index <= revision.index,
-        Onset::Since(time) => place.time <= time,
-    }
-}
-
-/// Whether the event can have changed the values of the instance.
-fn reaches(Symptom { followed, .. }: &Symptom, event: &AuditEvent) -> bool {
-    match &event.key {
-        Some(key) => writes_entry(event) && (followed.resolves || key.as_str().starts_with(&followed.prefix)),
-        None => event.is_of_parents() && (followed.resolves || followed.is_effective),
-    }
-}
-
-fn is_of_rejected_key(symptom: &Symptom, event: &AuditEvent) -> bool {
-    event.key.as_ref().is_some_and(|key| Some(key.as_str()) == symptom.key.as_deref())
 }

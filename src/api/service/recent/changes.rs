@@ -9,7 +9,8 @@ use crate::api::OVERDUE_AFTER;
 use crate::apply::latest::model_view;
 use crate::base::WallTime;
 use crate::host::StoreError;
-use crate::model::latest::{ChangeRequest, OpenChange, View};
+use crate::keys::StateView;
+use crate::model::latest::{ChangeRequest, Content, KeyState, OpenChange, TxnOp, View};
 use crate::model::{ChangeState, FailedChange, Grants, Namespace, Record, Resource};
 use crate::wire::RecentProblem;
 
@@ -48,6 +49,9 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
         let Some(record) = view.resource(ChangeRequest::KIND.byte, id)?.filter(is_wanted) else { continue };
         let change = ChangeRequest::of(&record, view.restored());
         let Some(namespace) = change.draft.changed().into_iter().find(|it| scope.depends_on(it)) else { continue };
+        if change.state == ChangeState::Published && !is_in_effect(scope.view, &change)? {
+            continue;
+        }
         // Only a restore takes the timer from an unconfirmed change request.
         let is_suspended = change.state == ChangeState::Unconfirmed && change.timer.is_none();
         let was_rolling = change.state == ChangeState::Draft && change.rollout.attempt.is_some();
@@ -56,7 +60,10 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
                 let action = if change.state == ChangeState::Scheduled { "published" } else { "reverted" };
                 ("timer-overdue", format!("it should have been {action} at {}", timer.due))
             }
-            (_, Some(notice)) if failed.contains(id) || is_suspended => ("timer-failed", notice),
+            (_, Some(notice)) if failed.contains(id) => {
+                ("timer-failed", format!("{notice} (to dismiss this: confman change comment {id} TEXT)"))
+            }
+            (_, Some(notice)) if is_suspended => ("timer-failed", notice),
             (_, Some(notice)) if was_rolling => ("rollout-aborted", notice),
             _ => continue,
         };
@@ -64,4 +71,28 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
     }
     problems.reverse();
     Ok(problems)
+}
+
+/// Whether an entry still has what a published change request made of it. A secret counts until it is written again.
+fn is_in_effect(view: &StateView, change: &ChangeRequest) -> Result<bool, StoreError> {
+    let is_same = |one: &Content, other: &Content| !one.is_sealed && !other.is_sealed && one.value == other.value;
+    for (op, base) in change.draft.txn.ops().iter().zip(&change.base) {
+        let (namespace, key) = op.name();
+        if !view.owns(namespace) {
+            return Ok(true);
+        }
+        let remains = match (op, view.read_key_state(namespace, key)?.and_then(KeyState::live)) {
+            (TxnOp::Set { content, .. }, Some(now)) => {
+                let is_untouched = change.published.is_some_and(|(revision, _)| revision == now.revision);
+                let is_as_before = base.as_ref().is_some_and(|base| is_same(&base.content, &now.content));
+                (is_untouched || is_same(content, &now.content)) && !is_as_before
+            }
+            (TxnOp::Delete { .. }, None) => base.is_some(),
+            _ => false,
+        };
+        if remains {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -7,7 +7,7 @@
 //! | `scope`, `walk` | which events a request sees, and how it finds them |
 //! | `row` | the summary of a revision |
 //! | `changes` | aborted rollouts and failed timers |
-//! | `cause` | the revision after which instances began to fail |
+//! | `suspects`, `cause` | the revision after which instances began to fail |
 //!
 //! Unlike the audit log, a page waits for no common log time. So it needs no leader.
 
@@ -16,6 +16,7 @@ mod changes;
 mod page;
 mod row;
 mod scope;
+mod suspects;
 mod walk;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -187,19 +188,17 @@ impl Recent {
         let causes = self.ask(group, &Wanted::default(), CauseQuery { grants: grants.clone(), symptoms }).await?;
         let mut problems = Vec::new();
         for (failure, cause) in failures.into_iter().zip(causes) {
+            let mut message = failure.message;
             let after = match cause {
                 Cause::Unknown => None,
-                Cause::Revision(row) => Some(row.show(None)),
+                Cause::Revision { row, others } => {
+                    message.push_str(&cause::doubt(&others));
+                    Some(row.show(None))
+                }
                 Cause::Mended => continue,
             };
             let namespace = failure.symptom.followed.namespace.to_string();
-            problems.push(RecentProblem {
-                kind: failure.kind.to_owned(),
-                namespace,
-                message: failure.message,
-                change: None,
-                after,
-            });
+            problems.push(RecentProblem { kind: failure.kind.to_owned(), namespace, message, change: None, after });
         }
         Ok(problems)
     }
