@@ -12,11 +12,14 @@ use super::walk::{Place, States, Visit, Walk};
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::rollouts::{Onset, Symptom};
 use crate::base::LogId;
+use crate::base::limits::limits;
 use crate::host::StoreError;
 use crate::model::{AuditEvent, Grants};
 
-/// The number of further suspects that a message names.
-const NAMED_MAX: usize = 3;
+limits! {
+    /// The number of further suspects that a message names.
+    NAMED_MAX: usize = 3;
+}
 
 /// Requests the cause of each symptom.
 #[derive(Clone, Serialize, Deserialize)]
@@ -70,7 +73,7 @@ fn cause(states: &States, grants: &Grants, symptom: &Symptom) -> Result<Cause, S
     let Some((found, rest)) = suspects.split_first() else { return Ok(Cause::Unknown) };
     // For a command that has died, the key is a guess.
     let is_certain = symptom.died_at.is_none() && found.events.iter().any(|event| is_of_rejected_key(symptom, event));
-    let count = if is_certain { 0 } else { NAMED_MAX + 1 };
+    let count = if is_certain { 0 } else { NAMED_MAX.get() + 1 };
     let others = rest.iter().take(count).map(|visit| visit.place.revision).collect();
     Ok(Cause::Revision { row: Box::new(Row::read(&states.own, grants, found)?), others })
 }
@@ -80,8 +83,8 @@ pub(super) fn doubt(others: &[LogId]) -> String {
     if others.is_empty() {
         return String::new();
     }
-    let named = Vec::from_iter(others.iter().take(NAMED_MAX).map(LogId::to_string)).join(" or ");
-    let more = if others.len() > NAMED_MAX { " or another one" } else { "" };
+    let named = Vec::from_iter(others.iter().take(NAMED_MAX.get()).map(LogId::to_string)).join(" or ");
+    let more = if others.len() > NAMED_MAX.get() { " or another one" } else { "" };
     format!(" (the cause can also be revision {named}{more})")
 }
 

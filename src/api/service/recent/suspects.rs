@@ -9,11 +9,14 @@ use super::scope::writes_entry;
 use super::walk::{Place, Visit, Walk};
 use crate::api::rollouts::{Onset, Symptom};
 use crate::base::WallTime;
+use crate::base::limits::limits;
 use crate::host::StoreError;
 use crate::model::{AuditEvent, Digest, Key, Namespace};
 
-/// How far back it looks if it knows neither good values nor a key.
-const REVISIONS_MAX: usize = 200;
+limits! {
+    /// How far back it looks if it knows neither good values nor a key.
+    REVISIONS_MAX: usize = 200;
+}
 
 /// An entry, or without a key the parents of a namespace.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -71,7 +74,7 @@ fn since_good_values(mut walk: Walk<'_>, symptom: &Symptom) -> Result<Vec<Visit>
         if !visit.events.is_empty() {
             visits.push(visit);
         }
-        if walk.is_exhausted() || (!knows_good_values && symptom.key.is_none() && visits.len() >= REVISIONS_MAX) {
+        if walk.is_exhausted() || (!knows_good_values && symptom.key.is_none() && visits.len() >= REVISIONS_MAX.get()) {
             break;
         }
     }
