@@ -335,7 +335,8 @@ impl Workload {
         let is_in_routine = |kind| self.routines.iter().any(|routine| routine.has_kind(kind));
         self.uses(Share::Rollout)
             || self.uses(Share::Required)
-            || ["requireStages", "instances", "canaries"].into_iter().any(is_in_routine)
+            || self.mix.contains_key("recent")
+            || ["requireStages", "instances", "canaries", "recent"].into_iter().any(is_in_routine)
     }
 
     /// Whether it has parents or secrets.
