@@ -248,8 +248,8 @@ pub(super) const CASES: &[Topic] = &[
              withdraw+ownKey publish rejectWithReason change audit",
             "requireApprovals revokeKey createKey+spanning propose+small+scheduled approve+ownKey approve publish \
              withdraw+ownKey withdraw change audit rejectWithReason",
-            "revokeKey createKey+spanning poll propose+small+rollout approve+ownKey approve publish withdraw+ownKey \
-             withdraw poll change audit rejectWithReason",
+            "set+small+override requireApprovals revokeKey createKey+spanning poll propose+small+rollout \
+             approve+ownKey approve publish withdraw+ownKey withdraw poll change audit rejectWithReason",
         ],
     ),
     quick(
