@@ -43,7 +43,7 @@ impl Reading<'_> {
             return Ok(());
         }
         let Reading { state, logs, caller, told, .. } = *self;
-        let cut = Cut::from_iter(versions(text(&told.body["revision"])));
+        let cut = cut_of_page(logs, told);
         let (mut common, next) = self.continued().map_or((cut.clone(), 0), |it| (it.from, it.next));
         common.0.retain(|group, _| cut.0.contains_key(group));
         if common.0.iter().any(|(group, index)| cut.index(*group) < *index) {
@@ -52,7 +52,6 @@ impl Reading<'_> {
         let selected = state.namespaces().filter(|it| is_within(it, top) && caller.reads(it));
         let heirs = selected.map(|heir| Inheritance::new(state, logs, heir, &common, self.exchange.ended())).collect();
         let page = Page { state, logs, caller, told, top, cut, common, heirs };
-        page.check_missing()?;
         self.check_fresh(&page.cut, |it| {
             is_listed(it) && page.selects(&it.namespace) && page.has_group_of(&it.namespace)
         })?;
@@ -69,6 +68,19 @@ impl Reading<'_> {
             expected,
         )
     }
+}
+
+/// A page has each group that it does not name as missing. A group without an entry of its own has no revision yet.
+fn cut_of_page(logs: &Logs, told: &Answered) -> Cut {
+    let mut cut = Cut::from_iter(versions(text(&told.body["revision"])));
+    for group in logs.groups() {
+        let name = format!("group {group} ");
+        let is_missing = items(&told.body["missing"]).iter().any(|sentence| text(sentence).starts_with(&name));
+        if !is_missing && logs.birth(group) <= cut.index(GroupId::MAIN) {
+            cut.0.entry(group).or_insert(logs.birth(group));
+        }
+    }
+    cut
 }
 
 fn is_of_entry(change: &Change) -> bool {
@@ -96,16 +108,6 @@ impl Page<'_> {
     fn floor(&self, namespace: &str) -> u64 {
         let group = self.owner(namespace, &self.cut);
         self.logs.floor(group, self.cut.index(group))
-    }
-
-    fn check_missing(&self) -> Result<(), String> {
-        for namespace in self.state.namespaces().filter(|it| self.selects(it) && !self.has_group_of(it)) {
-            let name = format!("group {} ", self.owner(namespace, &self.cut));
-            if !items(&self.told.body["missing"]).iter().any(|sentence| text(sentence).starts_with(&name)) {
-                return Err(format!("it must have {name}or name it as missing"));
-            }
-        }
-        Ok(())
     }
 
     /// `None` if that depends on the replica.
