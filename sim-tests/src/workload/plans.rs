@@ -76,7 +76,12 @@ impl Draw<'_> {
     }
 
     fn wish_of_revert(&mut self) -> Value {
-        let mut wish = json!({ "revert": { "revision": self.version().to_string(), "secrets": self.one_in(2) } });
+        // Most older revisions only have conflicts.
+        let revision = match self.memory.versions.get(&self.name.0).and_then(|known| known.last().copied()) {
+            Some(latest) if !self.one_in(3) => latest,
+            _ => self.version(),
+        };
+        let mut wish = json!({ "revert": { "revision": revision.to_string(), "secrets": self.one_in(2) } });
         if self.one_in(5) {
             wish["namespace"] = json!(self.name.0);
         }
