@@ -123,13 +123,15 @@ impl Reading<'_> {
         let effective = state.sources(namespace, cut);
         let referable = if self.request.resolves { state.selected(&effective, "", cut) } else { Entries::new() };
         let published = self.delivered(namespace, &selected, &referable);
-        let exists = !is_required || state.row(&Id::Namespace(namespace.clone()), cut).is_some();
+        let has_namespace = state.row(&Id::Namespace(namespace.clone()), cut).is_some();
+        let exists = !is_required || has_namespace;
         // A node without a leader serves a first request without the overlay.
         let must_have_it =
             self.request.is_linearizable || report["seen"].is_string() || told.body["rollout"].is_string();
         let canary = json!([namespace, report["name"], self.caller.principal]);
         // A node that has heard of a crash takes the overlay away before the leader does.
-        let tagged = self.learned.tagged.get(text(&report["seen"])).filter(|_| told.status == 204);
+        let name = |tag: &Value, required: bool| format!("{} required={required}", text(tag));
+        let tagged = self.learned.tagged.get(&name(&report["seen"], *is_required)).filter(|_| told.status == 204);
         let is_spared = tagged.unwrap_or(&told.body)["rollout"].is_null()
             && self.learned.crashes.contains(&(told.node, namespace.clone(), report["name"].to_string()));
         let mut overlay = state.overlay(&canary, &sources, prefix, cut);
@@ -169,11 +171,15 @@ impl Reading<'_> {
             expected = expected.with("ancestors", json!(ancestors));
         }
         let tag = if told.status == 204 { &report["seen"] } else { &told.body["tag"] };
-        let first = self.learned.tagged.entry(text(tag).to_owned()).or_insert_with(|| expected.body.clone());
-        if *first != expected.body || !tag.is_string() || (told.status != 204 && *tag == report["seen"]) {
-            return Err(format!("the tag {tag} was seen, or has stood for other entries than {}", expected.body));
+        // A tag stands for a state. Only for a missing namespace does `required` change the response to it.
+        for required in [false, true].into_iter().filter(|required| has_namespace || required == is_required) {
+            let first = self.learned.tagged.entry(name(tag, required)).or_insert_with(|| expected.body.clone());
+            if *first != expected.body || !tag.is_string() || (told.status != 204 && *tag == report["seen"]) {
+                return Err(format!("the tag {tag} was seen, or has stood for other entries than {}", expected.body));
+            }
         }
-        let base = self.learned.tagged.get(text(&report["seen"])).map(|base| items(&base["items"]));
+        let base = [false, true].into_iter().find_map(|it| self.learned.tagged.get(&name(&report["seen"], it)));
+        let base = base.map(|base| items(&base["items"]));
         if let Some(base) = base.filter(|_| *takes_delta && told.body["removed"].is_array()) {
             let all = items(&expected.body["items"]).to_vec();
             let removed = base.iter().map(|it| it["key"].clone()).filter(|key| all.iter().all(|it| it["key"] != *key));
