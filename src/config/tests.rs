@@ -540,6 +540,7 @@ fn every_setting_outside_lists_has_a_variable() {
         let variable = setting.variable().expect("it has one");
         let example = match setting.form {
             Form::Url => "http://127.0.0.1:4318",
+            Form::Text if setting.name == "hooks.consoleUrl" => "https://example.org/ui",
             Form::Text => "localhost",
             _ => "/etc/confman/secret",
         };

@@ -61,7 +61,7 @@ fn operations_of_the_page_can_be_executed_as_they_stand() {
     let _browser = Browser::open(&program, &page);
     let mut seen: BTreeMap<String, String> =
         serde_json::from_slice(&told.recv_timeout(PATIENCE).expect("the page is through")).expect("JSON");
-    assert_eq!((seen.remove("heads").as_deref(), seen.len()), (Some("0"), 11), "{seen:#?}");
+    assert_eq!((seen.remove("heads").as_deref(), seen.len()), (Some("0"), 12), "{seen:#?}");
     // Statuses for missing or conflicting entries are also fine, because the request itself was valid.
     let is_refused = |status: &str| !["200", "201", "204", "302", "404", "409"].iter().any(|it| status.starts_with(it));
     let refused: Vec<_> = seen.iter().filter(|(_, status)| is_refused(status)).collect();

@@ -329,7 +329,7 @@ pub static SETTINGS: &[Setting] = &[
     setting(
         "hooks.consoleUrl",
         Form::Text,
-        Other("`http.url` of the node that sends"),
+        Other("the `http.url` of the node that sends"),
         "Where people open the console, like `https://example.org/confman/ui`. Messages for Slack \
          [link](hooks.md#slack) to it. Set it on all nodes if they are behind a proxy.",
     ),

@@ -194,6 +194,7 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/keys GET, HEAD, POST
         /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/leftovers GET, HEAD
+        /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/rotate POST
         /api/v1/me GET, HEAD
         /api/v1/sign-in GET, HEAD

@@ -205,6 +205,12 @@
 <   }
 < }
 
+> leader admin GET /api/v1/keys/payments-ci/leftovers
+< 200 OK
+
+> leader admin HEAD /api/v1/keys/payments-ci/leftovers
+< 200 OK
+
 > leader admin DELETE /api/v1/keys/payments-ci
 < 204 No Content
 < x-confman-version: <r4>

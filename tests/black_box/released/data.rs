@@ -74,6 +74,13 @@ fn released_members(mut change: Value) -> Value {
     change
 }
 
+/// The index of an inherited key rises to that of its header. No index may fall.
+fn check_consul_pair(now: &Value, then: &Value) {
+    let mut rest = then.clone();
+    let index = rest.as_object_mut().expect("an object").remove("ModifyIndex").unwrap_or_default();
+    assert!(includes(now, &rest) && now["ModifyIndex"].as_u64() >= index.as_u64(), "a node has {now}, not {then}");
+}
+
 /// A node must show all that the release showed. The items must be equal in the released members, except
 /// where only some of their members were recorded.
 fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
@@ -118,7 +125,8 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         let then = then.as_array().expect("a list");
         for (now, then) in now.iter().zip(then) {
             match what.as_str() {
-                "hooks" | "consul" => assert!(includes(now, then), "node {id} has {now}, not {then}"),
+                "consul" => check_consul_pair(now, then),
+                "hooks" => assert!(includes(now, then), "node {id} has {now}, not {then}"),
                 _ => assert_eq!(now, then, "{what} on node {id}"),
             }
         }
