@@ -207,9 +207,15 @@
 
 > leader admin GET /api/v1/keys/payments-ci/leftovers
 < 200 OK
+< content-type: application/json
+< x-confman-version: <r3>
+<
+< {}
 
 > leader admin HEAD /api/v1/keys/payments-ci/leftovers
 < 200 OK
+< content-type: application/json
+< x-confman-version: <r3>
 
 > leader admin DELETE /api/v1/keys/payments-ci
 < 204 No Content
