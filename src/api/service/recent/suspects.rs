@@ -55,8 +55,11 @@ pub(super) fn find(walk: Walk<'_>, symptom: &Symptom, at: Option<WallTime>) -> R
     }
     visits.sort_by_key(|visit| !is_before_failure(symptom, visit.place));
     if symptom.key.is_some() {
-        // New parents can change any key.
-        visits.sort_by_key(|it| !is_of_rejected_key(symptom, &it.events[0]) && !it.events[0].is_of_parents());
+        let writes_key = |visit: &Visit| is_of_rejected_key(symptom, &visit.events[0]);
+        let last_write = visits.iter().filter(|visit| writes_key(visit)).map(|visit| visit.place).max();
+        // New parents can have changed the key, unless it was written afterwards.
+        let may_change_key = |visit: &Visit| visit.events[0].is_of_parents() && Some(visit.place) > last_write;
+        visits.sort_by_key(|visit| !writes_key(visit) && !may_change_key(visit));
     }
     Ok(visits)
 }
