@@ -58,8 +58,9 @@ mod spawn;
 mod stores;
 #[cfg(feature = "node")]
 mod temporary;
-#[cfg(feature = "tls")]
+#[cfg(feature = "program")]
 pub(crate) mod time_zone;
+#[cfg(feature = "tls")]
 mod tls;
 #[cfg(feature = "node")]
 mod traces;
