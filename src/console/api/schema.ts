@@ -527,6 +527,8 @@ export interface components {
              */
             revision: string | null;
         };
+        /** @enum {string} */
+        Consistency: "eventual" | "read-your-writes" | "linearizable";
         /** @description The API key to create. */
         CreateApiKeyRequest: {
             /** @description When the key expires. By default it does not. */

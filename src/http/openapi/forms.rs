@@ -6,6 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::http::request::consistency;
 use crate::model::UNPRINTABLE;
 use crate::wire::latest::Entry;
 
@@ -56,6 +57,7 @@ pub(super) fn all() -> Vec<Form> {
         form("Owner", &["owner"], limited("payments@example.org", OWNER_BYTES_MAX)),
         form("EntryVersion", &["version"], number("The number of writes to the entry since it was created, from 1.")),
         form("NodeId", &["node", "id", "leader"], number("The id of a node.")),
+        form("Consistency", &[], one_of(consistency::MODES)),
         form("OnStale", &[], one_of(&["redirect"])),
         form("Url", &["url", "leader"], url()),
         form("Hash", &["previousHash", "hash", "lastHash"], hexadecimal("", HASH)),

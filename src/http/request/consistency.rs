@@ -10,7 +10,7 @@ use crate::base::{SessionToken, VersionVector};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
-use crate::http::openapi::forms::{self, one_of};
+use crate::http::openapi::forms;
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::wire::Slug;
@@ -19,7 +19,7 @@ use crate::wire::Slug;
 pub(crate) const PARAMETERS: &[Parameter] = &[
     in_query(
         "consistency",
-        || one_of(MODES),
+        || forms::reference("Consistency"),
         "What the read guarantees. `eventual`, the default without a version: what this node has. `read-your-writes`, \
          the default with a version: that version and all before it. `linearizable`: every write, on any node, that \
          was acknowledged before the read arrived; this asks a quorum.",
@@ -38,12 +38,12 @@ pub(crate) const PARAMETERS: &[Parameter] = &[
     ),
     in_query("onStale", forms::on_stale, "After that time, redirect to the leader (307) instead of 503."),
     HOP,
-    in_header("X-Confman-Consistency", || one_of(MODES), "Like `consistency`."),
+    in_header("X-Confman-Consistency", || forms::reference("Consistency"), "Like `consistency`."),
     in_header("X-Confman-Min-Version", forms::version, "Like `minVersion`."),
     session::PARAMETER,
 ];
 
-const MODES: &[&str] = &["eventual", "read-your-writes", "linearizable"];
+pub(in crate::http) const MODES: &[&str] = &["eventual", "read-your-writes", "linearizable"];
 
 pub(super) const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-confman-min-version");
 pub(super) const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
