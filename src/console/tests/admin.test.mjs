@@ -165,7 +165,7 @@ test("a policy is forced, checked, edited against another admin, and deleted", a
   await visit(page, "policies");
   await asked;
   await cluster.set("shop/prod", { "db.port": { value: "5432", type: "number" } });
-  await cluster.set("application/prod", { region: "eu" });
+  await cluster.set("shop", { region: "eu" });
   await cluster.api("PUT policies/shop%2Fprod", { approvals: 1 });
   await button(page, "Save policy").click();
   await sees(page, "since you opened it");
