@@ -184,6 +184,8 @@ fn failed_timers_and_aborted_rollouts_are_problems_until_somebody_acts() {
     admin.put("app/a", "2");
     wait_for("the timer", || kinds(&admin).such_that(|kinds| *kinds == json!(["timer-failed"])));
     admin.ask("DELETE config/app/c").expect(204);
+    assert_eq!(kinds(&admin), json!(["timer-failed"]));
+    admin.ask("DELETE config/app/a").expect(204);
     assert_eq!(kinds(&admin), json!([]));
     admin.put("app/c", "1");
     admin.says("recent", 0, "to dismiss this: confman change comment");

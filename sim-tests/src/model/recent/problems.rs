@@ -46,18 +46,16 @@ impl Page<'_> {
         is_aborted.then_some("rollout-aborted")
     }
 
-    /// Whether an item of the diff of a published change is still in effect, for all that its group knows.
+    /// Whether an item of the diff of a published change lacks its earlier value, for all that its group knows.
     fn remains(&self, request: &Value, item: &Value) -> bool {
         let namespace = text(&item["namespace"]);
         if self.owner(namespace, &self.cut) != self.owner(text(&request["home"]), &self.cut) {
             return true;
         }
         let id = Id::Entry((namespace.to_owned(), text(&item["key"]).to_owned()));
-        let Some(now) = self.state.row(&id, &self.cut) else {
-            return item["proposed"].is_null() && item["base"].is_object();
-        };
-        let equals = |other: &Value| !is_secret(now) && !is_secret(other) && now["value"] == other["value"];
-        (now["revision"] == request["publishedRevision"] || equals(&item["proposed"])) && !equals(&item["base"])
+        let base = &item["base"];
+        let Some(now) = self.state.row(&id, &self.cut) else { return base.is_object() };
+        is_secret(now) || is_secret(base) || now["value"] != base["value"]
     }
 
     fn allows(&self, problem: &Value) -> bool {

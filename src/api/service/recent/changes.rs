@@ -10,7 +10,7 @@ use crate::apply::latest::model_view;
 use crate::base::WallTime;
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::latest::{ChangeRequest, Content, KeyState, OpenChange, TxnOp, View};
+use crate::model::latest::{ChangeRequest, Content, KeyState, OpenChange, View};
 use crate::model::{ChangeState, FailedChange, Grants, Namespace, Record, Resource};
 use crate::wire::RecentProblem;
 
@@ -49,7 +49,7 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
         let Some(record) = view.resource(ChangeRequest::KIND.byte, id)?.filter(is_wanted) else { continue };
         let change = ChangeRequest::of(&record, view.restored());
         let Some(namespace) = change.draft.changed().into_iter().find(|it| scope.depends_on(it)) else { continue };
-        if change.state == ChangeState::Published && !is_in_effect(scope.view, &change)? {
+        if change.state == ChangeState::Published && is_taken_back(scope.view, &change)? {
             continue;
         }
         // Only a restore takes the timer from an unconfirmed change request.
@@ -73,26 +73,19 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
     Ok(problems)
 }
 
-/// Whether an entry still has what a published change request made of it. A secret counts until it is written again.
-fn is_in_effect(view: &StateView, change: &ChangeRequest) -> Result<bool, StoreError> {
+/// Whether all entries of a change request have their earlier values again. Secrets cannot be compared.
+fn is_taken_back(view: &StateView, change: &ChangeRequest) -> Result<bool, StoreError> {
     let is_same = |one: &Content, other: &Content| !one.is_sealed && !other.is_sealed && one.value == other.value;
     for (op, base) in change.draft.txn.ops().iter().zip(&change.base) {
         let (namespace, key) = op.name();
         if !view.owns(namespace) {
-            return Ok(true);
+            return Ok(false);
         }
-        let remains = match (op, view.read_key_state(namespace, key)?.and_then(KeyState::live)) {
-            (TxnOp::Set { content, .. }, Some(now)) => {
-                let is_untouched = change.published.is_some_and(|(revision, _)| revision == now.revision);
-                let is_as_before = base.as_ref().is_some_and(|base| is_same(&base.content, &now.content));
-                (is_untouched || is_same(content, &now.content)) && !is_as_before
-            }
-            (TxnOp::Delete { .. }, None) => base.is_some(),
-            _ => false,
-        };
-        if remains {
-            return Ok(true);
+        match (base, view.read_key_state(namespace, key)?.and_then(KeyState::live)) {
+            (None, None) => {}
+            (Some(base), Some(now)) if is_same(&base.content, &now.content) => {}
+            _ => return Ok(false),
         }
     }
-    Ok(false)
+    Ok(true)
 }
