@@ -179,9 +179,17 @@ fn failed_timers_and_aborted_rollouts_are_problems_until_somebody_acts() {
     let kinds =
         |user: &User<'_>| Value::from_iter(list(&user.get("recent")["problems"]).iter().map(|it| it["kind"].clone()));
     let ops = [set("app", "a", "1"), set("app", "c", "1")];
-    let timed = admin.propose(json!({ "reason": "a test", "ops": ops, "confirmWithin": "3s" }));
-    admin.step("publish", &timed).expect(200);
-    admin.put("app/a", "2");
+    // A later write makes the revert fail. If the deadline comes first, this is tried again.
+    let timed = wait_for("a write before the deadline", || {
+        let timed = admin.propose(json!({ "reason": "a test", "ops": ops, "confirmWithin": "2s" }));
+        admin.step("publish", &timed).expect(200);
+        admin.put("app/a", "2");
+        if admin.get(&format!("changes/{}", text(&timed["id"])))["state"] != "reverted" {
+            return Ok(timed);
+        }
+        admin.ask("DELETE config/app/a").expect(204);
+        Err("the change was reverted".to_owned())
+    });
     wait_for("the timer", || kinds(&admin).such_that(|kinds| *kinds == json!(["timer-failed"])));
     admin.ask("DELETE config/app/c").expect(204);
     assert_eq!(kinds(&admin), json!(["timer-failed"]));
