@@ -179,9 +179,11 @@ test("the lines of Connect work in a shell", async (t) => {
   await page.getByRole("heading", { name: "Create a key" }).waitFor();
   await inspect(page);
   assert.ok(!(await page.content()).includes(cluster.adminKey));
-  const [python, typescript] = await page.locator(".connect-recipe").allTextContents();
+  const [python, typescript, spring, go] = await page.locator(".connect-recipe").allTextContents();
   assert.ok(python.includes('confman.live("shop/prod", parse=Settings.model_validate, cache="shop.cache")'), python);
   assert.ok(typescript.includes('await live("shop/prod", { parse: Settings.parse, cache: "shop.cache" })'), typescript);
+  assert.ok(spring.includes("spring.config.import=confman:shop/prod\nconfman.cache=shop.cache"), spring);
+  assert.ok(go.includes('confman.Live[Settings](ctx, "shop/prod", confman.Cache("shop.cache"))'), go);
   const lines = await page.locator("[data-kind=shell] pre").allTextContents();
   // The last one is a watch, which runs until it is stopped.
   const script = [...lines.slice(0, -1), `exec ${lines.at(-1)}`].join("\n");
@@ -226,6 +228,12 @@ test("references show their values, and Connect fits inherited references and se
   const output = await shell((await recipes("shell")).slice(0, -1).join("\n"));
   const file = readFileSync(join(cwd, "config.yaml"), "utf8");
   for (const text of [output, file]) assert.ok(text.includes("db://two/shop?p=hunter2"), text);
-  const options = { python: "resolve=True)", typescript: "resolve: true }", rust: ".effective().resolved().list(" };
+  const options = {
+    python: "resolve=True)",
+    typescript: "resolve: true }",
+    properties: "\nconfman.resolve=true",
+    go: "confman.Resolve())",
+    rust: ".effective().resolved().list(",
+  };
   for (const [kind, option] of Object.entries(options)) assert.ok((await recipes(kind))[0].includes(option), kind);
 });

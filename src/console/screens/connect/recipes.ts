@@ -7,7 +7,7 @@ export interface Recipe {
   title: string;
   text: string;
   /** The tests run those of the kind `shell`, from top to bottom. */
-  kind: "shell" | "python" | "typescript" | "rust";
+  kind: "shell" | "python" | "typescript" | "properties" | "go" | "rust";
   lines: string[];
 }
 
@@ -32,6 +32,8 @@ export function recipesOf(namespace: string, addresses: string[], { resolves, se
   const ifCached = (text: string): string => (hasSecrets ? "" : text);
   const python = ifResolving(", resolve=True") + ifCached(`, cache="${cache}"`);
   const typescript = ifResolving(", resolve: true") + ifCached(`, cache: "${cache}"`);
+  const spring = ifResolving("\nconfman.resolve=true") + ifCached(`\nconfman.cache=${cache}`);
+  const go = ifResolving(", confman.Resolve()") + ifCached(`, confman.Cache("${cache}")`);
   const rights = secrets.map((it) => ` --secrets ${word(it)}`).join("");
   const file = search({ format: "yaml", effective: true, resolve: resolves || undefined });
   return [
@@ -59,6 +61,29 @@ export function recipesOf(namespace: string, addresses: string[], { resolves, se
         "",
         `const config = await live("${namespace}", { parse: Settings.parse${typescript} });`,
         "config.get().pool.size;",
+      ],
+    },
+    {
+      title: "Spring Boot",
+      text: "The same for Java, in application.properties. Your @ConfigurationProperties validate each value, and then follow it.",
+      kind: "properties",
+      lines: [
+        "# With the jars of a release, and the dependency confman:confman-spring-boot-starter",
+        `spring.config.import=confman:${namespace}${spring}`,
+      ],
+    },
+    {
+      title: "Go",
+      text: "The same for Go. Settings is your struct. Put this in func run(ctx context.Context) (err error), and return from it on SIGTERM.",
+      kind: "go",
+      lines: [
+        "// With the archive of a release: go mod edit -replace confman.invalid/confman=./confman-go",
+        `config, err := confman.Live[Settings](ctx, "${namespace}"${go})`,
+        "if err != nil {",
+        "\treturn err",
+        "}",
+        "defer func() { config.CloseWithError(err) }()",
+        "fmt.Println(config.Get().Pool.Size)",
       ],
     },
     {
