@@ -4,6 +4,7 @@ import argparse
 import asyncio
 import os
 import shlex
+import shutil
 import sys
 import tempfile
 import time
@@ -11,13 +12,14 @@ import traceback
 from contextlib import nullcontext
 from pathlib import Path
 
-from . import adapters, bench, scenarios  # noqa: F401 - it registers the scenarios
+from . import adapters, bench, jvm, scenarios  # noqa: F401 - it registers the scenarios
 from .adapters import Adapter
 from .cluster import Cluster
+from .packages import MissingTool
 from .processes import ROOT, Folder
 from .trial import LONG, SCENARIOS, Scenario, Trial
 
-CLIENTS = {"rust": adapters.rust, "python": adapters.python, "node": adapters.node}
+CLIENTS = {"rust": adapters.rust, "python": adapters.python, "node": adapters.node, "go": adapters.go, "java": adapters.java}
 
 
 async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Path, jobs: int) -> list[bool]:
@@ -42,11 +44,26 @@ async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Pa
     try:
         # A busy machine must cause no election here.
         await cluster.create(election_ms=3000)
+        for adapter in {it.name: it for it, _ in runs if "java" in it.traits}.values():
+            if not await run(adapter, jvm.archive_classes):
+                return [False]
         short = await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it not in LONG))
         # The leader takes a process that gets no CPU for a dead one, so these do not compete with the others.
         return short + await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it in LONG))
     finally:
         await cluster.folder.close()
+
+
+def prepare(names: list[str], folder: Path, skipped: set[str]) -> list[Adapter]:
+    prepared = []
+    for name in names:
+        try:
+            prepared.append(CLIENTS[name](folder / name))
+        except MissingTool as missing:
+            skipped.add(str(missing))
+            if name == "python":
+                prepared.append(adapters.python_from_source(folder / name))
+    return prepared
 
 
 def main() -> int:
@@ -56,29 +73,42 @@ def main() -> int:
     parser.add_argument("--client", action="append", choices=CLIENTS, help="only this client; can be repeated")
     parser.add_argument("--adapter", help="the command of your own adapter, with absolute paths")
     parser.add_argument("--core", action="store_true", help="your adapter only implements the core")
+    parser.add_argument(
+        "--trait", action="append", default=[], choices=adapters.DIFFERENCES, help="of your adapter; can be repeated"
+    )
+    parser.add_argument("--all", action="store_true", help="also the slow scenarios, which need a quiet machine")
     parser.add_argument("--jobs", type=int, default=14, help="how many short scenarios run at once")
-    parser.add_argument("--packages", type=Path, help=argparse.SUPPRESS)
     parser.add_argument("--bench", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()
     if not given.binary.is_file():
         parser.error(f"{given.binary} does not exist: run `cargo build --release`")
+    if (given.core or given.trait) and not given.adapter:
+        parser.error("--core and --trait need --adapter")
+    skipped: set[str] = set()
+    # What scenarios can ask of this run, whatever the adapter.
+    offered = {"slow"} if given.all else set()
+    if shutil.which("openssl"):
+        offered.add("openssl")
+    else:
+        skipped.add("Issuing authorities were left out: openssl is not installed.")
     with tempfile.TemporaryDirectory(prefix="confman-sdk-") as temporary:
         if given.adapter:
-            chosen = [Adapter("yours", shlex.split(given.adapter), set() if given.core else {"sdk"})]
+            traits = given.trait if given.core else ["sdk", *given.trait]
+            chosen = [Adapter("yours", shlex.split(given.adapter), set(traits))]
         else:
-            names = given.client or (["python", "node"] if given.bench else CLIENTS)
-            chosen = [it for name in names if (it := CLIENTS[name](Path(temporary, name), given.packages))]
+            names = given.client or (["python", "node", "go", "java"] if given.bench else list(CLIENTS))
+            chosen = prepare(names, Path(temporary), skipped)
         wanted = [it for it in SCENARIOS if any(part in it[0].__name__ for part in given.only)]
         wanted = [(bench.measure, {"sdk"})] if given.bench else wanted
-        runs = [(adapter, run) for run, traits in wanted for adapter in chosen if traits <= adapter.traits]
+        runs = [(adapter, run) for run, needs in wanted for adapter in chosen if needs <= adapter.traits | offered]
         results = asyncio.run(run_all(runs, given.binary.absolute(), Path(temporary), given.jobs))
     print(f"sdk: {sum(results)} of {len(results)} scenarios are good")
-    if not results or not all(results):
+    if not all(results):
         return 1
-    if not given.packages and not given.adapter:
-        print("Node, gunicorn and the packages were left out: their tools are not installed (scripts/sdk install)")
+    if skipped:
+        print(*sorted(skipped))
         return 3
-    return 0
+    return 0 if results else 1
 
 
 sys.exit(main())

@@ -8,9 +8,18 @@ import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from . import packages
 from .processes import ROOT
 
 SDK = ROOT / "src/sdk"
+TESTS = ROOT / "tests/sdk"
+# How a language can differ. A scenario then asserts another result: see "Traits" in sdk-contract.md.
+DIFFERENCES = ["no-exit-hook", "no-profiles", "sigterm-hook"]
+# With -trimpath, the cache of Go also serves a build in a new folder.
+GO_ENV = {"CGO_ENABLED": "0", "GOFLAGS": "-trimpath -buildvcs=false", "GOWORK": "off"}
+# These options shorten the start. The JVM would write its own warnings to standard output.
+JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xlog:disable"]
+JAVAC = ["javac", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-proc:none", "-parameters"]
 
 
 @dataclass
@@ -22,10 +31,12 @@ class Adapter:
 
     def program(self, name: str) -> list[str]:
         """The command for another program in the folder of the adapter."""
+        if "java" in self.traits:
+            return [*self.command[:-1], name[0].upper() + name[1:]]
         return [*self.command[:-1], str(Path(self.command[-1]).with_stem(name))]
 
 
-def rust(folder: Path, _packages: Path | None) -> Adapter:
+def rust(folder: Path) -> Adapter:
     build = "cargo build --quiet --locked --no-default-features --features client --target-dir target/client"
     env = dict(os.environ, CARGO_PROFILE_DEV_DEBUG="false")
     output = subprocess.check_output([*build.split(), "--message-format=json-render-diagnostics"], cwd=ROOT, env=env)
@@ -39,23 +50,42 @@ def rust(folder: Path, _packages: Path | None) -> Adapter:
     return Adapter("rust", [f"{folder}/adapter"])
 
 
-def python(folder: Path, packages: Path | None) -> Adapter:
-    shutil.copytree(SDK / "python/tests", folder)
-    if packages:
-        install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-index", "--root-user-action=ignore"]
-        subprocess.run([*install, "--target", folder, *packages.glob("*.whl")], check=True)
-    else:
-        shutil.copytree(SDK / "python/confman", folder / "confman")
-    traits = {"sdk", "python", *(["frameworks", "gunicorn"] if packages else [])}
+def python(folder: Path) -> Adapter:
+    [wheel] = packages.build("python", folder)
+    shutil.copytree(SDK / "python/tests", folder, dirs_exist_ok=True)
+    install = [sys.executable, "-m", "pip", "install", "--quiet", "--no-index", "--root-user-action=ignore"]
+    subprocess.run([*install, "--target", folder, wheel], check=True)
+    traits = {"sdk", "python", "frameworks", "gunicorn"}
     return Adapter("python", [sys.executable, "-u", f"{folder}/adapter.py"], traits)
 
 
-def node(folder: Path, packages: Path | None) -> Adapter | None:
-    if not packages:
-        return None
-    shutil.copytree(SDK / "node/tests", folder)
-    install = ["npm", "install", "--offline", "--silent", "--no-audit", "--prefix", str(folder)]
-    subprocess.run([*install, *packages.glob("*.tgz")], check=True)
+def python_from_source(folder: Path) -> Adapter:
+    shutil.copytree(SDK / "python/tests", folder)
+    shutil.copytree(SDK / "python/confman", folder / "confman")
+    return Adapter("python", [sys.executable, "-u", f"{folder}/adapter.py"], {"sdk", "python"})
+
+
+def node(folder: Path) -> Adapter:
+    [archive] = packages.build("node", folder)
+    shutil.copytree(SDK / "node/tests", folder, dirs_exist_ok=True)
+    subprocess.run(["npm", "install", "--offline", "--silent", "--no-audit", "--prefix", folder, archive], check=True)
     for name in ["express", "zod"]:
         (folder / "node_modules" / name).symlink_to(SDK / "node/node_modules" / name)
     return Adapter("node", ["node", "--expose-gc", f"{folder}/adapter.mjs"], {"sdk", "node", "frameworks"})
+
+
+def go(folder: Path) -> Adapter:
+    [archive] = packages.build("go", folder)
+    shutil.copytree(TESTS / "go", folder, dirs_exist_ok=True)
+    script = f"tar xf {archive}; go mod edit -replace confman.invalid/confman=./confman-go; go build -o bin/ ./..."
+    subprocess.run(["sh", "-ec", script], cwd=folder, env=os.environ | GO_ENV, check=True)
+    return Adapter("go", [f"{folder}/bin/adapter"], {"sdk", "go", "no-exit-hook", "no-profiles"})
+
+
+def java(folder: Path) -> Adapter:
+    core = packages.build("java", folder, "core")[0]
+    subprocess.run([*JAVAC, "-cp", core, "-d", folder / "classes", *TESTS.glob("java/*.java")], check=True)
+    # The JVM archives only classes from jars.
+    programs = shutil.make_archive(f"{folder}/programs", "zip", folder / "classes")
+    command = [*JAVA, f"-XX:SharedArchiveFile={folder}/classes.jsa", "-cp", f"{core}:{programs}", "Adapter"]
+    return Adapter("java", command, {"sdk", "java", "no-profiles", "sigterm-hook"})

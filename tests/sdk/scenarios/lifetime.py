@@ -77,7 +77,11 @@ async def a_forked_child_counts_from_zero(t: Trial) -> None:
 @scenario()
 async def an_open_view_does_not_hold_the_process(t: Trial) -> None:
     assert await (await t.start_current()).end("return") == 0
-    await t.instance(status="left")
+    if "no-exit-hook" in t.adapter.traits:
+        reports = await t.reports()
+        assert not any(it.get("leaving") or it.get("crashed") for it in reports), reports
+    else:
+        await t.instance(status="left")
     client = await t.start_current()
     t.fault("hang")
     assert await client.end("return") == 0
@@ -87,7 +91,12 @@ async def an_open_view_does_not_hold_the_process(t: Trial) -> None:
 async def signals_still_end_the_process(t: Trial) -> None:
     client = await t.start_current()
     client.process.terminate()
-    assert await ended(client.process) == -signal.SIGTERM
+    if "sigterm-hook" in t.adapter.traits:
+        assert await ended(client.process) == 128 + signal.SIGTERM
+        await t.reported(leaving=True)
+    else:
+        assert await ended(client.process) == -signal.SIGTERM
+    assert not any(report.get("crashed") for report in await t.reports())
 
 
 @scenario("sdk")

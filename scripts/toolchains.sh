@@ -1,0 +1,72 @@
+# shellcheck shell=bash
+# Finds the tools of Go and Java, and runs their linters. scripts/clients and the scripts in scripts/sdks source this file.
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+tools=${CONFMAN_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/confman/tools}
+staticcheck_version=v0.8.2
+staticcheck=$tools/clients/staticcheck-$staticcheck_version/staticcheck
+error_prone=$tools/clients/error-prone
+
+boot=${SPRING_BOOT:-3.5.16}
+case $boot in
+3.5.16) cloud=2025.0.0 ;;
+4.2.0) cloud=2026.0.0 ;;
+*)
+    echo "SPRING_BOOT must be 3.5.16 or 4.2.0"
+    exit 2
+    ;;
+esac
+
+go_version_of() { # module
+    sed -n 's/^go //p' "$1/go.mod"
+}
+
+has_go_for() { # module
+    GOTOOLCHAIN=local go -C "$1" list -m >/dev/null 2>&1
+}
+
+install_staticcheck() {
+    [ -x "$staticcheck" ] || GOBIN=${staticcheck%/*} go install "honnef.co/go/tools/cmd/staticcheck@$staticcheck_version"
+}
+
+lint_go() ( # module
+    install_staticcheck
+    cd "$1" || exit
+    # Older versions of gofmt exit with 0 after a difference.
+    gofmt -d . | (! grep '')
+    go vet ./...
+    "$staticcheck" ./...
+)
+
+has_maven_and_jdk() {
+    hash mvn javac 2>/dev/null && [ "$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')" -ge 17 ]
+}
+
+maven() { # arguments...
+    # These runs are too short to gain from the optimising compiler.
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet -Dboot.version="$boot" -Dcloud.version="$cloud" "$@"
+}
+
+download_jars() { # POM, folder
+    ! cmp -s "$1" "$2/installed" || return 0
+    rm -rf "$2"
+    maven --file "$1" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory="$2"
+    cp "$1" "$2/installed"
+}
+
+install_error_prone() {
+    download_jars "$root/tests/clients/spring/linter.xml" "$error_prone"
+}
+
+compile_java() { # arguments of javac...
+    javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 -proc:none "$@"
+}
+
+lint_java() { # arguments of javac...
+    local package options=(-Xlint:all -Werror -Xplugin:ErrorProne -XDcompilePolicy=simple --should-stop=ifError=FLOW)
+    install_error_prone
+    # Error Prone uses the internals of the compiler.
+    for package in api code comp file main model parser processing tree util; do
+        options+=("-J--add-opens=jdk.compiler/com.sun.tools.javac.$package=ALL-UNNAMED")
+    done
+    compile_java "${options[@]}" -processorpath "$(printf '%s:' "$error_prone"/*.jar)" "$@"
+}
