@@ -1,0 +1,308 @@
+package confman;
+
+import confman.ConfmanException.Kind;
+import confman.Status.Source;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
+
+/** The live view. One thread keeps it up to date, and another runs the callbacks, so that they delay no report. */
+final class ClusterView<T> implements Managed<T>, ExitWatch.View {
+    /** The changes during this pause cause only one more update. */
+    private static final long UPDATE_PAUSE_MS = 50;
+    /** A JVM that still runs this long after the failure of its main thread has survived that. */
+    private static final long SURVIVAL_MS = 2000;
+
+    private final State<T> state;
+    private final Callbacks<T> callbacks;
+    private final Connection connection;
+    private final Loader loader;
+    private final Nodes nodes;
+    private final Polls polls;
+    private final Warnings warnings;
+    private final long timeoutMs;
+    private final Threads threads = new Threads();
+    private final Counters counters = new Counters();
+    private final Semaphore changes = new Semaphore(0);
+    private final AtomicReference<String> lastRejected = new AtomicReference<>();
+    /** Held while an update is parsed, applied and cached. */
+    private final Lock updateLock;
+    /** Held while the last report is sent, so that the shutdown hook waits for a {@code close} in another thread. */
+    private final Object endLock = new Object();
+
+    private volatile Update latest;
+    private volatile boolean isConnected;
+    private volatile ConfmanException outage;
+
+    private ClusterView(Options options, State<T> state, Lock updateLock) {
+        this.state = state;
+        this.updateLock = updateLock;
+        callbacks = new Callbacks<>(state::value);
+        polls = new Polls(options, state, counters);
+        connection = new Connection(options);
+        loader = new Loader(options, connection);
+        nodes = new Nodes(connection, threads);
+        warnings = options.warnings();
+        timeoutMs = options.timeoutMs();
+    }
+
+    static <T> ClusterView<T> open(Options options, State<T> state, Lock updateLock) {
+        var view = new ClusterView<>(options, state, updateLock);
+        try {
+            view.start();
+        } catch (RuntimeException | Error e) {
+            view.closeFailed();
+            throw e;
+        }
+        return view;
+    }
+
+    @Override
+    public T get() {
+        return state.value();
+    }
+
+    @Override
+    public Status status() {
+        return state.status(isConnected && !nodes.isClosed(), outage);
+    }
+
+    @Override
+    public Subscription onChange(Consumer<? super T> callback) {
+        Subscription subscription = callbacks.add(value -> {
+            // An earlier callback may have left the thread interrupted.
+            Thread.interrupted();
+            callback.accept(value);
+        });
+        // The value may have changed during the registration.
+        changes.release();
+        return subscription;
+    }
+
+    @Override
+    public void record(boolean ok) {
+        counters.record(ok);
+    }
+
+    @Override
+    public void reject(String reason, T value, String key) {
+        boolean isCanary = status().rollout().isPresent();
+        Optional<ConfmanException> rejection = nodes.isClosed() ? Optional.empty() : state.reject(reason, value, key);
+        if (rejection.isPresent()) {
+            changes.release();
+            nodes.wake();
+            if (isCanary) {
+                warnOnce(rejection.get());
+            }
+        }
+    }
+
+    @Override
+    public void confirm() {
+        whileUpdating(() -> {
+            if (!state.isConfirmed()) {
+                state.confirm();
+                applyLatest();
+                nodes.wake();
+            }
+        });
+    }
+
+    @Override
+    public void retry() {
+        whileUpdating(() -> {
+            if (state.isConfirmed() && latest.overlay() == null && !state.holdsLastUpdate()) {
+                applyLatest();
+                nodes.wake();
+            }
+        });
+    }
+
+    @Override
+    public void close() {
+        synchronized (endLock) {
+            if (nodes.isClosed()) {
+                return;
+            }
+            stop();
+            report(ExitWatch.INSTANCE.ending());
+            ExitWatch.INSTANCE.removeSoon(this);
+        }
+        threads.awaitEnd();
+    }
+
+    @Override
+    public void closeFailed() {
+        synchronized (endLock) {
+            stop();
+            report(Ending.CRASH);
+            ExitWatch.INSTANCE.remove(this);
+        }
+        threads.awaitEnd();
+    }
+
+    @Override
+    public void mainFailed() {
+        report(Ending.CRASH);
+        nodes.wake();
+    }
+
+    @Override
+    public void jvmEnds(Ending ending) {
+        if (nodes.isClosed()) {
+            report(ending);
+        } else if (!state.isManaged()) {
+            close();
+        }
+    }
+
+    private void start() {
+        receive(loader.first(nodes, polls::read, timeoutMs / 5));
+        ExitWatch.INSTANCE.add(this);
+        threads.start("confman-updates", this::follow);
+        threads.start("confman-callbacks", this::runCallbacks);
+    }
+
+    private void stop() {
+        nodes.close();
+        callbacks.clear();
+        changes.release();
+    }
+
+    private void follow() {
+        long pauseMs = UPDATE_PAUSE_MS;
+        while (!nodes.isClosed()) {
+            try {
+                nodes.pause(pauseMs);
+                outliveMain();
+                Optional<Update> update = poll();
+                ExitWatch.INSTANCE.renewHandlers();
+                update.ifPresent(this::receive);
+                pauseMs = UPDATE_PAUSE_MS;
+            } catch (InterruptedException e) {
+                // Only close ends the updates. A request may still run, so begin with a search.
+                isConnected = false;
+            } catch (ConfmanException e) {
+                // The failure of one node is not worth a warning.
+                pauseMs = isConnected ? nodes.backoffMs() : noteOutage(e);
+                isConnected = false;
+            } catch (Throwable e) {
+                // A lack of threads or memory can pass.
+                pauseMs = noteOutage(ConfmanException.foreign(Kind.UNAVAILABLE, "cannot update", e, true));
+                isConnected = false;
+            }
+        }
+    }
+
+    private Optional<Update> poll() throws InterruptedException {
+        if (isConnected && !nodes.turnHome(Time.nowMs())) {
+            Update seen = latest;
+            return nodes.ask(link -> polls.await(link, seen));
+        }
+        connection.renew();
+        return Optional.of(nodes.search(new Search(polls::read, Search.Mode.RESUME, timeoutMs)));
+    }
+
+    /** Other threads can keep the JVM alive after a reported crash. They still need the updates. */
+    private void outliveMain() throws InterruptedException {
+        if (polls.ending() != Ending.CRASH) {
+            return;
+        }
+        long deadlineMs = Time.nowMs() + SURVIVAL_MS;
+        while (!nodes.isClosed() && Time.nowMs() < deadlineMs) {
+            nodes.pause(deadlineMs - Time.nowMs());
+        }
+        synchronized (endLock) {
+            if (!nodes.isClosed()) {
+                polls.beginProcess();
+            }
+        }
+    }
+
+    /** Warns once of an error that lasts. Returns the pause before the next search. */
+    private long noteOutage(ConfmanException error) {
+        if (nodes.isClosed()) {
+            return 0;
+        }
+        ConfmanException before = outage;
+        outage = error;
+        if (before == null || before.kind() != error.kind()) {
+            warnings.warn(error);
+        }
+        return error.kind() == Kind.UNAVAILABLE ? nodes.backoffMs() : Time.randomMs(1000, Backoff.MAX_MS);
+    }
+
+    private void receive(Update update) {
+        whileUpdating(() -> {
+            latest = update;
+            if (state.isConfirmed() || !state.hasValue()) {
+                applyLatest();
+            }
+            isConnected = update.source() == Source.CLUSTER;
+            outage = null;
+        });
+    }
+
+    private void applyLatest() {
+        state.receive(latest);
+        Optional<ConfmanException> error = state.error();
+        if (!state.hasValue()) {
+            throw error.orElseThrow();
+        }
+        changes.release();
+        state.cacheable().ifPresent(loader::keep);
+        warnOnce(error.orElse(null));
+    }
+
+    /** Warns unless the same update was rejected last time too. Null means that it was accepted. */
+    private void warnOnce(ConfmanException rejection) {
+        String identity = rejection == null ? null : latest.identity();
+        String before = lastRejected.getAndSet(identity);
+        if (identity != null && !identity.equals(before)) {
+            warnings.warn(rejection);
+        }
+    }
+
+    private void whileUpdating(Runnable step) {
+        updateLock.lock();
+        try {
+            if (!nodes.isClosed()) {
+                step.run();
+            }
+        } finally {
+            updateLock.unlock();
+        }
+    }
+
+    private void runCallbacks() {
+        while (!nodes.isClosed()) {
+            changes.acquireUninterruptibly();
+            changes.drainPermits();
+            callbacks.run(failure -> warnings.warn(
+                    ConfmanException.foreign(Kind.CALLBACK, "a callback failed", failure, state.hasSeenSecrets())));
+        }
+    }
+
+    private void report(Ending ending) {
+        synchronized (endLock) {
+            Update seen = latest;
+            // Without a tag, no node has responded to this process.
+            if (seen == null || seen.tag().isEmpty() || !polls.end(ending)) {
+                return;
+            }
+            // An interrupt is a usual way to stop a program, and must not cost the goodbye.
+            boolean wasInterrupted = Thread.interrupted();
+            try {
+                nodes.deliver(link -> polls.tell(link, seen));
+            } catch (InterruptedException e) {
+                wasInterrupted = true;
+            } finally {
+                if (wasInterrupted) {
+                    Thread.currentThread().interrupt();
+                }
+            }
+        }
+    }
+}
