@@ -1,0 +1,3 @@
+module confman.invalid/confman
+
+go 1.22

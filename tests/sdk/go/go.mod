@@ -1,0 +1,7 @@
+module confman.invalid/contract
+
+go 1.22
+
+require confman.invalid/confman v0.5.0
+
+replace confman.invalid/confman => ../../../src/sdk/go
