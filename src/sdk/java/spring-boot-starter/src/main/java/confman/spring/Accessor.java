@@ -1,0 +1,77 @@
+package confman.spring;
+
+import java.lang.reflect.Field;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.springframework.boot.context.properties.bind.Name;
+import org.springframework.util.ReflectionUtils;
+
+/** One property of a class. Like Boot's binder, it also takes methods that are not public, and {@code @Name}. */
+final class Accessor {
+    // Each of them can be null.
+    private final Field field;
+    private final Method getter;
+    private final Method setter;
+
+    Accessor(Class<?> type, String property) {
+        List<Field> fields = new ArrayList<>();
+        ReflectionUtils.doWithFields(type, fields::add, candidate -> isFieldOf(candidate, property));
+        field = fields.stream().filter(Field::trySetAccessible).findFirst().orElse(null);
+
+        String name = field == null ? property : Names.loose(field.getName());
+        getter = Stream.concat(methods(type, "get" + name, 0), methods(type, "is" + name, 0))
+                .findFirst()
+                .orElse(null);
+        setter = methods(type, "set" + name, 1).max(Comparator.comparing(this::matchesGetter)).orElse(null);
+    }
+
+    Object get(Object bean) {
+        return getter != null ? ReflectionUtils.invokeMethod(getter, bean) : ReflectionUtils.getField(field, bean);
+    }
+
+    /** Gives the bean the value that its copy already has. Returns false if there is no way to replace it. */
+    boolean set(Object bean, Object value, Object copy) {
+        if (setter == null) {
+            return copyField(bean, copy);
+        }
+        try {
+            ReflectionUtils.invokeMethod(setter, bean, new Object[] {value});
+            return true;
+        } catch (NullPointerException | IllegalArgumentException refusal) {
+            // A start never passes a default to the setter, so that need not accept it.
+            if (copyField(bean, copy)) {
+                return true;
+            }
+            throw refusal;
+        }
+    }
+
+    private boolean copyField(Object bean, Object copy) {
+        if (field != null) {
+            ReflectionUtils.setField(field, bean, ReflectionUtils.getField(field, copy));
+        }
+        return field != null;
+    }
+
+    private boolean matchesGetter(Method candidate) {
+        return getter != null && getter.getReturnType() == candidate.getParameterTypes()[0];
+    }
+
+    private static boolean isFieldOf(Field field, String property) {
+        Name alias = field.getAnnotation(Name.class);
+        String name = alias == null ? field.getName() : alias.value();
+        return !Modifier.isStatic(field.getModifiers()) && Names.loose(name).equals(property);
+    }
+
+    private static Stream<Method> methods(Class<?> type, String looseName, int parameterCount) {
+        return Stream.of(ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
+                .filter(method -> (method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC)) == 0)
+                .filter(method -> method.getParameterCount() == parameterCount)
+                .filter(method -> Names.loose(method.getName()).equals(looseName))
+                .filter(Method::trySetAccessible);
+    }
+}

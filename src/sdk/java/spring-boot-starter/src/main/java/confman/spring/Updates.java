@@ -1,0 +1,229 @@
+package confman.spring;
+
+import confman.ConfmanException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.factory.BeanCreationException;
+import org.springframework.beans.factory.config.BeanDefinition;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.config.Scope;
+import org.springframework.boot.context.properties.bind.BindException;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.support.PropertySourcesPlaceholderConfigurer;
+import org.springframework.core.env.Environment;
+import org.springframework.core.env.MutablePropertySources;
+import org.springframework.core.env.PropertySource;
+import org.springframework.core.env.PropertySources;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+import org.springframework.util.StringUtils;
+import org.springframework.util.function.SingletonSupplier;
+
+/** Checks each change against the beans of a context, and applies those that the views have accepted. */
+final class Updates {
+    private static final Log log = LogFactory.getLog(Updates.class);
+    private static final String REFRESH_SCOPE = "refresh";
+
+    private final ConfigurableApplicationContext context;
+    private final Imports imports;
+    private final Secrets secrets;
+    private final PropertiesBeans beans;
+    private final PropertiesBinder binder;
+    private final Supplier<ValueAnnotations> valueAnnotations;
+
+    private volatile Applied applied;
+    private volatile boolean isStopped;
+
+    /** What the application runs, with the snapshots by the names of their beans. */
+    private record Applied(Imported imported, Map<String, Object> snapshots) {}
+
+    /** The result of a dry run. Its steps change the running application. */
+    private record Plan(Change change, Map<String, Object> snapshots, List<Runnable> steps) {}
+
+    Updates(ConfigurableApplicationContext context, Imports imports, PropertiesBeans beans, Secrets secrets) {
+        this.context = context;
+        this.imports = imports;
+        this.secrets = secrets;
+        this.beans = beans;
+        this.binder = new PropertiesBinder(context);
+        this.valueAnnotations = SingletonSupplier.of(() -> new ValueAnnotations(context.getBeanFactory()));
+        this.applied = new Applied(imports.held(), new ConcurrentHashMap<>());
+    }
+
+    /** Checks the lazy beans, which the start has left out, and then follows the imports. */
+    void start() {
+        Change change = new Change(revision(applied.imported().emptied()), revision(applied.imported()));
+        beans.prefixes().forEach((name, prefix) -> {
+            if (!context.getBeanFactory().containsSingleton(name) && change.touches(prefix)) {
+                try {
+                    beans.target(name).ifPresent(target -> binder.bind(target, change.after));
+                } catch (BindException error) {
+                    throw change.misfit(error);
+                }
+            }
+        });
+        imports.follow(this::plan, this::update);
+    }
+
+    void stop() {
+        isStopped = true;
+    }
+
+    /** Empty unless the bean is one with {@code @ConfigurationProperties} of this context. */
+    Optional<Supplier<Object>> snapshots(String bean) {
+        String name = beans.behindScopedProxy(bean);
+        if (!context.containsBeanDefinition(name) || beans.target(name).isEmpty()) {
+            return Optional.empty();
+        }
+        return Optional.of(() -> snapshot(name));
+    }
+
+    private Object snapshot(String name) {
+        Applied current = applied;
+        Object snapshot = current.snapshots().get(name);
+        if (snapshot != null) {
+            return snapshot;
+        }
+        current.snapshots().putIfAbsent(name, bind(name, revision(current.imported())).value());
+        return current.snapshots().get(name);
+    }
+
+    /** Throws a misfit if the application could not start with these properties. It changes nothing. */
+    private Plan plan(Imported imported) {
+        Change change = new Change(revision(applied.imported()), revision(imported));
+        Plan plan = new Plan(change, new HashMap<>(), new ArrayList<>());
+        change.refuseCircularPlaceholders();
+        try {
+            beans.prefixes().forEach((name, prefix) -> {
+                if (change.touches(prefix)) {
+                    planBean(name, prefix, plan);
+                }
+            });
+            if (change.touches(LogLevels.PREFIX)) {
+                LogLevels levels = new LogLevels(
+                        LogLevels.bind(binder.binder(change.before)), LogLevels.bind(binder.binder(change.after)));
+                plan.steps().add(() -> levels.apply(context));
+            }
+        } catch (BindException error) {
+            throw change.misfit(error);
+        }
+        valueAnnotations.get().check(change);
+        return plan;
+    }
+
+    private void planBean(String name, String prefix, Plan plan) {
+        Change change = plan.change();
+        Optional<Bindable<?>> target = beans.target(name);
+        if (target.isEmpty()) {
+            return;
+        }
+        plan.snapshots().put(name, binder.bind(target.get(), change.after).value());
+        beans.follower(name).ifPresent(bean -> {
+            var before = binder.inputs(beans.target(name).orElseThrow(), change.before);
+            // The bean gets objects of its own, so that later changes cannot reach the snapshot.
+            BeanUpdate update = new BeanUpdate(prefix, before, bind(name, change.after));
+            plan.steps().add(() -> update.applyTo(bean));
+        });
+    }
+
+    /** Each view calls it on its own thread. Listeners get one event at a time. */
+    private synchronized void update() {
+        if (isStopped) {
+            return;
+        }
+        Set<String> keys = Set.of();
+        try {
+            keys = apply();
+            if (!keys.isEmpty()) {
+                renewRefreshScope();
+            }
+        } catch (ConfmanException misfit) {
+            reject(misfit.getMessage());
+        } catch (BeanCreationException quotesValues) {
+            String cause = quotesValues.getMostSpecificCause().getClass().getSimpleName();
+            reject("the bean " + quotesValues.getBeanName() + " cannot be created (" + cause + ")");
+        }
+        if (!keys.isEmpty()) {
+            log.info("Applied a change of " + StringUtils.truncate(String.join(", ", new TreeSet<>(keys)), 500));
+            context.publishEvent(new ConfmanChangeEvent(context, keys));
+        }
+    }
+
+    private Set<String> apply() {
+        imports.lock().lock();
+        try {
+            Imported imported = imports.held();
+            Plan plan = plan(imported);
+            Map<String, Object> snapshots = new ConcurrentHashMap<>(applied.snapshots());
+            snapshots.putAll(plan.snapshots());
+
+            secrets.add(plan.change().after);
+            imported.replaceIn(context.getEnvironment().getPropertySources());
+            applied = new Applied(imported, snapshots);
+            plan.steps().forEach(Runnable::run);
+            return plan.change().keys();
+        } finally {
+            imports.lock().unlock();
+        }
+    }
+
+    /** Sends no {@code EnvironmentChangeEvent}: Spring Cloud would then destroy and bind all properties beans. */
+    private void renewRefreshScope() {
+        ConfigurableListableBeanFactory factory = context.getBeanFactory();
+        Scope scope = factory.getRegisteredScope(REFRESH_SCOPE);
+        if (scope == null) {
+            return;
+        }
+        ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
+        // As at the start. Otherwise only a request would find out that a bean cannot be created.
+        for (String name : factory.getBeanDefinitionNames()) {
+            BeanDefinition definition = factory.getBeanDefinition(name);
+            if (REFRESH_SCOPE.equals(definition.getScope()) && !definition.isLazyInit()) {
+                factory.getBean(name);
+            }
+        }
+    }
+
+    private void reject(String reason) {
+        if (!isStopped) {
+            log.warn("Cannot run the new values: " + reason);
+            imports.instance().reject(reason);
+        }
+    }
+
+    private PropertiesBinder.Bound bind(String name, Revision revision) {
+        return binder.bind(beans.target(name).orElseThrow(), revision);
+    }
+
+    private Revision revision(Imported imported) {
+        return new Revision(localSources(), imported);
+    }
+
+    /** Boot also binds the files of a placeholder configurer, which the environment lacks. */
+    private PropertySources localSources() {
+        MutablePropertySources sources = new MutablePropertySources(context.getEnvironment().getPropertySources());
+        var configurers = context.getBeansOfType(PropertySourcesPlaceholderConfigurer.class, false, false);
+        if (configurers.size() == 1) {
+            Consumer<PropertySource<?>> add = sources::addFirst;
+            for (PropertySource<?> source : configurers.values().iterator().next().getAppliedPropertySources()) {
+                if (source.getSource() instanceof Environment) {
+                    add = sources::addLast;
+                } else if (!sources.contains(source.getName())) {
+                    add.accept(source);
+                }
+            }
+        }
+        return sources;
+    }
+}

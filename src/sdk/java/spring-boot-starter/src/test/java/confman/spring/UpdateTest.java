@@ -1,0 +1,220 @@
+package confman.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import jakarta.validation.constraints.Max;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.framework.autoproxy.BeanNameAutoProxyCreator;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.ConfigurationPropertiesBinding;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.core.convert.converter.Converter;
+import org.springframework.core.env.Environment;
+import org.springframework.validation.Errors;
+import org.springframework.validation.Validator;
+import org.springframework.validation.annotation.Validated;
+
+class UpdateTest extends Trial {
+    @Test
+    void beansFollowAndReturnToTheirDefaults() throws IOException {
+        store("pool.size=3", "pool.hosts[0]=a", "pool.hosts[1]=b", "pool.weights.a=2", "pool.userName=a");
+        start(Pool.Application.class);
+        Pool pool = context.getBean(Pool.class);
+        LiveProperties<Pool> live = context.getBean(Pool.Application.class).live;
+        Pool.Retry retry = pool.getRetry();
+        List<String> firstHosts = pool.getHosts();
+        Map<String, Integer> firstWeights = pool.getWeights();
+
+        store("pool.size=3", "pool.hosts[0]=a", "pool.weights.b=3", "pool.userName=a", "pool.retry.pause=5s");
+        awaitEvents(1);
+        assertThat(events.get(0)).containsExactly("pool.hosts[1]", "pool.retry.pause", "pool.weights.a", "pool.weights.b");
+        assertThat(pool.getHosts()).containsExactly("a");
+        assertThat(pool.getWeights()).isEqualTo(Map.of("default", 1, "b", 3));
+        assertThat(retry.getPause()).hasSeconds(5);
+        assertThat(firstHosts).containsExactly("a", "b");
+        assertThat(firstWeights).containsOnlyKeys("default", "a");
+        Pool snapshot = live.get();
+
+        store("other=1");
+        awaitEvents(2);
+        assertThat(pool).usingRecursiveComparison().ignoringFields("sizes").isEqualTo(new Pool());
+        assertThat(pool.sizes).containsExactly(3, 10);
+        assertThat(live.get().getSize()).isEqualTo(10);
+        assertThat(snapshot.getRetry().getPause()).hasSeconds(5);
+    }
+
+    @Test
+    void onlyWhatAChangeReachesIsTouched() throws IOException {
+        set("limit", "3");
+        start(Pool.Application.class, "pool.size=${limit}", "pool.user-name=${random.uuid}");
+        Pool pool = context.getBean(Pool.class);
+        LiveProperties<Pool> live = context.getBean(Pool.Application.class).live;
+        Pool snapshot = live.get();
+        String userName = pool.getUserName();
+
+        set("other", "1");
+        awaitEvents(1);
+        assertThat(live.get()).isSameAs(snapshot);
+
+        set("limit", "4");
+        awaitEvents(2);
+        assertThat(pool.sizes).containsExactly(3, 4);
+        assertThat(pool.getUserName()).isEqualTo(userName);
+    }
+
+    @Test
+    void noBeanSeesAValueThatWouldFailAStart() throws IOException {
+        store("limit=3", "count=1");
+        start(Beans.class, "pool.size=${limit}");
+        String[][] misfits = {
+            {"limit", "-777"},
+            {"pool.size", "777x"},
+            {"pool.retry.pause", "${missing777}"},
+            {"pool.hosts[3]", "777"},
+            {"pool.userName", "777${pool.user-name}"},
+            {"limits.perDay", "777"},
+            {"limits.unknown", "777"},
+            {"limits.region", "777"},
+            {"method.size", "-777"},
+            {"lazy.size", "-777"},
+            {"injected.size", "777"},
+            {"range.low", "777"},
+            {"count", "777x"},
+            {"logging.level.shop", "777"},
+        };
+        for (String[] misfit : misfits) {
+            store("limit=3", "count=1", "a=innocent", "pool.weights.a=1", misfit[0] + "=" + misfit[1]);
+            awaitRejection(misfit[0]);
+            assertThat(status(namespace).error().orElseThrow()).hasMessageNotContaining("777").hasNoCause();
+            assertThat(property("a")).isNull();
+        }
+        store("limit=3", "a=innocent");
+        awaitRejection("count");
+
+        assertThat(events).isEmpty();
+        assertThat(context.getBeansOfType(Pool.class).values()).allSatisfy(pool -> {
+            assertThat(pool.sizes).isSubsetOf(3, 20);
+            assertThat(pool.getWeights()).containsOnlyKeys("default");
+        });
+    }
+
+    @Test
+    void allKindsOfBeansFollow() throws IOException {
+        store("count=1", "method.size=3", "flags.a=1", "logging.level.updates=debug");
+        start(Beans.class, "proxied=method");
+        Beans beans = context.getBean(Beans.class);
+
+        store("count=1", "limits.per-day=5", "limits.region=eu-west", "injected.size=6", "lazy.size=7", "flags.b=2",
+                "logging.level.others=trace");
+        awaitEvents(1);
+        assertThat(beans.limits.get()).isEqualTo(new Limits(5, new Region("eu", "west")));
+        assertThat(AopUtils.isAopProxy(context.getBean("method"))).isTrue();
+        assertThat(context.getBean("method", Pool.class).getSize()).isEqualTo(20);
+        assertThat(context.getBean(Injected.class).method.get().getSize()).isEqualTo(20);
+        assertThat(beans.methodCalls).hasValue(1);
+        assertThat(context.getBean(Injected.class).getSize()).isEqualTo(6);
+        assertThat(context.getBean("lazy", Pool.class).getSize()).isEqualTo(7);
+        assertThat(context.getBean("flags")).isEqualTo(Map.of("b", 2));
+        assertThat(LoggerFactory.getLogger("updates").isDebugEnabled()).isFalse();
+        assertThat(LoggerFactory.getLogger("others").isTraceEnabled()).isTrue();
+    }
+
+    record Region(String area, String zone) {}
+
+    @Validated
+    @ConfigurationProperties(prefix = "limits", ignoreUnknownFields = false)
+    record Limits(@Max(100) int perDay, Region region) {}
+
+    @ConfigurationProperties("range")
+    record Range(int low, int high) implements Validator {
+        @Override
+        public boolean supports(Class<?> type) {
+            return type == Range.class;
+        }
+
+        @Override
+        public void validate(Object target, Errors errors) {
+            if (low > high) {
+                errors.reject("order");
+            }
+        }
+    }
+
+    @ConfigurationProperties("injected")
+    static class Injected extends Pool {
+        final LiveProperties<Pool> method;
+
+        @Autowired
+        Injected(LiveProperties<Pool> method) {
+            this.method = method;
+        }
+    }
+
+    @EnableConfigurationProperties({Pool.class, Limits.class, Range.class})
+    @Import(Injected.class)
+    static class Beans {
+        final AtomicInteger methodCalls = new AtomicInteger();
+
+        @Autowired
+        LiveProperties<Limits> limits;
+
+        @Value("${count}")
+        int count;
+
+        @Bean
+        @ConfigurationProperties("method")
+        Pool method() {
+            methodCalls.incrementAndGet();
+            Pool pool = new Pool();
+            pool.setSize(20);
+            return pool;
+        }
+
+        @Bean
+        @Lazy
+        @ConfigurationProperties("lazy")
+        Pool lazy() {
+            return new Pool();
+        }
+
+        @Bean
+        @ConfigurationProperties("flags")
+        Map<String, Integer> flags() {
+            return new ConcurrentHashMap<>();
+        }
+
+        @Bean
+        static BeanNameAutoProxyCreator proxies(Environment environment) {
+            BeanNameAutoProxyCreator proxies = new BeanNameAutoProxyCreator();
+            proxies.setBeanNames(environment.getProperty("proxied", "nothing"));
+            return proxies;
+        }
+
+        @Bean
+        @ConfigurationPropertiesBinding
+        static Converter<String, Region> regions() {
+            return text -> new Region(text.split("-", -1)[0], text.split("-", -1)[1]);
+        }
+
+        @Bean
+        static Validator configurationPropertiesValidator() {
+            return Validator.forType(Injected.class, (injected, errors) -> {
+                if (injected.getSize() > 100) {
+                    errors.rejectValue("size", "large");
+                }
+            });
+        }
+    }
+}
