@@ -150,7 +150,7 @@ func (d *decoder) fillAny(target reflect.Value, parts []part, path string) error
 }
 
 func (d *decoder) fillList(s *schema, target reflect.Value, parts []part, path string) error {
-	pieces, err := takeApart(parts, itemsOf, path, "a list: a JSON array, or items with commas between them")
+	pieces, err := takeApart(parts, s.itemsOf, path, "a list: a JSON array, or items with commas between them")
 	if err != nil {
 		return err
 	}

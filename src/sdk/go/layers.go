@@ -169,6 +169,12 @@ func joinItems(items []part, replaced part) []part {
 	if !ok {
 		return items
 	}
+	depth := len(replaced.names) - 1
+	for _, item := range items {
+		item.names = item.names[depth:]
+		indexes := strings.TrimPrefix(item.names[0], replaced.names[depth])
+		replaced.joined = append(replaced.joined, item.descend(indexes))
+	}
 	replaced.value = list
 	replaced.layer = strongest(items)
 	replaced.secret = slices.ContainsFunc(items, part.isSecret)

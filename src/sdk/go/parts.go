@@ -18,6 +18,8 @@ type part struct {
 	layer  int    // The namespace itself is 0, the strongest.
 	secret bool
 
+	joined []part // For a list that the merge has made: its items, with their own keys and layers.
+
 	inValue bool // The names come from a value, so no error may show them.
 	isRest  bool // The first name is the rest of a longer one, like "[0]" of "hosts[0]".
 }
@@ -84,6 +86,7 @@ func (p part) descend(rest string) part {
 func (p part) piece(name string, value any) part {
 	p.names = append(slices.Clip(p.names), name)
 	p.value = value
+	p.joined = nil
 	p.inValue = true
 	return p
 }

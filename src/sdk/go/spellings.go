@@ -49,7 +49,7 @@ func prevailing(s *schema, parts []part) ([]part, error) {
 func (s *schema) canAmend(p part) (ok bool) {
 	switch s.pointee().form {
 	case formList:
-		_, ok = itemsOf(p)
+		_, ok = s.pointee().itemsOf(p)
 	case formMap, formStruct:
 		_, ok = membersOf(p)
 	}
@@ -101,9 +101,13 @@ func membersOf(p part) ([]part, bool) {
 }
 
 // itemsOf accepts a longer key, an array, a string with an array, or a text with commas.
-func itemsOf(p part) ([]part, bool) {
+func (s *schema) itemsOf(p part) ([]part, bool) {
 	if !p.isHere() {
 		return []part{p}, true
+	}
+	// Typed items need their keys and layers. Documents take the list as the merge has made it.
+	if form := s.elem.pointee().form; p.joined != nil && form != formAny && form != formMap && form != formJSON {
+		return p.joined, true
 	}
 	if text, ok := textOf(p.value); ok {
 		p.value = parseList(strings.TrimSpace(text))
