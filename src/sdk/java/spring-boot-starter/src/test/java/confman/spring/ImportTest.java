@@ -86,7 +86,9 @@ class ImportTest extends Trial {
         confman("set", namespace + "/prod", "a", "prod");
         start(Starter.class, "spring.profiles.active=prod");
         assertThat(property("a")).isEqualTo("prod");
-        assertThat(instances()).doesNotContain("rejected\"", "outdated\"");
+
+        set("a", "base");
+        assertThat(instances()).contains("\"items\":[]");
     }
 
     @Test

@@ -28,7 +28,7 @@ class LifecycleTest extends Trial {
         String id = rollOut("pool.size", "0");
 
         eventually(() -> assertThat(confman("change", "show", id)).contains("draft", "reject"));
-        assertThat(instances()).contains("\"key\":\"pool.size\"");
+        eventually(() -> assertThat(logLines).anyMatch(line -> line.contains("this canary rejects pool.size")));
         assertThat(context.getBean(Pool.class).sizes).containsExactly(3);
         stop();
         awaitInstance("left");
