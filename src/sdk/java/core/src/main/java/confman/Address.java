@@ -36,6 +36,17 @@ record Address(boolean isTls, String authority, String host, int port) {
         return new ConfmanException(kind, this + ": " + why);
     }
 
+    /** In Java 17, the generated method would keep the class loader from being unloaded. */
+    @Override
+    public boolean equals(Object other) {
+        return other instanceof Address address && isTls == address.isTls && authority.equals(address.authority);
+    }
+
+    @Override
+    public int hashCode() {
+        return authority.hashCode();
+    }
+
     @Override
     public String toString() {
         return (isTls ? "https://" : "http://") + authority;

@@ -87,9 +87,11 @@ record Cache(Path file, List<String> addresses, Selection selection, boolean kee
             throw new IOException("it is of another cluster: " + String.join(", ", saved.strings("addresses")));
         }
         Json other = saved.object("selection");
-        var savedSelection = new Selection(
-                other.string("namespace"), other.string("prefix"), other.isTrue("own"), other.isTrue("resolve"));
-        if (!savedSelection.equals(selection)) {
+        boolean isSame = other.string("namespace").equals(selection.namespace())
+                && other.string("prefix").equals(selection.prefix())
+                && other.isTrue("own") == selection.own()
+                && other.isTrue("resolve") == selection.resolve();
+        if (!isSame) {
             throw new IOException("it is of another selection: " + Json.format(other));
         }
         if (!saved.strings("withheld").isEmpty()) {

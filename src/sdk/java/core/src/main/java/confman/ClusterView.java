@@ -177,9 +177,8 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
             try {
                 nodes.pause(pauseMs);
                 outliveMain();
-                Optional<Update> update = poll();
                 ExitWatch.INSTANCE.renewHandlers();
-                update.ifPresent(this::receive);
+                poll().ifPresent(this::receive);
                 pauseMs = UPDATE_PAUSE_MS;
             } catch (InterruptedException e) {
                 // Only close ends the updates. A request may still run, so begin with a search.
@@ -246,6 +245,8 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     }
 
     private void applyLatest() {
+        // New values may be what makes the main thread fail.
+        ExitWatch.INSTANCE.renewHandlers();
         state.receive(latest);
         Optional<ConfmanException> error = state.error();
         if (!state.hasValue()) {

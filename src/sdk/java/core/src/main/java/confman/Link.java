@@ -22,8 +22,8 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 
 /**
- * One HTTP/1.1 connection to a node. It uses no proxy, and follows no redirect. It has no timeout of its own: the thread
- * that waits for a request closes the link, which ends a handshake and a trickling body alike.
+ * One HTTP/1.1 connection to a node. It uses no proxy, and follows no redirect. It has no timeout of its own: the
+ * thread that waits for a request closes the link, which ends a handshake and a trickling body alike.
  *
  * <p>The clients of Java 17 do not fit. {@code HttpClient} cannot be closed, and sets up TLS even for plain HTTP.
  * {@code HttpURLConnection} cannot be cancelled at every stage, and shares its connections with the application.

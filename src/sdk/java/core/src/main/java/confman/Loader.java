@@ -62,7 +62,7 @@ final class Loader {
 
     /** Writes published entries that have proved usable to the cache. */
     void keep(Update update) {
-        if (cache == null || update.source() != Source.CLUSTER || update.equals(lastCached)) {
+        if (cache == null || update.source() != Source.CLUSTER || update.is(lastCached)) {
             return;
         }
         lastCached = update;

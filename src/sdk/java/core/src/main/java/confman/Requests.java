@@ -95,7 +95,8 @@ final class Requests implements AutoCloseable {
             String why = "the response is not from a Confman node";
             return new Result(link, null, link.address().error(Kind.UNAVAILABLE, why));
         } catch (Throwable e) {
-            return new Result(link, null, ConfmanException.foreign(Kind.UNAVAILABLE, link.address().toString(), e, true));
+            String node = link.address().toString();
+            return new Result(link, null, ConfmanException.foreign(Kind.UNAVAILABLE, node, e, true));
         }
     }
 }

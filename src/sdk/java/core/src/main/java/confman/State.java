@@ -87,7 +87,7 @@ final class State<T> {
     }
 
     synchronized boolean holdsLastUpdate() {
-        return held != null && held.update().equals(seen);
+        return held != null && held.update().is(seen);
     }
 
     synchronized Status status(boolean isFollowing, ConfmanException outage) {

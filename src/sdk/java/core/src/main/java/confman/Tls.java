@@ -78,7 +78,8 @@ record Tls(Path authority, Path certificate, Path privateKey) {
         KeyStore store = null;
         if (authority != null || !systemAuthorities.isEmpty()) {
             store = emptyStore();
-            for (Certificate trusted : authority == null ? scan(systemAuthorities) : Pem.read(authority).certificates()) {
+            List<Certificate> all = authority == null ? scan(systemAuthorities) : Pem.read(authority).certificates();
+            for (Certificate trusted : all) {
                 store.setCertificateEntry("authority-" + store.size(), trusted);
             }
         }

@@ -37,6 +37,12 @@ record Update(Content content, String revision, Source source, String tag, Overl
         return rollout().orElse(tag);
     }
 
+    /** Compares by identity. Each response is an update of its own. */
+    @SuppressWarnings("ReferenceEquality")
+    boolean is(Update other) {
+        return this == other;
+    }
+
     int compareRevision(Update other) {
         return Arrays.compare(revisionNumbers(), other.revisionNumbers());
     }

@@ -20,6 +20,9 @@ import java.util.regex.Matcher;
  * ConfmanException} that names the key and never the value. A null counts as absent.
  */
 public final class Values {
+    /** A number with more zeros keeps its exponent, so that its text stays short. */
+    private static final int PLAIN_SCALE_MAX = 100;
+
     private final List<Entry> entries;
     private final Map<String, Object> tree;
     private final Map<String, Object> maskedTree;
@@ -168,6 +171,9 @@ public final class Values {
         }
         if (value instanceof Map || value instanceof List) {
             throw ConfmanException.misfit(key, "expected a single value, found a list or a mapping");
+        }
+        if (value instanceof BigDecimal number && Math.abs(number.scale()) <= PLAIN_SCALE_MAX) {
+            return number.toPlainString();
         }
         return value.toString();
     }
