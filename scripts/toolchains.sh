@@ -5,6 +5,7 @@ tools=${CONFMAN_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/confman/tools}
 staticcheck_version=v0.8.2
 staticcheck=$tools/clients/staticcheck-$staticcheck_version/staticcheck
 error_prone=$tools/clients/error-prone
+dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.8.1
 
 boot=${SPRING_BOOT:-3.5.16}
 case $boot in
@@ -15,6 +16,7 @@ case $boot in
     exit 2
     ;;
 esac
+spring_versions=(-Dboot.version="$boot" -Dcloud.version="$cloud")
 
 go_version_of() { # module
     sed -n 's/^go //p' "$1/go.mod"
@@ -43,13 +45,13 @@ has_maven_and_jdk() {
 
 maven() { # arguments...
     # These runs are too short to gain from the optimising compiler.
-    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet -Dboot.version="$boot" -Dcloud.version="$cloud" "$@"
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet "$@"
 }
 
 download_jars() { # POM, folder
     ! cmp -s "$1" "$2/installed" || return 0
     rm -rf "$2"
-    maven --file "$1" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory="$2"
+    maven --file "$1" "${spring_versions[@]}" "$dependency_plugin:copy-dependencies" -DoutputDirectory="$2"
     cp "$1" "$2/installed"
 }
 

@@ -21,8 +21,8 @@ missing() { # sentence
     exit 3
 }
 
-release() { # file with the version in its name, folder, another name for it
-    local path=$2/${3:-${1##*/}}
+release() { # file with the version in its name, folder
+    local path=$2/${1##*/}
     if [ ! -f "$1" ]; then
         echo "${1##*/} was not built: each SDK must have the version of Cargo.toml, $version" >&2
         exit 1

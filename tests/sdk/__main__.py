@@ -9,6 +9,7 @@ import sys
 import tempfile
 import time
 import traceback
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -19,7 +20,14 @@ from .packages import MissingTool
 from .processes import ROOT, Folder
 from .trial import LONG, SCENARIOS, Scenario, Trial
 
-CLIENTS = {"rust": adapters.rust, "python": adapters.python, "node": adapters.node, "go": adapters.go, "java": adapters.java}
+CLIENTS = {
+    "rust": adapters.rust,
+    "python": adapters.python,
+    "node": adapters.node,
+    "go": adapters.go,
+    "java": adapters.java,
+    "spring": adapters.spring,
+}
 
 
 async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Path, jobs: int) -> list[bool]:
@@ -44,9 +52,9 @@ async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Pa
     try:
         # A busy machine must cause no election here.
         await cluster.create(election_ms=3000)
-        for adapter in {it.name: it for it, _ in runs if "java" in it.traits}.values():
-            if not await run(adapter, jvm.archive_classes):
-                return [False]
+        jvms = {adapter.name: adapter for adapter, _ in runs if adapter.traits & {"java", "spring"}}
+        if not all(await asyncio.gather(*(run(adapter, jvm.archive_classes) for adapter in jvms.values()))):
+            return [False]
         short = await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it not in LONG))
         # The leader takes a process that gets no CPU for a dead one, so these do not compete with the others.
         return short + await asyncio.gather(*(run(adapter, it) for adapter, it in runs if it in LONG))
@@ -55,10 +63,13 @@ async def run_all(runs: list[tuple[Adapter, Scenario]], binary: Path, folder: Pa
 
 
 def prepare(names: list[str], folder: Path, skipped: set[str]) -> list[Adapter]:
+    with ThreadPoolExecutor(max_workers=2) as pool:
+        # The last ones take the longest.
+        builds = {name: pool.submit(CLIENTS[name], folder / name) for name in reversed(CLIENTS) if name in names}
     prepared = []
-    for name in names:
+    for name, build in builds.items():
         try:
-            prepared.append(CLIENTS[name](folder / name))
+            prepared.append(build.result())
         except MissingTool as missing:
             skipped.add(str(missing))
             if name == "python":
@@ -76,7 +87,7 @@ def main() -> int:
     parser.add_argument(
         "--trait", action="append", default=[], choices=adapters.DIFFERENCES, help="of your adapter; can be repeated"
     )
-    parser.add_argument("--all", action="store_true", help="also the slow scenarios, which need a quiet machine")
+    parser.add_argument("--all", action="store_true", help="also the slow scenarios, which CI leaves out")
     parser.add_argument("--jobs", type=int, default=14, help="how many short scenarios run at once")
     parser.add_argument("--bench", action="store_true", help=argparse.SUPPRESS)
     given = parser.parse_args()

@@ -8,15 +8,12 @@ import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from . import packages
+from . import packages, projects
 from .processes import ROOT
 
 SDK = ROOT / "src/sdk"
-TESTS = ROOT / "tests/sdk"
 # How a language can differ. A scenario then asserts another result: see "Traits" in sdk-contract.md.
 DIFFERENCES = ["no-exit-hook", "no-profiles", "sigterm-hook"]
-# With -trimpath, the cache of Go also serves a build in a new folder.
-GO_ENV = {"CGO_ENABLED": "0", "GOFLAGS": "-trimpath -buildvcs=false", "GOWORK": "off"}
 # These options shorten the start. The JVM would write its own warnings to standard output.
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xlog:disable"]
 JAVAC = ["javac", "-J-XX:TieredStopAtLevel=1", "-encoding", "UTF-8", "-proc:none", "-parameters"]
@@ -27,12 +24,20 @@ class Adapter:
     name: str
     command: list[str]
     traits: set[str] = field(default_factory=set)
-    """What scenarios can ask for, beyond the core."""
+    """What scenarios can ask for."""
+    service: list[str] = field(default_factory=list)
+    """The command of the web service that service.py describes."""
+
+    def __post_init__(self) -> None:
+        if self.command:
+            self.traits.add("core")
+        if self.service:
+            self.traits.add("service")
 
     def program(self, name: str) -> list[str]:
         """The command for another program in the folder of the adapter."""
         if "java" in self.traits:
-            return [*self.command[:-1], name[0].upper() + name[1:]]
+            return [*self.command[:-1], f"contract.{name.capitalize()}"]
         return [*self.command[:-1], str(Path(self.command[-1]).with_stem(name))]
 
 
@@ -75,17 +80,27 @@ def node(folder: Path) -> Adapter:
 
 
 def go(folder: Path) -> Adapter:
-    [archive] = packages.build("go", folder)
-    shutil.copytree(TESTS / "go", folder, dirs_exist_ok=True)
-    script = f"tar xf {archive}; go mod edit -replace confman.invalid/confman=./confman-go; go build -o bin/ ./..."
-    subprocess.run(["sh", "-ec", script], cwd=folder, env=os.environ | GO_ENV, check=True)
-    return Adapter("go", [f"{folder}/bin/adapter"], {"sdk", "go", "no-exit-hook", "no-profiles"})
+    packages.build("go", folder)
+    programs = projects.build_go(folder)
+    traits = {"sdk", "go", "no-exit-hook", "no-profiles"}
+    return Adapter("go", [f"{programs}/adapter"], traits, service=[f"{programs}/shop"])
 
 
 def java(folder: Path) -> Adapter:
     core = packages.build("java", folder, "core")[0]
-    subprocess.run([*JAVAC, "-cp", core, "-d", folder / "classes", *TESTS.glob("java/*.java")], check=True)
+    subprocess.run([*JAVAC, "-cp", core, "-d", folder / "classes", *projects.TESTS.glob("java/*.java")], check=True)
     # The JVM archives only classes from jars.
     programs = shutil.make_archive(f"{folder}/programs", "zip", folder / "classes")
-    command = [*JAVA, f"-XX:SharedArchiveFile={folder}/classes.jsa", "-cp", f"{core}:{programs}", "Adapter"]
-    return Adapter("java", command, {"sdk", "java", "no-profiles", "sigterm-hook"})
+    command = [*JAVA, f"-XX:SharedArchiveFile={folder}/classes.jsa", "-cp", f"{core}:{programs}", "contract.Adapter"]
+    return Adapter("java", command, {"sdk", "java", "sigterm-hook"})
+
+
+def spring(folder: Path) -> Adapter:
+    """It has only a service. The adapter for Java covers its core."""
+    packages.build("java", folder)
+    jar = projects.build_spring(folder)
+    # The JVM cannot archive the classes of nested jars.
+    extract = [*JAVA, "-Djarmode=tools", "-jar", str(jar), "extract", "--destination", f"{folder}/extracted"]
+    subprocess.run(extract, check=True)
+    command = [*JAVA, f"-XX:SharedArchiveFile={folder}/classes.jsa", "-jar", f"{folder}/extracted/{jar.name}"]
+    return Adapter("spring", [], {"spring"}, service=command)

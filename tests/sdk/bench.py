@@ -1,12 +1,17 @@
 """Measures the SDKs. Nothing here is asserted, since it depends on the machine."""
 
+import asyncio
 import signal
 import time
 
+from .processes import ROOT
 from .trial import Trial
 
 
 async def measure(t: Trial) -> None:
+    if "go" in t.adapter.traits:
+        benchmarks = await asyncio.create_subprocess_exec(ROOT / "scripts/sdks/go", "bench")
+        assert await benchmarks.wait() == 0
     await t.own_cluster(1)
     del t.env["CONFMAN_TIMEOUT"]
     process = await t.folder.spawn(*t.adapter.program("bench"), t.namespace, env=t.env)

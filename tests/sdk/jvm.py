@@ -1,9 +1,9 @@
 """Shortens the many starts of JVMs, with class data sharing."""
 
-import json
+from dataclasses import replace
 
-from .processes import read_line
-from .trial import Client, Trial
+from .service import Service
+from .trial import Trial
 
 
 def archiving(command: list[str]) -> list[str]:
@@ -12,10 +12,14 @@ def archiving(command: list[str]) -> list[str]:
 
 
 async def archive_classes(t: Trial) -> None:
-    options = json.dumps({"namespace": t.namespace, "cache": "cache"})
-    process = await t.folder.spawn(*archiving(t.adapter.command), options, env=t.env)
-    client = Client(process, json.loads(await read_line(process)))
-    assert "value" in client.first, client.first
-    await t.resize(2)
-    await client.has(2)
-    assert await client.end() == 0
+    t.adapter = replace(t.adapter, command=archiving(t.adapter.command), service=archiving(t.adapter.service))
+    if t.adapter.service:
+        service = await Service.start(t)
+        await t.resize(2)
+        await service.has(2)
+        await service.stop()
+    else:
+        client = await t.start(cache="cache")
+        await t.resize(2)
+        await client.has(2)
+        assert await client.end() == 0

@@ -24,7 +24,7 @@ def scenario(*traits: str, is_long: bool = False) -> Callable[[Scenario], None]:
     """Registers a scenario for the adapters with these traits. The long ones mostly wait, and run together at the end."""
 
     def register(run: Scenario) -> None:
-        SCENARIOS.append((run, set(traits)))
+        SCENARIOS.append((run, set(traits or ["core"])))
         if is_long:
             LONG.add(run)
 
@@ -189,6 +189,11 @@ class Trial:
         # It is refused while all workers of the only instance are being replaced.
         await until("the start of the rollout", publish, lambda seen: seen[1]["revision"] != change["revision"])
         return str(change["id"])
+
+    async def is_aborted(self, change: str, cause: str) -> None:
+        draft = await self.change_is(change, "draft")
+        assert cause in draft["notice"], draft
+        assert (await self.cluster.call("GET", f"config/{self.namespace}/-/pool.size"))["value"] == "1"
 
     async def change_is(self, change: str, state: str) -> Any:
         ends = (state, "draft", "published")

@@ -1,3 +1,5 @@
+package contract;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import confman.Confman;

@@ -1,3 +1,5 @@
+package contract;
+
 import static java.util.Objects.requireNonNull;
 
 import confman.Confman;

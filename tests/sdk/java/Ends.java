@@ -1,3 +1,5 @@
+package contract;
+
 import confman.Confman;
 import confman.Live;
 import confman.Values;

@@ -5,6 +5,7 @@ import re
 import sys
 from pathlib import Path
 
+from .. import projects
 from ..adapters import SDK
 from ..cluster import ADMIN, PORT, http, own_host
 from ..processes import ROOT, ended, read_line, until
@@ -66,8 +67,7 @@ async def the_checks_of_the_language_pass(t: Trial) -> None:
 
 
 def recipe_with(text: str) -> str:
-    blocks: list[str] = re.findall(r"```\w+\n(.*?)```", (ROOT / "src/docs/sdk.md").read_text(), re.DOTALL)
-    return next(block for block in blocks if text in block)
+    return projects.recipe("sdk.md", r"\w+", text)
 
 
 async def counts_requests(t: Trial, host: str, name: str, *lines: str) -> None:

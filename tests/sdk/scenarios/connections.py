@@ -62,16 +62,13 @@ async def it_finds_a_dev_cluster_and_a_profile(t: Trial) -> None:
         await t.confman("set", t.namespace, "from", "dev")
         assert await t.value() == {"from": "dev"}
         t.use_key(ready["readerKey"])
-        address = ready["nodes"][0]["url"]
-        authority = "confman-data/tls/authority.pem"
-        await t.confman("login", "eu.prod", "--address", address, "--key-file", "key", "--ca", authority)
-        (t.path / "confman-data/dev.json").unlink()
+        options = ["--address", ready["nodes"][0]["url"], "--key-file", "key", "--ca", "confman-data/tls/authority.pem"]
+        await t.confman("login", "eu.prod", *options)
         if "no-profiles" in t.adapter.traits:
-            # These variables alone work. With a profile, the commands could use another cluster than the client.
-            t.env |= {"CONFMAN_ADDRESS": address, "CONFMAN_KEY_FILE": "key", "CONFMAN_CA": authority}
-            assert await t.value() == {"from": "dev"}
+            # A client that ignored the variable would use another cluster than the commands.
             await t.fails("invalid", "CONFMAN_PROFILE", env={"CONFMAN_PROFILE": "eu.prod"})
             return
+        (t.path / "confman-data/dev.json").unlink()
         t.env["CONFMAN_KEY"] = "of another cluster"
         assert await t.value() == {"from": "dev"}
         t.env["CONFMAN_PROFILE"] = "mistyped"

@@ -8,7 +8,7 @@ from typing import Any
 from ..cluster import ADMIN
 from ..processes import until
 from ..proxy import Proxy
-from ..trial import SECRET, Trial, scenario, size_of
+from ..trial import SECRET, Client, Trial, scenario, size_of
 
 
 @scenario()
@@ -115,29 +115,45 @@ async def it_follows_a_restore_back_in_time(t: Trial) -> None:
     await client.has(3)
 
 
-@scenario("frameworks", is_long=True)
-async def processes_spread_and_return_to_their_nodes(t: Trial) -> None:
-    async def node_of(name: str, pick: Any = max) -> int:
-        """Which node has got the last report, or with `min` the first."""
-        reports = [(it, node) for node, proxy in enumerate(t.proxies) for it in proxy.reports()]
-        return int(pick((it["sequence"], node) for it, node in reports if it["name"] == name)[1])
+async def node_of(t: Trial, name: str, pick: Any = max) -> int:
+    """Which node has got the last report, or with `min` the first."""
+    reports = [(it, node) for node, proxy in enumerate(t.proxies) for it in proxy.reports()]
+    return int(pick((it["sequence"], node) for it, node in reports if it["name"] == name)[1])
 
+
+async def leave_home(t: Trial) -> tuple[Client, str, int]:
+    """Returns a client whose home node is down, its name, and that node. Not all processes have the same one."""
     homes: set[int] = set()
     for name in map(str, range(20)):
         client = await t.start(env={"CONFMAN_INSTANCE": name})
-        homes.add(home := await node_of(name, min))
+        homes.add(home := await node_of(t, name, min))
         if len(homes) > 1:
             break
     assert len(homes) > 1
     t.proxies[home].set("down")
     await t.resize(2)
     await client.has(2)
+    return client, name, home
+
+
+@scenario("sdk", "slow", is_long=True)
+async def a_process_returns_home_within_four_minutes(t: Trial) -> None:
+    _, name, home = await leave_home(t)
+    await until("another node", lambda: node_of(t, name), lambda node: node != home)
+    t.fault(None)
+    await asyncio.sleep(150)
+    await until("the return", lambda: node_of(t, name), lambda node: node == home)
+
+
+@scenario("frameworks", is_long=True)
+async def processes_spread_and_return_to_their_nodes(t: Trial) -> None:
+    client, name, home = await leave_home(t)
 
     async def minutes_later() -> int:
-        # Only our own adapters know this line, which moves their clocks.
+        # Only the adapters for Python and Node know this line, which moves their clocks.
         await client.ask("skip", seconds=240)
         await asyncio.sleep(7)
-        return await node_of(name)
+        return await node_of(t, name)
 
     before = t.proxies[home].faults
     await until("an attempt to return", minutes_later, lambda _: t.proxies[home].faults > before)

@@ -17,9 +17,7 @@ BAKE = "40s"
 
 
 async def is_stopped(t: Trial, stages: str, cause: str, size: int = 2) -> None:
-    change = await t.change_is(await t.roll_out(size, stages), "draft")
-    assert cause in change["notice"], change
-    assert (await t.cluster.call("GET", f"config/{t.namespace}/-/pool.size"))["value"] == "1"
+    await t.is_aborted(await t.roll_out(size, stages), cause)
 
 
 async def has_healed(fleet: Fleet) -> None:
