@@ -300,7 +300,11 @@ func refusal(parts []part, path string, cause error) error {
 	if len(parts) == 1 && parts[0].isHere() {
 		return misfit(parts[0], path, "%w", cause)
 	}
-	return errorf(ErrMisfit, "%s does not fit: %w", cmp.Or(path, "the configuration"), cause)
+	err := errorf(ErrMisfit, "%s does not fit: %w", cmp.Or(path, "the configuration"), cause)
+	for _, p := range parts {
+		err.suspects = append(err.suspects, p.key)
+	}
+	return err
 }
 
 // misfit blames the entry of p.

@@ -127,6 +127,7 @@ func TestValuesFillFields(t *testing.T) {
 		"bytes=a,b addr=::1":              {Bytes: []byte("a,b"), Addr: netip.IPv6Loopback()},
 		"at=2027-01-02T00:00:00Z":         {At: time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC)},
 		"url=pg://db":                     {URL: &url.URL{Scheme: "pg", Host: "db"}},
+		"ANY_A=b":                         {Any: map[string]any{"A": "b"}},
 		"raw.a:=[1]":                      {Raw: []byte(`{"a":[1]}`)},
 		"any[0].a:=1 any[1]:=null":        {Any: []any{map[string]any{"a": json.Number("1")}, nil}},
 
@@ -193,7 +194,7 @@ var errTooSmall = errors.New("too small")
 
 type pool struct {
 	Size     int           `confman:",required"`
-	Idle     time.Duration `default:"30s"`
+	Idle     time.Duration `default:"30s" json:"-"`
 	Zones    []string      `default:"a, b"`
 	Password string
 }

@@ -30,8 +30,9 @@ type Error struct {
 	Kind Kind
 	Key  string // The entry at fault, if that is known.
 
-	message string
-	cause   error
+	message  string
+	cause    error
+	suspects []string // Without a Key: the entries that Validate has seen.
 }
 
 // Error returns the message.

@@ -133,10 +133,10 @@ func (s *schema) takesRest(p part, name string, separator byte) bool {
 	case formList:
 		_, _, ok := cutIndex(p.names[0])
 		return ok
-	case formMap:
+	case formMap, formAny:
 		// A map would take anything, so the name must look like a variable.
 		return separator == '.' || name == strings.ToUpper(name)
-	case formAny, formJSON:
+	case formJSON:
 		return separator == '.'
 	default:
 		return false

@@ -164,11 +164,12 @@ func parseTags(declared reflect.StructField) (field, error) {
 	}
 	name, option, _ := strings.Cut(tags.Get("confman"), ",")
 	jsonName, _, _ := strings.Cut(tags.Get("json"), ",")
-	if jsonName == "-" && option != "" {
-		jsonName = ""
-	}
-	f := field{index: declared.Index[0], name: cmp.Or(name, jsonName), required: option == "required"}
+	f := field{index: declared.Index[0], required: option == "required"}
 	f.defaultText, f.hasDefault = tags.Lookup("default")
+	if jsonName == "-" && (f.required || f.hasDefault) {
+		jsonName = "" // The field is a setting that is only hidden from output.
+	}
+	f.name = cmp.Or(name, jsonName)
 	misplacesRequired := tags.Get("required") == "true" || name == "required" && declared.Name != "Required"
 	switch {
 	case option != "" && !f.required:

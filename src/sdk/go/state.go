@@ -81,6 +81,12 @@ func (s *state[T]) fit(u *update) *decoded[T] {
 		// A validator can quote a draft, which not every reader of the namespace may see.
 		s.reject(err, "invalid value")
 	}
+	// Callbacks and Reject recognise a value by its pointer.
+	for _, known := range []*decoded[T]{s.usable, s.held} {
+		if fresh != nil && known != nil && known.digest == fresh.digest {
+			fresh.value = known.value
+		}
+	}
 	return fresh
 }
 
@@ -91,10 +97,7 @@ func (s *state[T]) hold(next *decoded[T], now time.Time) {
 	if s.held == nil || s.applied.identity() != next.update.identity() {
 		s.appliedSince = now
 	}
-	if s.held != nil && s.held.digest == next.digest {
-		// Callbacks and Reject recognise a value by its pointer.
-		next.value = s.held.value
-	} else {
+	if s.held == nil || s.held.value != next.value {
 		s.complaint = ""
 	}
 	s.held = next
@@ -108,7 +111,7 @@ func (s *state[T]) reject(cause error, publicText string) {
 		changed = changedKeys(s.usable.update.entries, s.seen.entries)
 	}
 	err := *details(cause)
-	err.Key = keyAtFault(err.Key, changed)
+	err.Key = keyAtFault(&err, changed)
 	keys := shorten(cmp.Or(err.Key, strings.Join(changed, ", ")))
 	rejected := &rejection{Tag: s.seen.tag, Rollout: s.seen.rollout, Key: err.Key, Error: shorten(publicText)}
 	if s.seen.rollout != "" {
@@ -124,16 +127,22 @@ func (s *state[T]) reject(cause error, publicText string) {
 	s.err = &err
 }
 
-func keyAtFault(blamed string, changed []string) string {
-	if blamed == "" && len(changed) == 1 {
-		return changed[0]
+// keyAtFault narrows an error down to one of the changed keys, if it can.
+func keyAtFault(err *Error, changed []string) string {
+	candidates := changed
+	if err.Key != "" {
+		// The decoder cannot know how a deleted key was spelled, or which of two spellings is new.
+		candidates = filter(changed, func(key string) bool { return fold(key) == fold(err.Key) })
+	} else if len(changed) > 1 {
+		candidates = filter(err.suspects, func(key string) bool {
+			_, found := slices.BinarySearch(changed, key)
+			return found
+		})
 	}
-	// The decoder cannot know how a deleted key was spelled, or which of two spellings is new.
-	alike := filter(changed, func(key string) bool { return fold(key) == fold(blamed) })
-	if len(alike) == 1 {
-		return alike[0]
+	if len(candidates) == 1 {
+		return candidates[0]
 	}
-	return blamed
+	return err.Key
 }
 
 // maskSecrets also finds the strings within a JSON secret, and secrets that %q has escaped.

@@ -253,13 +253,14 @@ func TestRejectNeedsTheCurrentValueAndMasksSecrets(t *testing.T) {
 	view.Reject(old, "too late")
 	equal(t, view.Status().Rollout, "1:2")
 	view.Reject(view.Get(), "cannot use "+strconv.Quote(`hunter2"`))
-	equal(t, view.Get().Pool.Size, 1)
+	equal(t, view.Get() == old, true)
 	fails(t, view.Status().Err, ErrMisfit, `cannot use "(secret)"`)
 }
 
-func TestARejectionNamesADeletedKeyAsItWasSpelled(t *testing.T) {
+func TestARejectionFindsItsKeyAmongSeveralChanges(t *testing.T) {
 	view := must(Fixed[shop](map[string]any{"POOL_SIZE": 1, "TOKEN": "a"}))
 	equal(t, details(view.Replace(nil)).Key, "POOL_SIZE")
+	equal(t, details(view.Replace(map[string]any{"POOL_SIZE": 0, "TOKEN": "b"})).Key, "POOL_SIZE")
 }
 
 func TestAFixedViewRunsCallbacksOnlyForChanges(t *testing.T) {
@@ -321,7 +322,8 @@ func BenchmarkRecord(b *testing.B) {
 
 // The updates come over HTTP, without the pause between polls.
 func BenchmarkTenThousandUpdates(b *testing.B) {
-	const growthBytesMax = 64 << 10
+	// The caches of the runtime need some. A leak of one value for each update needs a megabyte.
+	const growthBytesMax = 256 << 10
 	node := newFakeNode(b)
 	view := stepped(b, node.URL)
 	view.OnChange(func(*shop) { view.Record(true) })
