@@ -4,9 +4,13 @@ import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.stream.Stream;
+import org.springframework.beans.BeanUtils;
 import org.springframework.boot.context.properties.bind.Name;
 import org.springframework.util.ReflectionUtils;
 
@@ -40,6 +44,9 @@ final class Accessor {
         }
         try {
             ReflectionUtils.invokeMethod(setter, bean, new Object[] {value});
+            if (differs(bean, copy)) {
+                copyField(bean, copy);
+            }
             return true;
         } catch (NullPointerException | IllegalArgumentException refusal) {
             // A start never passes a default to the setter, so that need not accept it.
@@ -48,6 +55,17 @@ final class Accessor {
             }
             throw refusal;
         }
+    }
+
+    /** A setter that appends to a collection, or converts a default again, ends elsewhere than a fresh start. */
+    private boolean differs(Object bean, Object copy) {
+        if (field == null) {
+            return false;
+        }
+        Object wanted = ReflectionUtils.getField(field, copy);
+        boolean hasEquals =
+                wanted instanceof Collection || wanted instanceof Map || BeanUtils.isSimpleValueType(field.getType());
+        return hasEquals && !Objects.equals(wanted, ReflectionUtils.getField(field, bean));
     }
 
     private boolean copyField(Object bean, Object copy) {

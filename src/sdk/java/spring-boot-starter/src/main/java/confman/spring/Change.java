@@ -58,7 +58,8 @@ final class Change {
         if (cause instanceof BindValidationException invalid) {
             ObjectError first = invalid.getValidationErrors().getAllErrors().get(0);
             String field = first instanceof FieldError fieldError ? "." + fieldError.getField() : "";
-            return misfitAt(first.getObjectName() + field, "violates the constraint " + first.getCode() + " of " + type);
+            String reason = "violates the constraint " + first.getCode() + " of " + type;
+            return misfitAt(first.getObjectName() + field, reason);
         }
         if (cause instanceof UnboundConfigurationPropertiesException unbound) {
             ConfigurationProperty first = unbound.getUnboundProperties().iterator().next();

@@ -17,6 +17,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Fallback;
+import org.springframework.context.annotation.Scope;
 import org.springframework.core.Ordered;
 import org.springframework.core.annotation.Order;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -29,13 +30,14 @@ public final class ConfmanAutoConfiguration {
 
     @Bean
     ConfmanInstance confmanInstance(ObjectProvider<Imports> imports) {
-        return imports.stream().findFirst().map(Imports::instance).orElse(new ConfmanInstance(Map.of()));
+        Imports opened = imports.getIfAvailable();
+        return opened == null ? new ConfmanInstance(Map.of(), new UpdateLock()) : opened.instance();
     }
 
     /** One for each injection point. A bean of the application with the exact type takes precedence. */
     @Bean
     @Fallback
-    @org.springframework.context.annotation.Scope(BeanDefinition.SCOPE_PROTOTYPE)
+    @Scope(BeanDefinition.SCOPE_PROTOTYPE)
     @SuppressWarnings("unchecked")
     <T> LiveProperties<T> confmanLiveProperties(
             InjectionPoint point, ConfigurableListableBeanFactory factory, ObjectProvider<Updates> provider) {
@@ -93,13 +95,13 @@ public final class ConfmanAutoConfiguration {
         @Bean
         @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
         RequestOutcomes confmanServletOutcomes(ConfmanInstance instance) {
-            return new RequestOutcomes.Servlet(instance);
+            return new ServletOutcomes(instance);
         }
 
         @Bean
         @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
         RequestOutcomes confmanReactiveOutcomes(ConfmanInstance instance) {
-            return new RequestOutcomes.Reactive(instance);
+            return new ReactiveOutcomes(instance);
         }
     }
 }

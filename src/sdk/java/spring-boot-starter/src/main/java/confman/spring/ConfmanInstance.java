@@ -8,9 +8,11 @@ import java.util.TreeMap;
 /** This application, as the cluster sees it. The bean also exists without imports, and then does nothing. */
 public final class ConfmanInstance {
     private final Map<String, ? extends Live<?>> views;
+    private final UpdateLock lock;
 
-    ConfmanInstance(Map<String, ? extends Live<?>> views) {
+    ConfmanInstance(Map<String, ? extends Live<?>> views, UpdateLock lock) {
         this.views = views;
+        this.lock = lock;
     }
 
     /** Counts a job or a request, without I/O. With Actuator, HTTP requests are counted already. */
@@ -25,12 +27,14 @@ public final class ConfmanInstance {
      * published values are reported as rejected, and stay. All readers of the namespace see the reason.
      */
     public void reject(String reason) {
-        boolean isCanary = views.values().stream().anyMatch(ConfmanInstance::hasRollout);
-        for (Live<?> view : views.values()) {
-            if (!isCanary || hasRollout(view)) {
-                view.reject(reason);
+        lock.run(() -> {
+            boolean isCanary = views.values().stream().anyMatch(ConfmanInstance::hasRollout);
+            for (Live<?> view : views.values()) {
+                if (!isCanary || hasRollout(view)) {
+                    view.reject(reason);
+                }
             }
-        }
+        });
     }
 
     /** Returns the status of each namespace that the application follows. */

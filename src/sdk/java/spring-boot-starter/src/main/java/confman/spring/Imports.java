@@ -15,8 +15,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -24,8 +22,8 @@ import org.apache.commons.logging.Log;
 
 /** The views of an application: one for each imported namespace, and for each of its profiles that exists. */
 final class Imports {
-    /** A profile with another name can have no namespace. */
-    private static final Pattern SEGMENT = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]*");
+    /** Not every name of a profile makes a valid namespace. */
+    private static final Pattern NAMESPACE = Pattern.compile("([^/]+/){1,7}[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
 
     private final Settings settings;
     private final Log log;
@@ -34,8 +32,7 @@ final class Imports {
     /** The namespaces of each import, the strongest first. */
     private final Map<String, List<String>> namespaces = new LinkedHashMap<>();
 
-    /** A view holds it while it checks and takes new entries, so that those of the other views stay as they are. */
-    private final Lock lock = new ReentrantLock();
+    private final UpdateLock lock = new UpdateLock();
 
     /** Until the context has started, the start itself is the check. */
     private volatile Consumer<Imported> check = imported -> {};
@@ -49,8 +46,9 @@ final class Imports {
         String base = location.namespace;
         List<String> candidates = new ArrayList<>(List.of(base));
         for (String profile : settings.profiles()) {
-            if (SEGMENT.matcher(profile).matches()) {
-                candidates.add(0, base + "/" + profile);
+            String namespace = base + "/" + profile;
+            if (NAMESPACE.matcher(namespace).matches()) {
+                candidates.add(0, namespace);
             }
         }
         namespaces.put(base, List.of());
@@ -68,14 +66,11 @@ final class Imports {
     }
 
     /** Ends the start. From now on, the views take only entries that pass the check, report them, and cache them. */
-    void follow(Consumer<Imported> check, Runnable onChange) {
+    void follow(Consumer<Imported> check, Consumer<Imported> apply) {
         this.check = check;
+        lock.beforeRelease(() -> apply.accept(held()));
         for (Managed<?> view : views.values()) {
-            view.onChange(value -> {
-                // Entries that another view has rejected may fit now.
-                views.values().stream().filter(other -> other != view).forEach(Managed::retry);
-                onChange.run();
-            });
+            view.onChange(value -> retryOthers(view));
         }
         views.values().forEach(Managed::confirm);
     }
@@ -85,12 +80,8 @@ final class Imports {
         return merged(namespace -> views.get(namespace).get());
     }
 
-    Lock lock() {
-        return lock;
-    }
-
     ConfmanInstance instance() {
-        return new ConfmanInstance(views);
+        return new ConfmanInstance(views, lock);
     }
 
     void close() {
@@ -99,6 +90,11 @@ final class Imports {
 
     void closeFailed() {
         views.values().forEach(Managed::closeFailed);
+    }
+
+    /** Entries that another view has rejected may fit now. */
+    private void retryOthers(Managed<?> changed) {
+        lock.run(() -> views.values().stream().filter(view -> view != changed).forEach(Managed::retry));
     }
 
     /** Opens those of the namespaces that exist. It fails if none does. */
@@ -163,7 +159,10 @@ final class Imports {
 
     private Imported merged(Function<String, List<Property>> propertiesOf) {
         Map<String, List<Property>> merged = new LinkedHashMap<>();
-        namespaces.forEach((base, opened) -> merged.put(base, Layers.merge(opened.stream().map(propertiesOf).toList())));
+        namespaces.forEach((base, opened) -> {
+            List<List<Property>> strongestFirst = opened.stream().map(propertiesOf).toList();
+            merged.put(base, Layers.merge(strongestFirst));
+        });
         return new Imported(merged);
     }
 

@@ -43,7 +43,10 @@ final class Names {
     /** Only the letters and digits. All spellings agree in it, also {@code DB_MAX_AGE} and {@code db.maxAge}. */
     static String loose(String name) {
         StringBuilder loose = new StringBuilder();
-        name.codePoints().filter(Character::isLetterOrDigit).map(Character::toLowerCase).forEach(loose::appendCodePoint);
+        name.codePoints()
+                .filter(Character::isLetterOrDigit)
+                .map(Character::toLowerCase)
+                .forEach(loose::appendCodePoint);
         return loose.toString();
     }
 

@@ -204,12 +204,14 @@ final class PropertiesBinder {
         /** As in Boot, a property {@code pool} beside {@code pool.size} is not converted to the whole object. */
         @Override
         public <T> Bindable<T> onStart(ConfigurationPropertyName name, Bindable<T> target, BindContext context) {
-            boolean isRoot = MergedAnnotations.from(target.getType().toClass()).isPresent(ConfigurationProperties.class);
+            Class<?> type = target.getType().toClass();
+            boolean isRoot = MergedAnnotations.from(type).isPresent(ConfigurationProperties.class);
             return isRoot ? target.withBindRestrictions(Bindable.BindRestriction.NO_DIRECT_PROPERTY) : target;
         }
 
         @Override
-        public Object onSuccess(ConfigurationPropertyName name, Bindable<?> target, BindContext context, Object result) {
+        public Object onSuccess(
+                ConfigurationPropertyName name, Bindable<?> target, BindContext context, Object result) {
             ConfigurationProperty property = context.getConfigurationProperty();
             if (property != null) {
                 inputs.put(property.getName(), revision.resolve(property.getValue()).text());

@@ -6,8 +6,6 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.springframework.http.HttpStatusCode;
-import org.springframework.http.server.observation.ServerRequestObservationContext;
 import org.springframework.web.method.HandlerMethod;
 
 /** Records HTTP requests from Actuator's observations, which know the final status, also of asynchronous requests. */
@@ -41,46 +39,5 @@ abstract class RequestOutcomes implements ObservationHandler<Observation.Context
         return Stream.iterate(error, Objects::nonNull, Throwable::getCause)
                 .limit(16)
                 .anyMatch(cause -> CLIENT_GONE.contains(cause.getClass().getSimpleName()));
-    }
-
-    static final class Servlet extends RequestOutcomes {
-        private static final String HANDLER = "org.springframework.web.servlet.HandlerMapping.bestMatchingHandler";
-
-        Servlet(ConfmanInstance instance) {
-            super(instance);
-        }
-
-        @Override
-        public boolean supportsContext(Observation.Context context) {
-            return context instanceof ServerRequestObservationContext;
-        }
-
-        @Override
-        public void onStop(Observation.Context context) {
-            var request = (ServerRequestObservationContext) context;
-            record(request.getCarrier().getAttribute(HANDLER), request.getResponse().getStatus(), request.getError());
-        }
-    }
-
-    static final class Reactive extends RequestOutcomes {
-        private static final String HANDLER = "org.springframework.web.reactive.HandlerMapping.bestMatchingHandler";
-
-        Reactive(ConfmanInstance instance) {
-            super(instance);
-        }
-
-        @Override
-        public boolean supportsContext(Observation.Context context) {
-            return context instanceof org.springframework.http.server.reactive.observation.ServerRequestObservationContext;
-        }
-
-        @Override
-        public void onStop(Observation.Context context) {
-            var request = (org.springframework.http.server.reactive.observation.ServerRequestObservationContext) context;
-            HttpStatusCode status = request.getResponse().getStatusCode();
-            if (!request.isConnectionAborted()) {
-                record(request.getAttributes().get(HANDLER), status == null ? 200 : status.value(), request.getError());
-            }
-        }
     }
 }

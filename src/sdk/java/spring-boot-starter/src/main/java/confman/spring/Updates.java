@@ -6,17 +6,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.springframework.beans.factory.BeanCreationException;
-import org.springframework.beans.factory.config.BeanDefinition;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.beans.factory.config.Scope;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -25,25 +19,21 @@ import org.springframework.core.env.Environment;
 import org.springframework.core.env.MutablePropertySources;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.PropertySources;
-import org.springframework.util.ClassUtils;
-import org.springframework.util.ReflectionUtils;
-import org.springframework.util.StringUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /** Checks each change against the beans of a context, and applies those that the views have accepted. */
 final class Updates {
     private static final Log log = LogFactory.getLog(Updates.class);
-    private static final String REFRESH_SCOPE = "refresh";
 
     private final ConfigurableApplicationContext context;
     private final Imports imports;
     private final Secrets secrets;
     private final PropertiesBeans beans;
     private final PropertiesBinder binder;
+    private final Announcer announcer;
     private final Supplier<ValueAnnotations> valueAnnotations;
 
     private volatile Applied applied;
-    private volatile boolean isStopped;
 
     /** What the application runs, with the snapshots by the names of their beans. */
     private record Applied(Imported imported, Map<String, Object> snapshots) {}
@@ -57,6 +47,7 @@ final class Updates {
         this.secrets = secrets;
         this.beans = beans;
         this.binder = new PropertiesBinder(context);
+        this.announcer = new Announcer(context, imports.instance(), secrets);
         this.valueAnnotations = SingletonSupplier.of(() -> new ValueAnnotations(context.getBeanFactory()));
         this.applied = new Applied(imports.held(), new ConcurrentHashMap<>());
     }
@@ -64,7 +55,8 @@ final class Updates {
     /** Checks the lazy beans, which the start has left out, and then follows the imports. */
     void start() {
         Change change = new Change(revision(applied.imported().emptied()), revision(applied.imported()));
-        beans.prefixes().forEach((name, prefix) -> {
+        Map<String, String> prefixes = beans.prefixes();
+        prefixes.forEach((name, prefix) -> {
             if (!context.getBeanFactory().containsSingleton(name) && change.touches(prefix)) {
                 try {
                     beans.target(name).ifPresent(target -> binder.bind(target, change.after));
@@ -73,11 +65,12 @@ final class Updates {
                 }
             }
         });
-        imports.follow(this::plan, this::update);
+        new SpringCloud(context).protectFromRefresh(prefixes.keySet());
+        imports.follow(this::plan, this::apply);
     }
 
     void stop() {
-        isStopped = true;
+        announcer.stop();
     }
 
     /** Empty unless the bean is one with {@code @ConfigurationProperties} of this context. */
@@ -137,69 +130,28 @@ final class Updates {
         });
     }
 
-    /** Each view calls it on its own thread. Listeners get one event at a time. */
-    private synchronized void update() {
-        if (isStopped) {
+    /** Runs under the lock of the views. */
+    private void apply(Imported imported) {
+        if (imported.equals(applied.imported())) {
             return;
         }
-        Set<String> keys = Set.of();
+        Plan plan;
         try {
-            keys = apply();
-            if (!keys.isEmpty()) {
-                renewRefreshScope();
-            }
+            plan = plan(imported);
         } catch (ConfmanException misfit) {
-            reject(misfit.getMessage());
-        } catch (BeanCreationException quotesValues) {
-            String cause = quotesValues.getMostSpecificCause().getClass().getSimpleName();
-            reject("the bean " + quotesValues.getBeanName() + " cannot be created (" + cause + ")");
-        }
-        if (!keys.isEmpty()) {
-            log.info("Applied a change of " + StringUtils.truncate(String.join(", ", new TreeSet<>(keys)), 500));
-            context.publishEvent(new ConfmanChangeEvent(context, keys));
-        }
-    }
-
-    private Set<String> apply() {
-        imports.lock().lock();
-        try {
-            Imported imported = imports.held();
-            Plan plan = plan(imported);
-            Map<String, Object> snapshots = new ConcurrentHashMap<>(applied.snapshots());
-            snapshots.putAll(plan.snapshots());
-
-            secrets.add(plan.change().after);
-            imported.replaceIn(context.getEnvironment().getPropertySources());
-            applied = new Applied(imported, snapshots);
-            plan.steps().forEach(Runnable::run);
-            return plan.change().keys();
-        } finally {
-            imports.lock().unlock();
-        }
-    }
-
-    /** Sends no {@code EnvironmentChangeEvent}: Spring Cloud would then destroy and bind all properties beans. */
-    private void renewRefreshScope() {
-        ConfigurableListableBeanFactory factory = context.getBeanFactory();
-        Scope scope = factory.getRegisteredScope(REFRESH_SCOPE);
-        if (scope == null) {
+            // A view returns to its published entries without a check, and another import may have changed since.
+            log.warn("Cannot run the new values: " + misfit.getMessage());
+            imports.instance().reject("invalid value of " + misfit.key().orElse("an entry"));
             return;
         }
-        ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
-        // As at the start. Otherwise only a request would find out that a bean cannot be created.
-        for (String name : factory.getBeanDefinitionNames()) {
-            BeanDefinition definition = factory.getBeanDefinition(name);
-            if (REFRESH_SCOPE.equals(definition.getScope()) && !definition.isLazyInit()) {
-                factory.getBean(name);
-            }
-        }
-    }
+        Map<String, Object> snapshots = new ConcurrentHashMap<>(applied.snapshots());
+        snapshots.putAll(plan.snapshots());
 
-    private void reject(String reason) {
-        if (!isStopped) {
-            log.warn("Cannot run the new values: " + reason);
-            imports.instance().reject(reason);
-        }
+        secrets.add(plan.change().after);
+        imported.replaceIn(context.getEnvironment().getPropertySources());
+        applied = new Applied(imported, snapshots);
+        plan.steps().forEach(Runnable::run);
+        announcer.announce(plan.change().keys());
     }
 
     private PropertiesBinder.Bound bind(String name, Revision revision) {

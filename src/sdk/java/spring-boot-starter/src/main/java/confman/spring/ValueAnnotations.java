@@ -16,7 +16,7 @@ import org.springframework.core.convert.TypeDescriptor;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
-/** Checks each {@code @Value}. A broken one would fail its bean in the refresh scope now, and any other at a restart. */
+/** Checks each {@code @Value}. A broken one would fail a bean in the refresh scope now, and any other at a restart. */
 final class ValueAnnotations {
     private final ConfigurableListableBeanFactory factory;
     private final List<Use> uses = new ArrayList<>();

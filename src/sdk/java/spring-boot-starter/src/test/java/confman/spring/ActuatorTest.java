@@ -59,7 +59,9 @@ class ActuatorTest extends Trial {
         setSecret("vault.token", "hidden-new", "string");
         awaitEvents(1);
         for (String path : List.of("env", "env/vault.token", "env/vault.lease", "env/confman.key", "configprops")) {
-            assertThat(get("management", "/actuator/" + path)).contains("******").doesNotContain("hidden-", "777h", "777H", Node.KEY);
+            assertThat(get("management", "/actuator/" + path))
+                    .contains("******")
+                    .doesNotContain("hidden-", "777h", "777H", Node.KEY);
         }
         assertThat(get("management", "/actuator/env/plain")).contains("visible");
 

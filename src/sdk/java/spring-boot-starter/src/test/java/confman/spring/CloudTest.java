@@ -50,7 +50,8 @@ class CloudTest extends Trial {
     @ValueSource(booleans = {false, true})
     void aRefreshChangesNothing(boolean hasBootstrap) throws IOException {
         store("count=1", "method.size=3");
-        start(Cloud.class, "--spring.cloud.bootstrap.enabled=" + hasBootstrap, "--spring.config.import=confman:" + namespace);
+        start(Cloud.class, "--spring.cloud.bootstrap.enabled=" + hasBootstrap,
+                "--spring.config.import=confman:" + namespace);
         Plain pool = context.getBean(Plain.class);
         set("method.size", "0");
         awaitRejection("method.size");

@@ -75,8 +75,9 @@ class ImportTest extends Trial {
     @Test
     void aProfileDocumentImportsWithAPlaceholder() throws IOException {
         confman("set", namespace + "/eu", "a", "eu");
-        start(Starter.class, "spring.config.import=", "env=eu", "--spring.profiles.active=Prod_1",
-                "#---", "spring.config.activate.on-profile=Prod_1", "spring.config.import=confman:" + namespace + "/${env}",
+        start(Starter.class, "spring.config.import=", "env=eu", "--spring.profiles.active=prod@1",
+                "#---", "spring.config.activate.on-profile=prod@1",
+                "spring.config.import=confman:" + namespace + "/${env}",
                 "#---", "spring.config.activate.on-profile=dev", "spring.config.import=confman:missing");
         assertThat(property("a")).isEqualTo("eu");
     }

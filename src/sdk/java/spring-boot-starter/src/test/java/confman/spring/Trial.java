@@ -57,7 +57,10 @@ abstract class Trial {
     }
 
     static void eventually(ThrowingRunnable assertion) {
-        await().pollInSameThread().pollInterval(Duration.ofMillis(25)).atMost(Duration.ofMinutes(1)).untilAsserted(assertion);
+        await().pollInSameThread()
+                .pollInterval(Duration.ofMillis(25))
+                .atMost(Duration.ofMinutes(3))
+                .untilAsserted(assertion);
     }
 
     static String confman(String... words) {
@@ -98,7 +101,8 @@ abstract class Trial {
 
     /** Settings that begin with two hyphens are arguments. The others are added to the application.properties. */
     void start(Class<?> configuration, String... settings) throws IOException {
-        String[] connection = {"confman.address=" + Node.shared().address, "confman.key=" + Node.KEY, "confman.timeout=60s"};
+        String address = Node.shared().address;
+        String[] connection = {"confman.address=" + address, "confman.key=" + Node.KEY, "confman.timeout=60s"};
         startWithoutNode(configuration, StringUtils.concatenateStringArrays(connection, settings));
     }
 

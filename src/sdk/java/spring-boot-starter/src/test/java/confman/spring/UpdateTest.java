@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import jakarta.validation.constraints.Max;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
@@ -39,7 +41,8 @@ class UpdateTest extends Trial {
 
         store("pool.size=3", "pool.hosts[0]=a", "pool.weights.b=3", "pool.userName=a", "pool.retry.pause=5s");
         awaitEvents(1);
-        assertThat(events.get(0)).containsExactly("pool.hosts[1]", "pool.retry.pause", "pool.weights.a", "pool.weights.b");
+        assertThat(events.get(0))
+                .containsExactly("pool.hosts[1]", "pool.retry.pause", "pool.weights.a", "pool.weights.b");
         assertThat(pool.getHosts()).containsExactly("a");
         assertThat(pool.getWeights()).isEqualTo(Map.of("default", 1, "b", 3));
         assertThat(retry.getPause()).hasSeconds(5);
@@ -129,6 +132,42 @@ class UpdateTest extends Trial {
         assertThat(context.getBean("flags")).isEqualTo(Map.of("b", 2));
         assertThat(LoggerFactory.getLogger("updates").isDebugEnabled()).isFalse();
         assertThat(LoggerFactory.getLogger("others").isTraceEnabled()).isTrue();
+    }
+
+    @Test
+    void aSetterThatAppendsLosesDeletedItems() throws IOException {
+        set("appending.tags", "a,b");
+        start(Appending.class);
+        set("appending.tags", "c");
+        awaitEvents(1);
+        assertThat(context.getBean(Appending.class).tags).containsExactly("c");
+    }
+
+    @Test
+    void aStuckListenerDelaysNoValues() throws IOException {
+        Semaphore release = new Semaphore(0);
+        listeners.add(event -> release.acquireUninterruptibly(event instanceof ConfmanChangeEvent ? 1 : 0));
+        set("pool.size", "3");
+        start(Pool.Application.class);
+        set("a", "1");
+        awaitEvents(1);
+
+        set("b", "1");
+        set("pool.size", "4");
+        confman("instances", namespace, "--wait");
+        assertThat(context.getBean(Pool.class).getSize()).isEqualTo(4);
+        release.release(2);
+        awaitEvents(2);
+        assertThat(events.get(1)).containsExactly("b", "pool.size");
+    }
+
+    @ConfigurationProperties("appending")
+    static class Appending {
+        final List<String> tags = new ArrayList<>();
+
+        void setTags(List<String> more) {
+            tags.addAll(more);
+        }
     }
 
     record Region(String area, String zone) {}
