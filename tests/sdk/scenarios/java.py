@@ -73,7 +73,7 @@ async def a_jvm_that_outlives_main_reports_the_crash_and_goes_on(t: Trial) -> No
     await reports_ends(t, "outlive-main", ["crashed"])
 
 
-@scenario("java")
+@scenario("java", "openssl")
 async def a_jvm_reads_the_private_keys_of_openssl(t: Trial) -> None:
     t.cluster = Cluster(t.cluster.binary, t.folder, 1)
     [host] = t.cluster.hosts
