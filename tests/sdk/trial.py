@@ -20,13 +20,14 @@ LONG: set[Scenario] = set()
 SECRET = "hunter2-of-the-shop"
 
 
-def scenario(*traits: str, is_long: bool = False) -> Callable[[Scenario], None]:
+def scenario(*traits: str, is_long: bool = False) -> Callable[[Scenario], Scenario]:
     """Registers a scenario for the adapters with these traits. The long ones mostly wait, and run together at the end."""
 
-    def register(run: Scenario) -> None:
+    def register(run: Scenario) -> Scenario:
         SCENARIOS.append((run, set(traits or ["core"])))
         if is_long:
             LONG.add(run)
+        return run
 
     return register
 

@@ -93,7 +93,8 @@ async def g3_one_of_two_canaries_is_scaled_away(t: Trial) -> None:
     await one_is_scaled_away(Deployment(t, Worker))
 
 
-@scenario("service", is_long=True)
+@scenario("go", is_long=True)
+@scenario("spring", "slow", is_long=True)
 async def g2_a_deployment_replaces_all_services(t: Trial) -> None:
     await all_are_replaced(Deployment(t, Service))
 

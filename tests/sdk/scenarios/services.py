@@ -121,7 +121,8 @@ async def has_healed(service: Service, is_killed: bool) -> bool:
     return size == 1
 
 
-@scenario("service", is_long=True)
+@scenario("go", is_long=True)
+@scenario("spring", "slow", is_long=True)
 async def b5_a_service_is_killed_again_and_again(t: Trial) -> None:
     await vanishes(t, "")
 
