@@ -7,6 +7,7 @@ import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.web.method.HandlerMethod;
+import org.springframework.web.util.DisconnectedClientHelper;
 
 /** Records HTTP requests from Actuator's observations, which know the final status, also of asynchronous requests. */
 abstract class RequestOutcomes implements ObservationHandler<Observation.Context> {
@@ -28,6 +29,10 @@ abstract class RequestOutcomes implements ObservationHandler<Observation.Context
             return;
         }
         boolean hasBrokenOff = error != null && status < 300;
+        // In a stream, Tomcat reports a lost client as a plain IOException.
+        if (hasBrokenOff && DisconnectedClientHelper.isClientDisconnectedException(error)) {
+            return;
+        }
         instance.record(status < 500 && !hasBrokenOff);
     }
 

@@ -3,6 +3,7 @@ package confman.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.zaxxer.hikari.HikariDataSource;
+import io.micrometer.core.instrument.MeterRegistry;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -21,6 +22,7 @@ import org.springframework.util.StringUtils;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.RestController;
+import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
 /** Applications with all of Boot's auto-configuration. They start slowly, so each test checks several things. */
@@ -29,7 +31,7 @@ class ActuatorTest extends Trial {
 
     @ParameterizedTest
     @ValueSource(strings = {"servlet", "reactive"})
-    void requestsAreCountedWithoutProbes(String type) throws Exception {
+    void requestsAreCountedWithoutProbesAndLostClients(String type) throws Exception {
         set("pool.size", "3");
         startServer("spring.main.web-application-type=" + type, "management.endpoints.web.base-path=/");
 
@@ -37,8 +39,15 @@ class ActuatorTest extends Trial {
         for (String path : List.of("/status/200", "/status/400", "/missing", "/status/503", "/throws", "/later")) {
             get("server", path);
         }
+        HttpRequest stream = HttpRequest.newBuilder(uri("server", "/stream")).build();
+        client.send(stream, HttpResponse.BodyHandlers.ofInputStream()).body().close();
+        MeterRegistry meters = context.getBean(MeterRegistry.class);
+        eventually(() -> assertThat(meters.find("http.server.requests").tag("uri", "/stream").timer()).isNotNull());
+
         // A change is reported at once, with the counts.
         set("pool.size", "4");
+        awaitEvents(1);
+        confman("instances", namespace, "--wait");
         eventually(() -> assertThat(instances()).contains("\"ok\":3", "\"failed\":3"));
     }
 
@@ -72,8 +81,8 @@ class ActuatorTest extends Trial {
         awaitRejection("spring.datasource.hikari.maximum-pool-size");
         set("spring.datasource.hikari.maximum-pool-size", "5");
         awaitEvents(3);
-        set("server.shutdown", "abc");
-        awaitRejection("server.shutdown");
+        set("server.port", "abc");
+        awaitRejection("server.port");
 
         Node.shared().kill();
         assertThat(get("management", "/actuator/health")).contains("\"current\":false").doesNotContain("DOWN");
@@ -93,8 +102,12 @@ class ActuatorTest extends Trial {
     }
 
     private String get(String server, String path) throws IOException, InterruptedException {
-        URI uri = URI.create("http://127.0.0.1:" + property("local." + server + ".port") + path);
-        return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString()).body();
+        HttpRequest request = HttpRequest.newBuilder(uri(server, path)).build();
+        return client.send(request, HttpResponse.BodyHandlers.ofString()).body();
+    }
+
+    private URI uri(String server, String path) {
+        return URI.create("http://127.0.0.1:" + property("local." + server + ".port") + path);
     }
 
     @ConfigurationProperties("vault")
@@ -112,6 +125,11 @@ class ActuatorTest extends Trial {
         @GetMapping("/throws")
         String failNow() {
             throw new IllegalStateException("now");
+        }
+
+        @GetMapping(path = "/stream", produces = "text/event-stream")
+        Flux<Long> stream() {
+            return Flux.interval(Duration.ofMillis(20)).onBackpressureDrop();
         }
 
         @GetMapping("/later")
