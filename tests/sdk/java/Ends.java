@@ -6,6 +6,11 @@ import confman.Values;
 
 /** Opens a view, and ends in the way that its second argument names. A line on standard output asks for a signal. */
 public final class Ends {
+    /** Like that of Spring Boot DevTools. */
+    private static final class SilentExitException extends RuntimeException {
+        private static final long serialVersionUID = 1;
+    }
+
     private Ends() {}
 
     public static void main(String[] arguments) throws InterruptedException {
@@ -25,6 +30,7 @@ public final class Ends {
                     fail();
                 }
             }
+            case "devtools" -> throw new SilentExitException();
             case "exit" -> System.exit(1);
             case "exit-after-close" -> {
                 view.close();

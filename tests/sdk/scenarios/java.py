@@ -12,6 +12,7 @@ ENDS: dict[str, tuple[int, list[str]]] = {
     "handler-before": (7, ["crashed"]),
     "handler-after": (7, ["crashed"]),
     "throw-after-close": (1, ["leaving", "crashed"]),
+    "devtools": (1, ["leaving"]),
     "exit": (1, []),
     "exit-after-close": (1, ["leaving", "neither"]),
     "exit-with-closing-hook": (1, []),

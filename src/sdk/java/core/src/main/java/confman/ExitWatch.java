@@ -35,7 +35,10 @@ final class ExitWatch {
         @Override
         public void uncaughtException(Thread thread, Throwable error) {
             try {
-                INSTANCE.threadFailed(thread);
+                // Spring Boot DevTools ends the main thread with this exception after a good start.
+                if (!error.getClass().getName().endsWith("$SilentExitException")) {
+                    INSTANCE.threadFailed(thread);
+                }
             } finally {
                 if (next != null) {
                     next.uncaughtException(thread, error);
