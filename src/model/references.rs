@@ -22,6 +22,8 @@ pub(crate) struct Referent {
     /// Only a string has references.
     pub is_string: bool,
     pub is_secret: bool,
+    /// Only a value that was written as plain text has defaults. It keeps them when its entry becomes a secret.
+    pub has_defaults: bool,
 }
 
 pub(crate) enum Unresolved<E> {
@@ -83,7 +85,7 @@ pub(crate) fn has_references(text: &str) -> bool {
 impl Referent {
     /// A secret that is not decrypted. It has no references, and does not count as empty.
     pub fn masked() -> Referent {
-        Referent { text: "*".to_owned(), is_string: false, is_secret: true }
+        Referent { text: "*".to_owned(), is_string: false, is_secret: true, has_defaults: false }
     }
 }
 
@@ -205,7 +207,7 @@ impl<E: Clone, F: FnMut(&str) -> Result<Option<Referent>, E>> Resolver<F, E> {
             Lookup::Pending(needed) => Ok(Target::Pending(needed)),
             Lookup::Resolved => Ok(Target::Entry { key: name, end: "${".len() + name.len() }),
             // A password may contain `${a:b}` by chance, and must not silently become another one.
-            Lookup::Missing if open.stored.is_secret => Err(open.lacks_key(name)),
+            Lookup::Missing if !open.stored.has_defaults => Err(open.lacks_key(name)),
             Lookup::Missing => self.key_or_default(open, reference)?.ok_or_else(|| open.lacks_key(name)),
         }
     }

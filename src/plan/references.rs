@@ -90,5 +90,5 @@ fn warning(namespace: &str, key: &str, why: &str) -> PlanNote {
 fn referent(seen: Seen<'_>) -> Referent {
     let Some(value) = seen.value else { return Referent::masked() };
     let text = seen.value_type.as_text(value).to_owned();
-    Referent { text, is_string: seen.value_type == ValueType::String, is_secret: false }
+    Referent { text, is_string: seen.value_type == ValueType::String, is_secret: false, has_defaults: true }
 }

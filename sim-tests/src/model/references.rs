@@ -56,8 +56,7 @@ pub struct Resolver<'a> {
     secret: BTreeSet<&'a str>,
     /// No successful response has used the values of these keys.
     erased: BTreeSet<&'a str>,
-    /// By the key, and by whether its entry reads as a secret.
-    known: BTreeMap<(String, bool), Outcome>,
+    known: BTreeMap<String, Outcome>,
     /// The keys that references have named so far.
     pub named: BTreeSet<String>,
 }
@@ -130,7 +129,7 @@ impl<'a> Resolver<'a> {
             outcome = outcome.or(if is_secret && !self.may_open(entry) {
                 Outcome { may_use_no_secret: false, ..Outcome::of(text(&entry["value"])) }
             } else {
-                self.text_of(entry, is_secret)
+                self.text_of(entry)
             });
         }
         outcome
@@ -168,19 +167,20 @@ impl<'a> Resolver<'a> {
         self.reader.is_some_and(|reader| reader.has(Role::Secrets, Some(text(&secret["namespace"]))))
     }
 
-    fn text_of(&mut self, entry: &Value, is_secret: bool) -> Outcome {
+    fn text_of(&mut self, entry: &Value) -> Outcome {
         let stored = as_text(entry);
         if entry["type"] != "string" || !stored.contains("${") {
             return Outcome::of(stored);
         }
-        let id = (text(&entry["key"]).to_owned(), is_secret);
-        if let Some(known) = self.known.get(&id) {
+        let key = text(&entry["key"]);
+        if let Some(known) = self.known.get(key) {
             return known.clone();
         }
         // A reference that leads back to this entry finds this outcome.
-        self.known.insert(id.clone(), Outcome::broken());
-        let outcome = self.expand(stored, text(&entry["key"]), is_secret);
-        self.known.insert(id, outcome.clone());
+        self.known.insert(key.to_owned(), Outcome::broken());
+        // An old plain value keeps its defaults, even if it now reads as a secret.
+        let outcome = self.expand(stored, key, is_secret(entry));
+        self.known.insert(key.to_owned(), outcome.clone());
         outcome
     }
 
@@ -238,11 +238,11 @@ impl<'a> Resolver<'a> {
         let mut outcome = Outcome::default();
         for is_secret in self.secrecies(source) {
             outcome = outcome.or(if !is_secret {
-                self.text_of(source, false)
+                self.text_of(source)
             } else if self.reader.is_none() {
                 Outcome::masked()
             } else if self.may_open(source) {
-                self.text_of(source, true).of_secret()
+                self.text_of(source).of_secret()
             } else {
                 Outcome { is_withheld: true, ..Outcome::default() }
             });

@@ -1,7 +1,7 @@
 use super::*;
 
 fn string(text: &str, is_secret: bool) -> Referent {
-    Referent { text: text.to_owned(), is_string: true, is_secret }
+    Referent { text: text.to_owned(), is_string: true, is_secret, has_defaults: !is_secret }
 }
 
 /// A positive number is a chain of that length. Each link of a negative one doubles the text.
@@ -21,7 +21,7 @@ fn find(key: &str) -> Result<Option<Referent>, ()> {
         (_, Ok(n)) => format!("${{{}}}", n + 1).repeat(2),
         _ => return Ok(None),
     };
-    Ok(Some(Referent { text, is_string: key != "json", is_secret: key.starts_with("secret") }))
+    Ok(Some(Referent { is_string: key != "json", ..string(&text, key.starts_with("secret")) }))
 }
 
 /// The outcome for the entry `a` with this text.

@@ -63,6 +63,19 @@ fn an_entry_that_uses_a_secret_is_a_secret() {
 }
 
 #[test]
+fn an_old_plain_value_keeps_its_defaults_when_the_entry_becomes_a_secret() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    let old = admin.put("app/login", "${user:guest}");
+    admin.put_secret("app/login", "${user:guest}");
+
+    let past = admin.get(&format!("config/app/login?resolve=true&at={}", text(&old["revision"])));
+    assert_eq!(past["value"], "guest");
+    assert_eq!(past["secret"], true);
+    refused(admin.ask("GET config/app/login?resolve=true"), 422, "invalid-value");
+}
+
+#[test]
 fn the_etag_changes_when_the_key_of_a_default_comes_or_goes() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
