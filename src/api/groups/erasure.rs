@@ -20,8 +20,9 @@ pub(in crate::api) async fn erase(
     let known = writes.groups.registry();
     let owner = writes.groups.group_of(&namespace);
     if !known.groups.is_empty() {
+        // The dry run keeps the idempotency key, so that a repeat gets the outcome of the first request.
         let clearance = Some(Box::new(Clearance { is_dry_run: true, ..Clearance::default() }));
-        let tried = writes.route(request.clone().map(|write| Write { clearance, once: None, ..write })).await?;
+        let tried = writes.route(request.clone().map(|write| Write { clearance, ..write })).await?;
         if tried.outcome != Outcome::Deleted {
             return Ok(tried);
         }
