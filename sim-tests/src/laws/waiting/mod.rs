@@ -25,7 +25,7 @@ pub const NAME: &str = "a node that can answer does so at once";
 
 /// The limit if the node's own state is enough. The next write often comes soon after it, and would hide a delay.
 const WITHIN: Duration = Duration::from_millis(50);
-/// If a node asks a leader once, each of the two has that time, and this many frames can travel one after the other.
+/// If a node asks a leader or all members once, each side has that time, and this many frames can travel in turn.
 const FRAMES: u32 = 16;
 /// The limit if a request needs several steps with leaders.
 const WITHIN_STEPS: Duration = super::prompt::WITHIN;
@@ -175,6 +175,9 @@ impl Abilities {
         let remote = Vec::from_iter(leaders.iter().copied().filter(is_remote));
         let excused = excused + self.questions.travel(wait.node, &remote, ready..wait.until, self.frame);
         let (within, kind) = match leaders {
+            [] if !has_led && !needs.members.is_empty() => {
+                (WITHIN * 2 + self.frame * FRAMES, "long waits for several steps, checked")
+            }
             [] => (WITHIN, "long waits for the node's own state, checked"),
             [_] if needs.asks_once => (WITHIN * 2 + self.frame * FRAMES, "long waits for a leader, checked"),
             _ => {
