@@ -144,7 +144,7 @@ async fn revert_change(
     if result.state != ChangeState::Draft {
         Ok(Made::Written(result.revision))
     } else if result.rollout_required && result.approvals_needed == 0 {
-        output::note(&format!("this needs stages, because it is no repair. {}", staged::OVERRIDE_ADVICE));
+        output::note(&format!("this needs stages, because it is not a repair. {}", staged::OVERRIDE_ADVICE));
         let published = staged::publish(client, result).await?;
         Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
     } else {

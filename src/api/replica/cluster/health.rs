@@ -105,7 +105,7 @@ impl ApiHandle {
     pub(in crate::api) fn own_warnings(&self) -> Vec<Warning> {
         let node = self.identity().node;
         let mut health = self.health();
-        // It has a metric of its own, and is no fault of this node.
+        // It has a metric of its own, and this node has not caused it.
         health.troubles.retain(|trouble| trouble.kind != OVERDUE);
         let mut warnings = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(node, trouble)));
         warnings.extend(self.slow_link(&[(node, health)].into()));
