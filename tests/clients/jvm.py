@@ -68,7 +68,7 @@ class Jvm:
         java = shutil.which("java")
         assert java, "java is not installed"
         variables = {"JAVA_HOME": str(Path(java).resolve().parents[1]), "CONFMAN_CA": str(self.authority)}
-        script = manual.blocks("connect.md", "Spring", "console")[0]
+        script = manual.blocks("connect.md", "Spring Cloud Config", "console")[0]
         script = manual.replace(script, "$ java", "exec java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC")
         script = manual.replace(script, "-jar shop.jar", "probe.Probe")
         script = script.replace("$ ", "")

@@ -12,7 +12,7 @@ NO_TIMEOUTS = ("--spring.cloud.config.request-connect-timeout=0", "--spring.clou
 
 def recipe(hosts: list[str]) -> str:
     """The properties for three hosts."""
-    text = manual.blocks("connect.md", "Spring", "properties")[0]
+    text = manual.blocks("connect.md", "Spring Cloud Config", "properties")[0]
     for number, host in enumerate(hosts, 1):
         text = manual.replace(text, f"10.0.0.{number}:7400", f"{host}:{PORT}")
     return text
