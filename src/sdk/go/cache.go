@@ -35,16 +35,11 @@ type cacheContent struct {
 	Withheld  []string `json:"withheld"`
 }
 
-type cachedUpdate struct {
-	*update
-	age time.Duration
-}
-
 func newCache(o *options, addresses []string) *cache {
 	return &cache{path: absolute(o.cache), addresses: addresses, selection: o.selection, keepSecrets: o.cacheSecrets}
 }
 
-func (c *cache) read() (*cachedUpdate, error) {
+func (c *cache) read() (*update, error) {
 	if c.path == "" {
 		return nil, nil
 	}
@@ -73,14 +68,13 @@ func (c *cache) read() (*cachedUpdate, error) {
 	case len(content.Withheld) > 0:
 		return nil, fmt.Errorf("it lacks the secrets %s", strings.Join(content.Withheld, ", "))
 	}
-	u := &update{
+	return &update{
 		source:    SourceCache,
 		revision:  content.Provenance.Revision,
 		entries:   content.Entries,
 		ancestors: content.Ancestors,
-	}
-	age := time.Since(time.UnixMilli(content.WrittenAt)).Round(time.Second)
-	return &cachedUpdate{u, max(0, age)}, nil
+		cachedAt:  time.UnixMilli(content.WrittenAt),
+	}, nil
 }
 
 // keep stores published entries that fit. It does not repeat a warning.

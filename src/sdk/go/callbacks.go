@@ -19,7 +19,8 @@ type callbacks[T any] struct {
 }
 
 // OnChange calls call with the newest value after each change, until stop is
-// called. It can skip values that follow closely.
+// called. It can skip values that follow closely. To miss no change, call it
+// before the first [View.Get].
 //
 // The callbacks of a live view run one after the other in one goroutine, and
 // delay no update. A panic is logged, and rejects nothing: use [View.Reject].

@@ -1,9 +1,6 @@
 package confman
 
-import (
-	"context"
-	"reflect"
-)
+import "context"
 
 // Live reads a namespace with what it inherits, and follows its changes until
 // the view is closed. The process becomes an instance, and can be a canary.
@@ -38,7 +35,7 @@ func Load[T any](ctx context.Context, namespace string, options ...Option) (*T, 
 		}
 		return view.Get(), nil
 	}
-	schema, err := compile(reflect.TypeFor[T]())
+	view, err := newView[T](o)
 	if err != nil {
 		return nil, err
 	}
@@ -53,12 +50,11 @@ func Load[T any](ctx context.Context, namespace string, options ...Option) (*T, 
 	if link != nil {
 		link.close()
 	}
-	loaded, err := decode[T](schema, u, o.flat)
-	if err != nil {
+	if err := view.adopt(u); err != nil {
 		return nil, err
 	}
 	o.warn(reader.cache.keep(u))
-	return loaded.value, nil
+	return view.Get(), nil
 }
 
 func fileView[T any](path string, o *options) (*View[T], error) {

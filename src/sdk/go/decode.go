@@ -100,7 +100,7 @@ func (d *decoder) note(value any, parts []part) {
 func (d *decoder) fillScalar(s *schema, target reflect.Value, parts []part, path string) error {
 	text, ok := textOf(parts[0].value)
 	if !ok || !parts[0].isHere() {
-		if implements[json.Unmarshaler](s.typ) {
+		if !s.isOnlyText() {
 			return d.fillJSON(target, parts, path)
 		}
 		return misfit(parts[0], path, "expected a single value, found a list or a mapping")
@@ -194,6 +194,10 @@ func (d *decoder) fillMap(s *schema, target reflect.Value, parts []part, path st
 	}
 	members := map[string][]part{}
 	for _, p := range pieces {
+		if s.elem.pointee().isOnlyText() {
+			// The member has nothing below it, so limits.example.org has the name "example.org".
+			p.names = []string{strings.Join(p.names, ".")}
+		}
 		name, rest := mapKey(p, s.elem)
 		members[name] = append(members[name], p.descend(rest))
 	}

@@ -143,6 +143,7 @@ func TestValuesFillFields(t *testing.T) {
 		"grid[0][0]=1 grid[1]:=[2,3]":           {Grid: [][]int{{1}, {2, 3}}},
 		"servers[0].host=a SERVERS_1_HOST=b":    {Servers: []server{{Host: "a"}, {Host: "b"}}},
 		"limits.Max_A=1 limits[a.b]=2":          {Limits: map[string]int{"Max_A": 1, "a.b": 2}},
+		"limits.a.org=1 ^limits.a.com=2":        {Limits: map[string]int{"a.org": 1, "a.com": 2}},
 		"LIMITS_A=1 LIMITS_ON=1 limits.b:=null": {Limits: map[string]int{"A": 1}, LimitsOn: true},
 		"pages[404]=a routes.b[0]=c":            {Pages: map[int]string{404: "a"}, Routes: map[string][]string{"b": {"c"}}},
 		"SHARDS_EU_1_MAX_CONNS=1":               {Shards: map[string]server{"EU_1": {MaxConns: 1}}},
@@ -231,7 +232,7 @@ func TestRequiredAndValidateApplyAtAnyDepth(t *testing.T) {
 		"pool.size=1 SPARE_IDLE=1s":           "spare.size is required",
 		"pool.size=1 others.a.size=0":         "others.a does not fit: too small",
 		"pool.size=0 !token=hunter2":          "pool does not fit: too small",
-		"pool.size=0 !pool.password=hunter2":  "hidden",
+		"pool.size=0 !pool.password=hunter2":  "Validate returned an error: its text is hidden",
 		"pool.size=-1 !pool.password=hunter2": "decode_test.go",
 	} {
 		_, err := decodeLines[shop](lines)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // joinedLabel lists the dots of a key that do not divide it, counted from 1.
@@ -89,6 +90,7 @@ type update struct {
 	entries   []entry
 	ancestors []string // The strongest comes first.
 	problem   error
+	cachedAt  time.Time // Only for SourceCache.
 
 	rollout   string  // Set if the entries have an overlay.
 	published *update // The same without the overlay, if that is complete.

@@ -63,7 +63,7 @@ func details(err error) *Error {
 	return errorf(ErrUnavailable, "%w", err)
 }
 
-// hiddenError replaces an error of the application that may quote a secret.
+// hiddenError replaces a panic or an error of Validate that may quote a secret.
 // It holds that error in a closure, where no formatter can reach it.
 type hiddenError struct {
 	summary string
@@ -71,7 +71,7 @@ type hiddenError struct {
 }
 
 func hide(err error) error {
-	summary := fmt.Sprintf("%T", err)
+	summary := "Validate returned an error"
 	if panicked, ok := err.(*panicError); ok {
 		summary = "panic in " + panicked.location
 	}

@@ -1,8 +1,11 @@
 package confman
 
 import (
+	"encoding"
 	"encoding/json"
 	"errors"
+	"net/url"
+	"reflect"
 	"sync"
 	"time"
 )
@@ -16,8 +19,8 @@ type FixedView[T any] struct {
 // Fixed returns a view without a cluster. It starts no goroutine, and ignores
 // the environment and all options but [Flat].
 //
-// The values are durations or anything that encodes as JSON, in nested maps or
-// with keys like "pool.size". Defaults and validation apply as in production.
+// The values are durations, URLs or anything that encodes as JSON, in nested maps
+// or with keys like "pool.size". Defaults and validation apply as in production.
 func Fixed[T any](values map[string]any, options ...Option) (*FixedView[T], error) {
 	view, err := newView[T](newOptions("", options))
 	if err != nil {
@@ -49,7 +52,7 @@ func (f *FixedView[T]) Outcomes() Outcomes { return f.outcomes() }
 func (f *FixedView[T]) change(values map[string]any, keep func(entry) bool) error {
 	document := map[string]json.RawMessage{}
 	for key, value := range values {
-		text, err := json.Marshal(withUnits(value))
+		text, err := json.Marshal(asStored(value))
 		if err != nil {
 			return errorf(ErrInvalid, "%s cannot be encoded as JSON", key).withKey(key)
 		}
@@ -72,18 +75,36 @@ func (f *FixedView[T]) store(entries []entry, keep func(entry) bool) error {
 	return f.adopt(&update{source: SourceFixed, entries: entries})
 }
 
-// withUnits spells out durations, which JSON would make bare numbers.
-func withUnits(value any) any {
-	switch value := value.(type) {
+// asStored spells a value as people store it. JSON would drop the unit of a
+// duration, take a URL apart, and turn bytes into base64.
+func asStored(value any) any {
+	v := reflect.Indirect(reflect.ValueOf(value))
+	if !v.IsValid() {
+		return nil
+	}
+	switch plain := v.Interface().(type) {
 	case time.Duration:
-		return value.String()
-	case map[string]any:
-		spelled := make(map[string]any, len(value))
-		for name, member := range value {
-			spelled[name] = withUnits(member)
-		}
-		return spelled
-	default:
+		return plain.String()
+	case url.URL:
+		return plain.String()
+	case json.Marshaler, encoding.TextMarshaler:
 		return value
 	}
+	switch {
+	case isBytes(v.Type()):
+		return string(v.Bytes())
+	case v.Kind() == reflect.Slice && !v.IsNil():
+		items := make([]any, v.Len())
+		for i := range items {
+			items[i] = asStored(v.Index(i).Interface())
+		}
+		return items
+	case v.Kind() == reflect.Map && !v.IsNil() && v.Type().Key().Kind() == reflect.String:
+		members := map[string]any{}
+		for _, name := range v.MapKeys() {
+			members[name.String()] = asStored(v.MapIndex(name).Interface())
+		}
+		return members
+	}
+	return value
 }

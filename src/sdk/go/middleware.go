@@ -23,8 +23,11 @@ func (v *View[T]) Middleware(next http.Handler) http.Handler {
 			switch {
 			case writer.failed:
 				v.Record(false)
+			case writer.hijacked && returned:
+				// The normal end of a WebSocket can cancel the request too.
+				v.Record(true)
 			case !writer.isCancelled():
-				v.Record(returned && (writer.hijacked || !writer.isOverdue()))
+				v.Record(returned && !writer.isOverdue())
 			case !returned:
 				// A reverse proxy panics with ErrAbortHandler when its client has gone.
 				value := recover()

@@ -98,3 +98,23 @@ func TestMiddlewareFlushesAndHijacks(t *testing.T) {
 	equal(t, string(must(io.ReadAll(response.Body))), "raw")
 	eventually(t, view.Outcomes, Outcomes{OK: 1})
 }
+
+func TestMiddlewareCountsAHijackedConnectionThatItsClientEnds(t *testing.T) {
+	view := must(Fixed[struct{}](nil))
+	handler := view.Middleware(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		conn, buffer, err := w.(http.Hijacker).Hijack()
+		defer must(conn, err).Close()
+		must(io.WriteString(conn, "HTTP/1.0 200 OK\r\n\r\n"))
+		must(io.ReadAll(buffer))
+	}))
+	served := make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer close(served)
+		handler.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+
+	must(server.Client().Get(server.URL)).Body.Close()
+	<-served
+	equal(t, view.Outcomes(), Outcomes{OK: 1})
+}

@@ -181,9 +181,5 @@ func (o *options) warn(err error) {
 		return
 	}
 	logger := cmp.Or(o.logger, slog.Default())
-	// The panic of a handler cannot be logged, and must not end the updates.
-	_ = protect(func() error {
-		logger.Warn("confman: "+string(details(err).Kind), "namespace", o.selection.Namespace, "error", err)
-		return nil
-	})
+	logger.Warn("confman: "+string(details(err).Kind), "namespace", o.selection.Namespace, "error", err)
 }

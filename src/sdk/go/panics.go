@@ -2,7 +2,6 @@ package confman
 
 import (
 	"fmt"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -41,12 +40,6 @@ func protect(call func() error) (err error) {
 		}
 	}()
 	return call()
-}
-
-// isProtected reports whether this package has called the current caller.
-func isProtected() bool {
-	name := runtime.FuncForPC(reflect.ValueOf(protect).Pointer()).Name()
-	return hasFunction(currentStack(), name)
 }
 
 // panicLocation names the first frame below the current panic, outside the runtime.

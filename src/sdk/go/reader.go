@@ -93,7 +93,7 @@ func (r *reader) first(ctx context.Context, read readFunc, share float64) (*upda
 	return nil, nil, err
 }
 
-func (r *reader) newer(stale *update, cached *cachedUpdate) *update {
+func (r *reader) newer(stale, cached *update) *update {
 	// A cache of version 0.3.0 has no revision.
 	if cached != nil && (cached.revision == "" || cached.isNewerThan(stale)) {
 		return r.fromCache(cached, "no current node responds")
@@ -102,9 +102,10 @@ func (r *reader) newer(stale *update, cached *cachedUpdate) *update {
 	return stale
 }
 
-func (r *reader) fromCache(cached *cachedUpdate, reason string) *update {
-	r.warn(errorf(ErrUnavailable, "starting from the cache, which is %v old: %s", cached.age, reason))
-	return cached.update
+func (r *reader) fromCache(cached *update, reason string) *update {
+	age := max(0, time.Since(cached.cachedAt).Round(time.Second))
+	r.warn(errorf(ErrUnavailable, "starting from the cache, which is %v old: %s", age, reason))
+	return cached
 }
 
 // current reads only what a majority confirms.

@@ -45,10 +45,14 @@ func parserFor(t reflect.Type) parser {
 		return parseFloat
 	case t.Kind() == reflect.Bool:
 		return parseBool
-	case t.Kind() == reflect.String, t.Kind() == reflect.Slice && t.Elem() == reflect.TypeFor[byte]():
+	case t.Kind() == reflect.String, isBytes(t):
 		return copyText
 	}
 	return nil
+}
+
+func isBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem() == reflect.TypeFor[byte]()
 }
 
 func implements[I any](t reflect.Type) bool {

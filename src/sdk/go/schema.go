@@ -55,6 +55,11 @@ func (s *schema) pointee() *schema {
 	return s
 }
 
+// isOnlyText reports whether s takes neither a list nor a mapping.
+func (s *schema) isOnlyText() bool {
+	return s.form == formScalar && !implements[json.Unmarshaler](s.typ)
+}
+
 // compile finds the mistakes of a type at the start, also in fields that have no key yet.
 func compile(t reflect.Type) (*schema, error) {
 	var c compiler

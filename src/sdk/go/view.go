@@ -158,10 +158,7 @@ func (v *View[T]) CloseWithError(err error) {
 	if v.follower == nil {
 		return
 	}
-	// A callback must not wait for itself.
-	if !isProtected() {
-		v.awaitGoroutines()
-	}
+	v.awaitGoroutines()
 	v.follower.reportEnd(context.Background(), currentEnding(err))
 }
 
@@ -191,7 +188,7 @@ func (v *View[T]) receive(u *update) (published *update, warning error) {
 	return published, warning
 }
 
-// adopt gives entries to a view without a cluster, and fails if they do not fit.
+// adopt gives entries to a view without a follower, and fails if they do not fit.
 func (v *View[T]) adopt(u *update) error {
 	v.receive(u)
 	if v.isClosed() {

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -132,10 +133,7 @@ func TestAViewOutlivesItsContextAndEndsWithClose(t *testing.T) {
 func TestCloseFromACallback(t *testing.T) {
 	node := newFakeNode(t)
 	view := node.open(t)
-	view.OnChange(func(*shop) {
-		equal(t, isProtected(), true)
-		view.Close()
-	})
+	view.OnChange(func(*shop) { view.Close() })
 	view.OnChange(func(*shop) { t.Error("a callback ran after Close") })
 	node.sizes <- 2
 	eventually(t, node.goodbyes.Load, 1)
@@ -276,6 +274,28 @@ func TestAFixedViewRunsCallbacksOnlyForChanges(t *testing.T) {
 	view.Close()
 	fails(t, view.Set("pool.size", 4), ErrInvalid, "closed")
 	equal(t, sizes, []int{2, 3})
+}
+
+func TestAFixedViewTakesTheValuesOfItsFields(t *testing.T) {
+	type settings struct {
+		Key   []byte
+		IP    net.IP
+		URL   *url.URL
+		Waits map[string][]time.Duration
+	}
+	want := settings{
+		Key:   []byte("text"),
+		IP:    net.IPv6loopback,
+		URL:   &url.URL{Scheme: "pg", Host: "db"},
+		Waits: map[string][]time.Duration{"retry": {time.Second}},
+	}
+	view, err := Fixed[settings](map[string]any{"key": want.Key, "ip": want.IP, "url": want.URL, "waits": want.Waits})
+	if err != nil {
+		t.Fatal(err)
+	}
+	equal(t, *view.Get(), want)
+	equal(t, view.Set("url", (*url.URL)(nil)), nil)
+	equal(t, view.Get().URL, nil)
 }
 
 func TestAViewIsSafeForConcurrentUse(t *testing.T) {
