@@ -42,9 +42,11 @@ final class Callbacks<T> {
 
     /** Calls each callback that has not seen the current value. */
     void run(Consumer<Throwable> onFailure) {
-        for (Registration registration : registrations) {
-            // An earlier callback may have rejected the value, or removed this one.
-            T value = current.get();
+        // The copy comes first, so that no registration knows a newer value than this round.
+        List<Registration> round = List.copyOf(registrations);
+        T value = current.get();
+        for (Registration registration : round) {
+            // An earlier callback may have removed this one.
             if (value != registration.last && registrations.contains(registration)) {
                 registration.last = value;
                 try {
@@ -52,6 +54,8 @@ final class Callbacks<T> {
                 } catch (Throwable e) {
                     onFailure.accept(e);
                 }
+                // The callback may have rejected the value.
+                value = current.get();
             }
         }
     }

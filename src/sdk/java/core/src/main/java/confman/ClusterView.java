@@ -4,7 +4,6 @@ import confman.ConfmanException.Kind;
 import confman.Status.Source;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Lock;
 import java.util.function.Consumer;
 
@@ -14,6 +13,8 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     private static final long UPDATE_PAUSE_MS = 50;
     /** A JVM that still runs this long after the failure of its main thread has survived that. */
     private static final long SURVIVAL_MS = 2000;
+    /** Only a new search replaces a connection that hangs, so a long timeout of the start must not apply to it. */
+    private static final long RESUME_MAX_MS = 10_000;
 
     private final State<T> state;
     private final Callbacks<T> callbacks;
@@ -26,7 +27,6 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     private final Threads threads = new Threads();
     private final Counters counters = new Counters();
     private final Semaphore changes = new Semaphore(0);
-    private final AtomicReference<String> lastRejected = new AtomicReference<>();
     /** Held while an update is parsed, applied and cached. */
     private final Lock updateLock;
     /** Held while the last report is sent, so that the shutdown hook waits for a {@code close} in another thread. */
@@ -89,14 +89,14 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     @Override
     public void reject(String reason, T value, String key) {
         boolean isCanary = status().rollout().isPresent();
-        Optional<ConfmanException> rejection = nodes.isClosed() ? Optional.empty() : state.reject(reason, value, key);
-        if (rejection.isPresent()) {
-            changes.release();
-            nodes.wake();
-            if (isCanary) {
-                warnOnce(rejection.get());
-            }
+        if (nodes.isClosed() || !state.reject(reason, value, key)) {
+            return;
         }
+        // The report aborts the rollout, and the next update then clears the error.
+        Optional<ConfmanException> warning = isCanary ? state.takeWarning() : Optional.empty();
+        changes.release();
+        nodes.wake();
+        warning.ifPresent(warnings::warn);
     }
 
     @Override
@@ -105,6 +105,7 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
             if (!state.isConfirmed()) {
                 state.confirm();
                 applyLatest();
+                announce();
                 nodes.wake();
             }
         });
@@ -115,6 +116,7 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
         whileUpdating(() -> {
             if (state.isConfirmed() && latest.overlay() == null && !state.holdsLastUpdate()) {
                 applyLatest();
+                announce();
                 nodes.wake();
             }
         });
@@ -201,7 +203,8 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
             return nodes.ask(link -> polls.await(link, seen));
         }
         connection.renew();
-        return Optional.of(nodes.search(new Search(polls::read, Search.Mode.RESUME, timeoutMs)));
+        var search = new Search(polls::read, Search.Mode.RESUME, Math.min(timeoutMs, RESUME_MAX_MS));
+        return Optional.of(nodes.search(search));
     }
 
     /** Other threads can keep the JVM alive after a reported crash. They still need the updates. */
@@ -241,6 +244,7 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
             }
             isConnected = update.source() == Source.CLUSTER;
             outage = null;
+            announce();
         });
     }
 
@@ -248,22 +252,17 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
         // New values may be what makes the main thread fail.
         ExitWatch.INSTANCE.renewHandlers();
         state.receive(latest);
-        Optional<ConfmanException> error = state.error();
         if (!state.hasValue()) {
-            throw error.orElseThrow();
+            throw state.error().orElseThrow();
         }
-        changes.release();
-        state.cacheable().ifPresent(loader::keep);
-        warnOnce(error.orElse(null));
     }
 
-    /** Warns unless the same update was rejected last time too. Null means that it was accepted. */
-    private void warnOnce(ConfmanException rejection) {
-        String identity = rejection == null ? null : latest.identity();
-        String before = lastRejected.getAndSet(identity);
-        if (identity != null && !identity.equals(before)) {
-            warnings.warn(rejection);
-        }
+    /** Tells the application and the cache. The status must be up to date by now, since a callback may read it. */
+    private void announce() {
+        Optional<ConfmanException> warning = state.takeWarning();
+        changes.release();
+        state.cacheable().ifPresent(loader::keep);
+        warning.ifPresent(warnings::warn);
     }
 
     private void whileUpdating(Runnable step) {

@@ -25,8 +25,18 @@ import javax.net.ssl.SSLSocket;
  * One HTTP/1.1 connection to a node. It uses no proxy, and follows no redirect. It has no timeout of its own: the
  * thread that waits for a request closes the link, which ends a handshake and a trickling body alike.
  *
- * <p>The clients of Java 17 do not fit. {@code HttpClient} cannot be closed, and sets up TLS even for plain HTTP.
- * {@code HttpURLConnection} cannot be cancelled at every stage, and shares its connections with the application.
+ * <p>{@code java.net.http.HttpClient} cannot replace it:
+ *
+ * <ul>
+ *   <li>It refuses a host like {@code confman_1}, which Docker assigns and the commands accept. See {@code
+ *       HttpRequestBuilderImpl.checkURI}, also in Java 25.
+ *   <li>It dials only the first address of a name, so one dead node hides the others of that name. See {@code
+ *       HttpRequestImpl.getAddress}.
+ *   <li>Before Java 21, it cannot be closed. Renewed connections or certificates need a new client, and the thread of
+ *       the old one stays until a garbage collection, also after {@link Live#close}.
+ * </ul>
+ *
+ * <p>{@code HttpURLConnection} cannot be cancelled at every stage, and shares its connections with the application.
  */
 final class Link implements AutoCloseable {
     private final Connection connection;

@@ -40,6 +40,8 @@ final class State<T> {
     private Rejection rejectedPublished;
     /** It is repeated after the abort, so that people can see it. */
     private Rejection rejectedOverlay;
+    /** The identity of the update that has caused a warning, until another one is accepted. */
+    private String warnedOf;
 
     State(Decoder<T> decoder) {
         this(decoder, false);
@@ -86,6 +88,14 @@ final class State<T> {
         return Optional.ofNullable(isRejectedOverlay(seen) ? rejectedOverlay : rejectedPublished).map(Rejection::error);
     }
 
+    /** Like {@link #error}, but only once for a rollout or a tag. */
+    synchronized Optional<ConfmanException> takeWarning() {
+        Optional<ConfmanException> error = error();
+        boolean isRepeated = seen.identity().equals(warnedOf);
+        warnedOf = error.isPresent() ? seen.identity() : null;
+        return isRepeated ? Optional.empty() : error;
+    }
+
     synchronized boolean holdsLastUpdate() {
         return held != null && held.update().is(seen);
     }
@@ -114,10 +124,10 @@ final class State<T> {
         }
     }
 
-    /** Rejects the value if it is still the current one. Returns the error if that is news. */
-    synchronized Optional<ConfmanException> reject(String reason, T value, String key) {
+    /** Rejects the value if it is still the current one. Returns whether that is news. */
+    synchronized boolean reject(String reason, T value, String key) {
         if (value != held.value() || complaint != null) {
-            return Optional.empty();
+            return false;
         }
         List<Entry> known = new ArrayList<>(held.update().content().entries());
         if (fallback != null) {
@@ -125,7 +135,7 @@ final class State<T> {
         }
         complaint = new Complaint(Secrets.mask(String.valueOf(reason), known), key);
         applyComplaint();
-        return error();
+        return true;
     }
 
     /** Returns the members {@code applied} and {@code rejected}. A crash also names values that are not confirmed. */

@@ -25,11 +25,10 @@ final class Threads implements ThreadFactory {
         return thread;
     }
 
-    Thread start(String name, Runnable work) {
+    void start(String name, Runnable work) {
         Thread thread = newThread(work);
         thread.setName(name);
         thread.start();
-        return thread;
     }
 
     void awaitEnd() {

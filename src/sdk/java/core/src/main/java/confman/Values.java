@@ -126,7 +126,7 @@ public final class Values {
 
     /** Returns a JSON list, the values from {@code key[0]} on, or the parts of a string between its commas. */
     public List<String> getStrings(String key) {
-        if (find(tree, key) instanceof List<?> list) {
+        if (parseIfJson(find(tree, key)) instanceof List<?> list) {
             return list.stream().map(item -> text(key, item)).toList();
         }
         List<String> items = new ArrayList<>();
@@ -162,6 +162,15 @@ public final class Values {
             return conversion.apply(text);
         } catch (RuntimeException e) {
             throw ConfmanException.misfit(key, "expected " + expected);
+        }
+    }
+
+    /** {@code confman set} and an imported .env store a JSON list as a string. */
+    private static Object parseIfJson(Object value) {
+        try {
+            return value instanceof String text ? Json.parse(text) : value;
+        } catch (Json.InvalidException e) {
+            return value;
         }
     }
 

@@ -23,6 +23,7 @@ final class FakeNode implements AutoCloseable {
     private final List<Json> reports = new ArrayList<>();
     private final Map<String, Object> response = new HashMap<>();
     private int revision;
+    private boolean failsNextPoll;
 
     FakeNode() throws IOException {
         publish(1);
@@ -51,6 +52,11 @@ final class FakeNode implements AutoCloseable {
     synchronized void publish(int size) {
         response.clear();
         offer(size);
+    }
+
+    synchronized void publishAfterFailure(int size) {
+        failsNextPoll = true;
+        publish(size);
     }
 
     synchronized void rollOut(int size) {
@@ -103,6 +109,10 @@ final class FakeNode implements AutoCloseable {
         boolean isLast = report.has("leaving") || report.has("crashed");
         while (!isLast && report.string("seen", "").equals(response.get("tag"))) {
             wait();
+        }
+        if (failsNextPoll) {
+            failsNextPoll = false;
+            return "";
         }
         return Json.format(response);
     }

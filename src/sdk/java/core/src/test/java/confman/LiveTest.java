@@ -13,8 +13,12 @@ import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.Semaphore;
@@ -22,6 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -73,6 +78,37 @@ final class LiveTest {
             assertEquals(1, view.get());
             node.publish(3);
             assertEquals(3, changes.take());
+        }
+    }
+
+    @Test
+    void aChangeDuringAnIdleRoundKeepsTheOrderOfCallbacks() {
+        // Two registrations and the start of the first round read the old value.
+        var reads = new ArrayDeque<>(List.of("old", "old", "old"));
+        var callbacks = new Callbacks<>(() -> reads.isEmpty() ? "new" : reads.remove());
+        List<String> calls = new ArrayList<>();
+        callbacks.add(value -> calls.add("first"));
+        callbacks.add(value -> calls.add("second"));
+        callbacks.run(Assertions::fail);
+        callbacks.run(Assertions::fail);
+        assertEquals(List.of("first", "second"), calls);
+    }
+
+    @Test
+    void aCallbackSeesTheEndOfAnOutageWhileTheCacheIsWritten(@TempDir Path folder) throws Exception {
+        Path cache = folder.resolve("cache");
+        var status = new CompletableFuture<Status>();
+        client.cache(cache).onError(error -> {
+            if (error.kind() == Kind.CACHE) {
+                status.join();
+            }
+        });
+        try (Live<Integer> view = client.live(SIZE)) {
+            view.onChange(size -> status.complete(view.status()));
+            Files.delete(cache);
+            Files.createDirectory(cache);
+            node.publishAfterFailure(2);
+            assertTrue(status.get().current());
         }
     }
 

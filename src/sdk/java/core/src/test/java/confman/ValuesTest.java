@@ -63,6 +63,14 @@ final class ValuesTest {
     }
 
     @Test
+    void aStringIsAJsonListOnlyIfItParses() {
+        assertEquals(List.of("x,y", "2"), with("[\"x,y\", 2]").getStrings("a.b"));
+        assertEquals(List.of("[::1]:80", "[::2]:80"), with("[::1]:80,[::2]:80").getStrings("a.b"));
+        assertEquals(List.of("1", "2"), with("1,2").getStrings("a.b"));
+        assertEquals(List.of(), with("").getStrings("a.b"));
+    }
+
+    @Test
     void numbersKeepTheirDigits() {
         // A prefix of the first one overflows a long to zero.
         for (String digits : List.of("184467440737095516160", "-9223372036854775809", "0.10", "0.0000001")) {
