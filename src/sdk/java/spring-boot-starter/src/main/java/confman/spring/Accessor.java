@@ -6,6 +6,7 @@ import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -43,7 +44,14 @@ final class Accessor {
             return copyField(bean, copy);
         }
         try {
+            Map<Field, Object> before = field == null ? simpleFields(bean) : Map.of();
             ReflectionUtils.invokeMethod(setter, bean, new Object[] {value});
+            // If no field has the name of the property, those that the setter has written stand for it.
+            before.forEach((other, old) -> {
+                if (!Objects.equals(old, ReflectionUtils.getField(other, bean))) {
+                    ReflectionUtils.setField(other, bean, ReflectionUtils.getField(other, copy));
+                }
+            });
             if (differs(bean, copy)) {
                 copyField(bean, copy);
             }
@@ -77,6 +85,15 @@ final class Accessor {
 
     private boolean matchesGetter(Method candidate) {
         return getter != null && getter.getReturnType() == candidate.getParameterTypes()[0];
+    }
+
+    private static Map<Field, Object> simpleFields(Object bean) {
+        Map<Field, Object> values = new HashMap<>();
+        ReflectionUtils.doWithFields(
+                bean.getClass(),
+                field -> values.put(field, field.get(bean)),
+                field -> BeanUtils.isSimpleValueType(field.getType()) && field.trySetAccessible());
+        return values;
     }
 
     private static boolean isFieldOf(Field field, String property) {

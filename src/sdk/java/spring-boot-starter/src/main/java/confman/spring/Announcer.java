@@ -1,7 +1,5 @@
 package confman.spring;
 
-import java.io.PrintWriter;
-import java.io.StringWriter;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
@@ -59,9 +57,7 @@ final class Announcer {
             log.info("Applied a change of " + StringUtils.truncate(String.join(", ", keys), 500));
             context.publishEvent(new ConfmanChangeEvent(context, keys));
         } catch (RuntimeException | Error failure) {
-            StringWriter trace = new StringWriter();
-            failure.printStackTrace(new PrintWriter(trace));
-            log.warn("A listener failed: " + secrets.mask(trace.toString()));
+            log.warn("A listener failed: " + secrets.maskedTrace(failure));
         }
     }
 

@@ -13,6 +13,7 @@ import org.springframework.boot.context.properties.bind.validation.BindValidatio
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.core.NestedExceptionUtils;
+import org.springframework.util.ClassUtils;
 import org.springframework.validation.FieldError;
 import org.springframework.validation.ObjectError;
 
@@ -54,7 +55,7 @@ final class Change {
     ConfmanException misfit(BindException error) {
         String name = error.getName().toString();
         Throwable cause = NestedExceptionUtils.getMostSpecificCause(error);
-        String type = error.getTarget().getType().toClass().getSimpleName();
+        String type = ClassUtils.getUserClass(error.getTarget().getType().toClass()).getSimpleName();
         if (cause instanceof BindValidationException invalid) {
             ObjectError first = invalid.getValidationErrors().getAllErrors().get(0);
             String field = first instanceof FieldError fieldError ? "." + fieldError.getField() : "";

@@ -42,13 +42,12 @@ final class Copier {
     private int depth;
 
     Copier(ConfigurableListableBeanFactory factory) {
-        for (String name : factory.getSingletonNames()) {
-            // Asking for an unfinished bean would count as a circular reference.
-            if (factory.containsSingleton(name)) {
-                Object bean = factory.getSingleton(name);
-                copies.put(bean, bean);
-            }
-        }
+        singletons(factory).forEach(bean -> copies.put(bean, bean));
+    }
+
+    /** Only the finished beans. Asking for another one would count as a circular reference. */
+    static Stream<Object> singletons(ConfigurableListableBeanFactory factory) {
+        return Stream.of(factory.getSingletonNames()).filter(factory::containsSingleton).map(factory::getSingleton);
     }
 
     Object copy(Object bean) {

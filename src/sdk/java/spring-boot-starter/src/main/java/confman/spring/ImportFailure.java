@@ -21,7 +21,8 @@ final class ImportFailure extends RuntimeException {
             String action = switch (failure.kind) {
                 case UNAVAILABLE -> "Check confman.address and confman.ca. With confman.cache, the application starts "
                         + "during an outage. To run without a cluster, set confman.file or confman.enabled=false.";
-                case REFUSED -> "Check confman.key-file. The API key needs the role reader on the namespace.";
+                case REFUSED -> "Check confman.key-file. The API key needs the role reader on the namespace. "
+                        + "If it may read only that of a profile, import that one.";
                 case NOT_FOUND -> "Correct spring.config.import, create the namespace, or use optional:confman:.";
                 case INCOMPLETE -> "Allow the API key to read the secrets, or repair the reference.";
                 case MISFIT -> "Correct the entry.";

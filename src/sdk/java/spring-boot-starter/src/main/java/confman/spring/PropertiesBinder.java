@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.StreamSupport;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindHandlerAdvisor;
@@ -24,6 +25,7 @@ import org.springframework.boot.context.properties.bind.validation.ValidationBin
 import org.springframework.boot.context.properties.source.ConfigurationProperty;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyState;
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
 import org.springframework.boot.convert.ApplicationConversionService;
 import org.springframework.boot.validation.MessageInterpolatorFactory;
@@ -74,7 +76,9 @@ final class PropertiesBinder {
             handler = new IgnoreErrorsBindHandler(handler);
         }
         if (!annotation.ignoreUnknownFields()) {
-            handler = new NoUnboundElementsBindHandler(handler, new UnboundElementsSourceFilter());
+            // The properties of a skipped bean would look unknown.
+            var filter = new UnboundElementsSourceFilter().andThen(isChecked -> isChecked && !recorder.hasSkipped);
+            handler = new NoUnboundElementsBindHandler(handler, filter);
         }
         List<Validator> validators = validators(target);
         if (!validators.isEmpty()) {
@@ -106,6 +110,24 @@ final class PropertiesBinder {
                 context.getBeanFactory()::copyRegisteredEditorsTo,
                 null,
                 null);
+    }
+
+    private static boolean hasPropertiesBelow(ConfigurationPropertyName name, BindContext context) {
+        return StreamSupport.stream(context.getSources().spliterator(), false)
+                .anyMatch(source -> source.containsDescendantOf(name) == ConfigurationPropertyState.PRESENT);
+    }
+
+    /** A copy shares the beans that were injected into it. Binding one would give it values that are not checked. */
+    private boolean isRunningBean(Bindable<?> target) {
+        Object value;
+        try {
+            value = target.getValue() == null ? null : target.getValue().get();
+        } catch (IllegalStateException getterFailed) {
+            // The binder decides whether it needs this getter.
+            return false;
+        }
+        boolean isMutable = value != null && !(value instanceof Record);
+        return isMutable && Copier.singletons(context.getBeanFactory()).anyMatch(bean -> bean == value);
     }
 
     private BindHandler advised(BindHandler handler) {
@@ -188,10 +210,11 @@ final class PropertiesBinder {
         }
     }
 
-    private static final class Recorder implements BindHandler {
+    private final class Recorder implements BindHandler {
         private final Revision revision;
         private final Map<ConfigurationPropertyName, String> inputs = new LinkedHashMap<>();
         private final Map<ConfigurationPropertyName, Object> results = new HashMap<>();
+        private boolean hasSkipped;
 
         Recorder(Revision revision) {
             this.revision = revision;
@@ -201,9 +224,13 @@ final class PropertiesBinder {
             return new Bound(value, inputs, results);
         }
 
-        /** As in Boot, a property {@code pool} beside {@code pool.size} is not converted to the whole object. */
         @Override
         public <T> Bindable<T> onStart(ConfigurationPropertyName name, Bindable<T> target, BindContext context) {
+            if (context.getDepth() > 0 && hasPropertiesBelow(name, context) && isRunningBean(target)) {
+                hasSkipped = true;
+                return null;
+            }
+            // As in Boot, a property pool beside pool.size is not converted to the whole object.
             Class<?> type = target.getType().toClass();
             boolean isRoot = MergedAnnotations.from(type).isPresent(ConfigurationProperties.class);
             return isRoot ? target.withBindRestrictions(Bindable.BindRestriction.NO_DIRECT_PROPERTY) : target;

@@ -1,5 +1,7 @@
 package confman.spring;
 
+import java.io.PrintWriter;
+import java.io.StringWriter;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -8,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.springframework.util.StringUtils;
 
 /**
@@ -48,7 +51,8 @@ final class Secrets {
         longestFirst = all.stream()
                 .map(Secret::text)
                 .filter(StringUtils::hasText)
-                .map(String::strip)
+                .flatMap(Secrets::withItems)
+                .distinct()
                 .sorted(Comparator.comparingInt(String::length).reversed())
                 .map(Secrets::patternOf)
                 .toList();
@@ -69,6 +73,18 @@ final class Secrets {
             masked = secret.matcher(masked).replaceAll(MASK);
         }
         return masked;
+    }
+
+    String maskedTrace(Throwable failure) {
+        StringWriter trace = new StringWriter();
+        failure.printStackTrace(new PrintWriter(trace));
+        return mask(trace.toString());
+    }
+
+    /** Spring divides a text at its commas to bind a list, and an error then quotes the items. */
+    private static Stream<String> withItems(String secret) {
+        Stream<String> items = Stream.of(StringUtils.tokenizeToStringArray(secret, ","));
+        return Stream.concat(Stream.of(secret.strip()), items.filter(item -> item.length() >= PART_CHARS_MIN));
     }
 
     /** The secret entries and the API key, and all properties whose placeholders use them. */

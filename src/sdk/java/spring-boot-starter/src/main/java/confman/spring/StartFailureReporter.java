@@ -37,17 +37,15 @@ final class StartFailureReporter implements SpringBootExceptionReporter {
     }
 
     private static boolean reportWithoutSecrets(Throwable failure, Secrets secrets) {
-        StringBuilder report = new StringBuilder("Application run failed");
         boolean hasSecret = false;
         Set<Throwable> seen = new HashSet<>();
         for (Throwable cause = failure; cause != null && seen.add(cause); cause = cause.getCause()) {
-            String masked = secrets.mask(cause.toString());
-            report.append(System.lineSeparator()).append("Caused by: ").append(masked);
-            hasSecret |= !masked.equals(cause.toString());
+            hasSecret |= !secrets.mask(cause.toString()).equals(cause.toString());
             // Boot's analyzers print the values of these properties.
             hasSecret |= propertiesOf(cause).anyMatch(it -> secrets.isSecret(it.getName().toString(), it.getValue()));
         }
         if (hasSecret) {
+            String report = "Application run failed: " + secrets.maskedTrace(failure);
             LogFactory.getLog(StartFailureReporter.class).error(report);
         }
         return hasSecret;

@@ -30,6 +30,7 @@ final class Updates {
     private final Secrets secrets;
     private final PropertiesBeans beans;
     private final PropertiesBinder binder;
+    private final LogLevels logLevels;
     private final Announcer announcer;
     private final Supplier<ValueAnnotations> valueAnnotations;
 
@@ -47,6 +48,7 @@ final class Updates {
         this.secrets = secrets;
         this.beans = beans;
         this.binder = new PropertiesBinder(context);
+        this.logLevels = new LogLevels(context);
         this.announcer = new Announcer(context, imports.instance(), secrets);
         this.valueAnnotations = SingletonSupplier.of(() -> new ValueAnnotations(context.getBeanFactory()));
         this.applied = new Applied(imports.held(), new ConcurrentHashMap<>());
@@ -104,9 +106,9 @@ final class Updates {
                 }
             });
             if (change.touches(LogLevels.PREFIX)) {
-                LogLevels levels = new LogLevels(
-                        LogLevels.bind(binder.binder(change.before)), LogLevels.bind(binder.binder(change.after)));
-                plan.steps().add(() -> levels.apply(context));
+                var before = LogLevels.bind(binder.binder(change.before));
+                var after = LogLevels.bind(binder.binder(change.after));
+                plan.steps().add(() -> logLevels.apply(before, after));
             }
         } catch (BindException error) {
             throw change.misfit(error);

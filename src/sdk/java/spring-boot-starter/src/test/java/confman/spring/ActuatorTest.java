@@ -84,7 +84,9 @@ class ActuatorTest extends Trial {
         awaitRejection("server.port");
 
         Node.shared().kill();
-        assertThat(get("management", "/actuator/health")).contains("\"current\":false").doesNotContain("DOWN");
+        eventually(() -> assertThat(get("management", "/actuator/health"))
+                .contains("\"current\":false")
+                .doesNotContain("DOWN"));
     }
 
     /** A change is reported at once, with the counts. */

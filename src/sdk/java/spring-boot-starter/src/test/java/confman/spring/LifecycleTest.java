@@ -7,6 +7,7 @@ import confman.Status;
 import java.io.File;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -17,6 +18,8 @@ import org.springframework.beans.BeansException;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
 import org.springframework.boot.context.event.ApplicationPreparedEvent;
 import org.springframework.boot.context.event.ApplicationReadyEvent;
+import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.event.ContextRefreshedEvent;
 import org.springframework.util.Assert;
 
@@ -111,6 +114,13 @@ class LifecycleTest extends Trial {
     }
 
     @Test
+    void aFailedStartLogsItsTraceWithoutTheItemsOfASecret() throws IOException {
+        setSecret("door.pins", "1234,hunter2", "string");
+        assertThatThrownBy(() -> start(Doors.class)).isInstanceOf(BeansException.class);
+        assertThat(String.join("\n", logLines)).doesNotContain("hunter2").contains("door.pins", "\tat ");
+    }
+
+    @Test
     void itNeedsNoOptionalLibrary() throws Exception {
         Pattern needed = Pattern.compile(
                 "(confman-core|spring-(boot|boot-autoconfigure|core|beans|context|aop|expression|jcl)|commons-logging"
@@ -141,4 +151,10 @@ class LifecycleTest extends Trial {
             process.destroyForcibly();
         }
     }
+
+    @ConfigurationProperties("door")
+    record Door(List<Integer> pins) {}
+
+    @EnableConfigurationProperties(Door.class)
+    static class Doors {}
 }

@@ -92,6 +92,7 @@ final class Node {
         command.environment().clear();
         if (!words[0].equals("serve")) {
             command.environment().putAll(Map.of("CONFMAN_ADDRESS", address, "CONFMAN_KEY", KEY));
+            command.environment().put("CONFMAN_TIMEOUT", "3m");
         }
         return command.directory(folder.toFile());
     }

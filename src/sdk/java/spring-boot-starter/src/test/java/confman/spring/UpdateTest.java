@@ -3,6 +3,7 @@ package confman.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import jakarta.validation.constraints.Max;
+import jakarta.validation.constraints.Min;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,7 +20,10 @@ import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBinding;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.logging.LogLevel;
+import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.core.convert.converter.Converter;
@@ -144,6 +148,47 @@ class UpdateTest extends Trial {
     }
 
     @Test
+    void aSetterThatConvertsReturnsToItsDefault() throws IOException {
+        set("converting.timeout", "3");
+        start(Converting.class);
+        set("converting.timeout", "-1");
+        awaitRejection("converting.timeout");
+        assertThat(status(namespace).error().orElseThrow()).hasMessageEndingWith("Min of Converting");
+
+        store("other=1");
+        awaitEvents(1);
+        assertThat(context.getBean(Converting.class).getTimeout()).isEqualTo(1000);
+    }
+
+    @Test
+    void aBeanWithinAnotherSeesNoRejectedValue() throws IOException {
+        set("outer.pool.size", "3");
+        start(Outer.class);
+        Pool pool = context.getBean(Pool.class);
+        pool.sizes.clear();
+
+        set("outer.pool.size", "0");
+        awaitRejection("outer.pool.size");
+        set("outer.pool.size", "4");
+        awaitEvents(1);
+        assertThat(pool.sizes).containsExactly(4);
+    }
+
+    @Test
+    void aLoggerReturnsToItsOwnLevel() throws IOException {
+        set("other", "1");
+        start(Starter.class);
+        LoggingSystem logging = context.getBean(LoggingSystem.class);
+        logging.setLogLevel("quiet", LogLevel.ERROR);
+
+        set("logging.level.quiet", "debug");
+        awaitEvents(1);
+        store("other=1");
+        awaitEvents(2);
+        assertThat(logging.getLoggerConfiguration("quiet").getConfiguredLevel()).isEqualTo(LogLevel.ERROR);
+    }
+
+    @Test
     void aStuckListenerDelaysNoValues() throws IOException {
         Semaphore release = new Semaphore(0);
         listeners.add(event -> release.acquireUninterruptibly(event instanceof ConfmanChangeEvent ? 1 : 0));
@@ -167,6 +212,44 @@ class UpdateTest extends Trial {
 
         void setTags(List<String> more) {
             tags.addAll(more);
+        }
+    }
+
+    @Configuration
+    @Validated
+    @ConfigurationProperties("converting")
+    static class Converting {
+        private long millis = 1000;
+
+        @Min(0)
+        long getTimeout() {
+            return millis;
+        }
+
+        void setTimeout(long seconds) {
+            millis = seconds * 1000;
+        }
+
+        /** Makes Spring generate a subclass. */
+        @Bean
+        String unit() {
+            return "ms";
+        }
+    }
+
+    @ConfigurationProperties(prefix = "outer", ignoreUnknownFields = false)
+    static class Outer {
+        @Autowired
+        Pool pool;
+
+        Pool getPool() {
+            return pool;
+        }
+
+        @Bean
+        @ConfigurationProperties("outer.pool")
+        static Pool inner() {
+            return new Pool();
         }
     }
 
