@@ -26,7 +26,10 @@ async def measure(t: Trial) -> None:
 
     # The worst case: the node of the client is the leader, and freezes at the start of a poll.
     await t.own_cluster(3)
+    for proxy in t.proxies[1:]:
+        proxy.set("down")
     client = await t.start_current()
+    t.fault(None)
     t.cluster.running.pop(t.proxies[0].host).send_signal(signal.SIGSTOP)
     began = time.monotonic()
     await t.cluster.converge()
