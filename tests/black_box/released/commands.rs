@@ -132,6 +132,24 @@ const COMMANDS_OF_LEVEL_4: &[(&str, &str)] = &[
     ("hook rotate heirs", "whsec_"),
 ];
 
+/// Commands of the releases with format level 5.
+const COMMANDS_OF_LEVEL_5: &[(&str, &str)] = &[
+    ("set fifth password --secret --file password.txt", "version 1"),
+    ("set fifth dsn ${password}@${port:5432}", "version 1"),
+    ("get fifth dsn --resolve", "@5432"),
+    ("import --whole txn.json --namespace fifth", ""),
+    ("render --entry txn.json --namespace fifth --out -", "both"),
+    ("recent", "fifth"),
+    ("policy set fifth --approvals 1 --self-approval", "fifth"),
+    ("set fifth port 1 --propose fourth", "change"),
+    ("change approve CHANGE", ""),
+    ("change withdraw CHANGE", "withdr"),
+    ("change reject CHANGE --reason unneeded", "rejected"),
+    ("policy set staged --rollout 50%:1m --rollout-principal shop --rollout-required", "staged"),
+    ("policy show staged", "required"),
+    ("whoami", "admin"),
+];
+
 pub(super) fn its_commands_work(release: &Release) {
     let (old, cluster, folder) = (release.binary(), release.prepare(3, "").run_all(), release.scratch.path());
     let first = cluster.set("app", "url", "one").header("x-confman-version").to_owned();
@@ -151,7 +169,7 @@ pub(super) fn its_commands_work(release: &Release) {
         command.env("CONFMAN_ADDRESS", cluster.url(leader)).env("CONFMAN_KEY", ADMIN);
         command.output().expect("the program starts")
     };
-    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3, COMMANDS_OF_LEVEL_4];
+    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3, COMMANDS_OF_LEVEL_4, COMMANDS_OF_LEVEL_5];
     for (words, expected) in by_level[..usize::from(release.level.0)].concat() {
         let shown = printed(&output(words), 0);
         assert!(shown.contains(expected), "{words}: {shown}");

@@ -15,10 +15,10 @@ use crate::support::{
 const LONG_HISTORY: &str = "[history]\nretention = \"3650d\"\n";
 
 pub(super) fn its_data_opens(release: &Release) {
-    release.records().iter().for_each(open);
+    release.records().iter().for_each(|record| open(record, release.level));
 }
 
-fn open(record: &Record) {
+fn open(record: &Record, level: Level) {
     eprintln!("opening {}", record.folder.display());
     let cluster = unpack(record).run_all();
     let shown = record.json("shown.json");
@@ -30,7 +30,8 @@ fn open(record: &Record) {
         assert_eq!(retry.expect(201).json(), shown["retry"], "node {id}");
     }
     for id in 1..=record.nodes {
-        check_shown(&cluster, id, &shown);
+        check_shown(&cluster, id, &shown, level);
+        assert_eq!(verification(&cluster, id), shown["verify"], "node {id}");
     }
     publish_drafts(&cluster, &shown);
 }
@@ -83,7 +84,7 @@ fn check_consul_pair(now: &Value, then: &Value) {
 
 /// A node must show all that the release showed. The items must be equal in the released members, except
 /// where only some of their members were recorded.
-fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
+fn check_shown(cluster: &Cluster, id: u64, shown: &Value, level: Level) {
     let get_at = |path: &str| {
         cluster.http.get(&format!("{}{path}", cluster.url(id)), Some(ADMIN)).expect("an answer").expect(200).json()
     };
@@ -117,7 +118,7 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
                 .pages(id, &path)
                 .iter()
                 .map(|it| get(&format!("{path}/{}", text(&it["id"]))))
-                .map(released_members)
+                .map(|change| if level < Level::EVIDENCE { released_members(change) } else { change })
                 .collect(),
             "consul" => items(&get_at(&path)).cloned().collect(),
             _ => cluster.pages(id, &path),
@@ -139,11 +140,6 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
             "node {id}"
         );
     }
-    let mut verified = get("/audit/verify");
-    // The log also grows without events, so the revision may differ.
-    verified.as_object_mut().expect("an object").remove("revision");
-    assert_eq!(verified, shown["verify"], "node {id}");
-
     let groups = get("/groups");
     assert_eq!(items(&groups["items"]).count(), items(&shown["groups"]).count().max(1), "node {id}");
     for (now, then) in items(&groups["items"]).zip(items(&shown["groups"])) {
@@ -157,6 +153,25 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value) {
         let expected = if name == "gone" { [401, 401] } else { [200, 403] };
         assert_eq!(["teams/checkout", "web"].map(status), expected, "the key {name} on node {id}");
     }
+}
+
+/// What a node finds when it verifies its audit log.
+fn verification(cluster: &Cluster, id: u64) -> Value {
+    let url = format!("{}/api/v1/audit/verify", cluster.url(id));
+    let mut verified = cluster.http.get(&url, Some(ADMIN)).expect("an answer").expect(200).json();
+    // The log also grows without events, so the revision may differ.
+    verified.as_object_mut().expect("an object").remove("revision");
+    verified
+}
+
+/// From version 0.5.0 on, a backup has an audit event. That event is the last one of the record, and not in the backup.
+fn check_restored_chain(restored: Value, mut recorded: Value, level: Level) {
+    if level >= Level::EVIDENCE {
+        recorded["events"] = json!(recorded["events"].as_u64().expect("a count") - 1);
+        recorded["lastId"] = restored["lastId"].clone();
+        recorded["lastHash"] = restored["lastHash"].clone();
+    }
+    assert_eq!(restored, recorded);
 }
 
 fn includes(now: &Value, then: &Value) -> bool {
@@ -203,7 +218,8 @@ pub(super) fn its_backup_restores(release: &Release) {
         printed(&confman(&["restore", file.to_str().expect("a plain path"), "--data", data]), 0);
         let cluster = cluster.run_all();
         let shown = restored(record.json("shown.json"));
-        check_shown(&cluster, 1, &shown);
+        check_shown(&cluster, 1, &shown, release.level);
+        check_restored_chain(verification(&cluster, 1), shown["verify"].clone(), release.level);
         publish_drafts(&cluster, &shown);
     }
 }

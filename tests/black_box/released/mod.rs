@@ -67,6 +67,7 @@ releases! {
     version_0_2: "97891c7", "0.2.0", 2;
     version_0_3: "4294e64", "0.3.0", 3;
     version_0_4: "7dcd98b", "0.4.0", 4;
+    version_0_5: "a82be18", "0.5.0", 5;
 }
 
 struct Release {

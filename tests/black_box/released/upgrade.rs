@@ -42,7 +42,7 @@ pub(super) fn its_cluster_is_upgraded_node_by_node_under_load(release: &Release)
         let clients = (0..NAMESPACES.len()).map(|n| Client::new(n, &urls, release.level));
         let clients: Vec<_> = clients.map(|client| scope.spawn(|| client.run(&load))).collect();
         load.during(|| {
-            upgrade(&mut cluster, &old);
+            upgrade(&mut cluster, &old, release.level);
             load.wait_more(30);
         });
         clients.into_iter().flat_map(|client| client.join().expect("a client ends well")).collect()
@@ -79,7 +79,7 @@ fn wait_versions(cluster: &Cluster, version: &str) {
 }
 
 /// Each version leads the other for a while, and sends it a snapshot.
-fn upgrade(cluster: &mut Cluster, old: &Path) {
+fn upgrade(cluster: &mut Cluster, old: &Path, level: Level) {
     let first = cluster.follower();
     cluster.node(first).stop();
     wait_purged(cluster);
@@ -95,10 +95,12 @@ fn upgrade(cluster: &mut Cluster, old: &Path) {
         let expected = [format!("node-{first}/report.json"), format!("node-{leader}/cluster.json")];
         files.such_that(|files| expected.iter().all(|file| files.contains(file)))
     });
-    // The old leader must not get the audit event of this backup: the states would differ at the end.
+    // A leader before 0.5.0 must not get the audit event of this backup: the states would differ at the end.
     let folder = tempfile::tempdir().expect("a folder");
     crate::backup::take(cluster, first, &folder.path().join("backup"));
-    cluster.node(first).wait_log("the audit log may lack this event");
+    if level < Level::EVIDENCE {
+        cluster.node(first).wait_log("the audit log may lack this event");
+    }
     ask(cluster, first, "POST", "leader", Some(&json!({ "node": first }))).expect(200);
 
     let others: Vec<u64> = [1, 2, 3].into_iter().filter(|id| *id != first).collect();
