@@ -43,7 +43,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: confman:0.5.0
+              image: confman:0.6.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true
@@ -72,4 +72,4 @@ spec:
               persistentVolumeClaim: {claimName: confman-backup}
             - name: access
               secret: {secretName: confman-backup, defaultMode: 0440}
-# Digest: e5db7dba93cbc6b9
+# Digest: a03b4d801aa05dfa

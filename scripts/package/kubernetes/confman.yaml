@@ -80,7 +80,7 @@ spec:
                 matchLabels: {app: confman}
       containers:
         - name: confman
-          image: confman:0.5.0
+          image: confman:0.6.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -127,4 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
-# Digest: 7208ce794853cc83
+# Digest: ad2758d928947dcc

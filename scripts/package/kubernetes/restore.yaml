@@ -33,7 +33,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: restore
-      image: confman:0.5.0
+      image: confman:0.6.0
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
@@ -55,4 +55,4 @@ spec:
       persistentVolumeClaim: {claimName: data-confman-1}
     - name: backups
       persistentVolumeClaim: {claimName: confman-backup}
-# Digest: 32008c91073c8705
+# Digest: 04caead5a0d236b8
