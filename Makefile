@@ -1,13 +1,14 @@
 # Everything that people and CI run. `make help` lists it.
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
-.PHONY: help check fix test contract deny dist fuzz chaos dev bench profile
+.PHONY: help check fix test test-all night contract deny dist fuzz chaos dev bench profile
 .PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-search sim-corpus sim-night
 
 SEED ?= 1
 SEEDS ?= 200
-# `swarm` runs seeds faster, and takes many minutes to build.
+# The build of the simulator. `dev` is that of `make test`, `sim` is optimised, and `swarm` is the slowest to build.
 PROFILE = sim
+sim sim-twin sim-explain: PROFILE = dev
 fuzz: TIME ?= 60
 chaos: TIME ?= 5m
 sim-search: TIME ?= 10m
@@ -21,13 +22,17 @@ override GOAL := $(value GOAL)
 export GOAL
 SOUGHT = $(if $(GOAL),--goal="$$GOAL")
 SEARCHED = $(if $(SCHEDULE),--schedule $(SCHEDULE),--corpus sim-tests/corpus.jsonl)
-ifeq ($(PROFILE),sim)
-SIM_BUILD = scripts/cargo sim build -p sim-tests --example sim
-SIM = target/sim/release/examples/sim
-else
-SIM_BUILD = cargo build --locked --profile $(PROFILE) --target-dir target/sim -p sim-tests --example sim
-SIM = target/sim/$(PROFILE)/examples/sim
-endif
+SIM_BUILD_dev = $(DEV_BUILD) --example sim
+SIM_BUILD_sim = scripts/cargo sim
+SIM_BUILD_swarm = cargo build --locked --profile swarm --target-dir target/sim -p sim-tests --example sim
+SIM_BUILD = $(or $(SIM_BUILD_$(PROFILE)),$(error PROFILE must be dev, sim or swarm))
+SIM_dev = "$(TARGET)/debug/examples/sim"
+SIM_sim = target/sim/release/examples/sim
+SIM_swarm = target/sim/swarm/examples/sim
+SIM = $(SIM_$(PROFILE))
+
+# With any test among its targets, cargo selects the features of all tests. So `make test` reuses all of this build.
+DEV_BUILD = $(if $(RUSTFLAGS),RUSTFLAGS="$$RUSTFLAGS --cfg madsim" )cargo build --locked --workspace --test tidy
 
 # Where cargo builds, which the environment or a configuration of cargo's may have elsewhere.
 TARGET = $(shell cargo metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/')
@@ -36,15 +41,21 @@ help: ## List what there is
 	@echo "make <target>:"
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-check: ## Format, clippy with warnings as errors, unit and tidy tests
-	@scripts/check
+check: ## Before a commit: format, tidy, clippy, and the unit tests of the crates that cargo compiles again
+	@scripts/test check
 
 fix: ## Rewrite files: format, and what clippy can mend by itself
 	cargo fmt --all
-	cargo clippy --locked --fix --allow-dirty --allow-staged --all-targets
+	cargo clippy --locked --fix --allow-dirty --allow-staged --workspace --all-targets
 
-test: ## All that CI runs: check, all tests, black-box tests of the release binary, the simulator's share
-	@scripts/test
+test: ## Unit tests, each area on real nodes, and some seeds. One part: scripts/test --list
+	@CONFMAN_NO_SKIPS=1 scripts/test quick
+
+test-all: ## All that CI runs. It lists what it skips for a missing tool; .ci/run installs them
+	@scripts/test quick rest
+
+night: ## Fresh seeds, all planted bugs, long chaos, fuzzing, other platforms: make night [TIME=1h] [FUZZ=300]
+	@scripts/test night
 
 deny: ## Licences, sources, yanked versions and known vulnerabilities of all that is built in (needs cargo-deny)
 	@scripts/deny
@@ -64,8 +75,8 @@ chaos: ## Real nodes with bad networks and sick machines, by default with a fres
 	@scripts/chaos --binary "$(TARGET)/release/confman" --time $(TIME) $(if $(filter file,$(origin SEED)),,--seed $(SEED)) $(ARGS)
 
 dev: ## Three real nodes on this machine, with keys and a curl to copy; the program is not optimised
-	scripts/cargo dev build
-	target/dev/release/confman dev $(ARGS)
+	$(DEV_BUILD) --bin confman
+	@"$(TARGET)/debug/confman" dev $(ARGS)
 
 bench: ## Confman beside etcd, and under a fleet of clients: make bench [ARGS="--rounds 5 --only GET"] [ETCD=/path/to/etcd]
 ifneq ($(findstring counts,$(ARGS)),)
@@ -96,7 +107,7 @@ sim-search: ## Keep and vary the schedules that reach something new: make sim-se
 	@$(SIM_BUILD)
 	@$(SIM) search $(SEARCHED) $(SOUGHT) --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
 
-sim-corpus: ## Make the corpus of make test again, with a search that begins with it: make sim-corpus [RUNS=2000]
+sim-corpus: ## Make the corpus of make test-all again, with a search that begins with it: make sim-corpus [RUNS=2000]
 	@$(SIM_BUILD)
 	@$(SIM) search --corpus sim-tests/corpus.jsonl --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
 
@@ -117,6 +128,6 @@ sim-score: ## The share of mechanical mutants that seeds detect: make sim-score 
 sim-coverage: ## The lines of the product that no seed runs (needs llvm-tools): make sim-coverage [ARGS="--seeds 100"]
 	@scripts/sim-coverage $(ARGS)
 
-sim-night: ## A search with a fresh seed, failures shrunk and kept, then all mutants, then fuzz: make sim-night [TIME=8h]
+sim-night: ## A search with a fresh seed, failures shrunk and kept: make sim-night [TIME=8h]
 	@$(SIM_BUILD)
 	@SIM=$(SIM) scripts/sim-night $(TIME)

@@ -37,10 +37,8 @@ def angled(parts: list[str]) -> str:
 class Syntax:
     """Writes types and signatures much as Rust does."""
 
-    def __init__(self, crate: Json, names: dict[int, str], twins: dict[int, str]) -> None:
+    def __init__(self, crate: Json, names: dict[int, str]) -> None:
         self.crate, self.names = crate, names
-        # The paths of the types in hidden `latest` modules. They must not pass for released types of the same name.
-        self.twins = twins
         # The items without a public path that were written.
         self.unnamed: list[int] = []
 
@@ -50,7 +48,7 @@ class Syntax:
         item = self.crate["index"].get(str(number))
         if item and item["crate_id"] == 0:
             self.unnamed.append(number)
-            return self.twins.get(number, f"{UNNAMED}{item['name']}")
+            return f"{UNNAMED}{item['name']}"
         path: list[str] = self.crate["paths"][str(number)]["path"]
         # The standard library moves items between its crates and its private modules.
         return f"{path[1]}::{path[-1]}" if path[0] in ("std", "core", "alloc") else "::".join(["", *path])
@@ -154,7 +152,6 @@ class Lister:
         self.released = released
         # The paths of the listing that rustdoc does not show.
         self.hidden: set[str] = set()
-        self.twins: dict[int, str] = {}
         self.find_paths(crate["root"], "", (), hides=False)
         described = {path for path, facts in released.items() if any(not it.startswith("use ") for it in facts)}
         names = {}
@@ -165,7 +162,7 @@ class Lister:
             names[number] = next(known, paths[0])
             if set(paths) - self.hidden:
                 self.hidden.discard(names[number])
-        self.syntax = Syntax(crate, names, self.twins)
+        self.syntax = Syntax(crate, names)
 
     def find_paths(self, parent: int, prefix: str, above: tuple[int, ...], *, hides: bool) -> None:
         if parent in above:
@@ -184,8 +181,6 @@ class Lister:
                 continue
             if self.admits(prefix + name, hidden=hidden):
                 self.paths[number].append(prefix + name)
-            elif prefix.endswith("latest::"):
-                self.twins[number] = prefix + name
             if target and "module" in target["inner"]:
                 self.find_paths(number, f"{prefix}{name}::", (*above, parent), hides=hidden)
 
@@ -207,7 +202,7 @@ class Lister:
             done.update(waiting)
             waiting = [
                 number
-                for number in set(self.syntax.unnamed) - done - self.twins.keys()
+                for number in set(self.syntax.unnamed) - done
                 if is_public(self.items[number]) or self.syntax.name(number) in self.released
             ]
         return dict(self.listing)

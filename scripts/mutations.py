@@ -21,7 +21,7 @@ METRIC = re.compile(r"\.(inc|inc_by|dec|observe_since|measure\w*)\(|\b(meters?|c
 OTHER_BOUND = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 EARLY_RESULT = {"": "", "bool": "false", "Result<()": "Ok(())", "io::Result<()": "Ok(())", "Option<": "None"}
 
-# For the root of the crate. A process has at most one mutant. Without one, it prints the switches that it passes.
+# For the root of each crate. A process has at most one mutant. Without one, it prints the switches that it passes.
 SWITCH, REACHED = "CONFMAN_MUTANT", "reached mutant "
 SWITCHES = f"""
 pub(crate) fn mutant(number: usize) -> bool {{

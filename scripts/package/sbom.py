@@ -35,13 +35,16 @@ def sbom(root, commit, epoch):
     program["type"] = "application"
     if commit:
         program["properties"] = [{"name": "confman:commit", "value": commit}]
+    ours = metadata["workspace_members"]
+    parts = {one["id"] for one in metadata["packages"] if one["id"] in ours and one["name"].startswith("confman")}
+    of_program = [one for node in metadata["resolve"]["nodes"] if node["id"] in parts for one in node["deps"]]
     dependencies = [
         {
             "ref": _reference(packages[node["id"]]),
             "dependsOn": sorted(
                 {
                     _reference(packages[one["pkg"]])
-                    for one in node["deps"]
+                    for one in (of_program if node["id"] in parts else node["deps"])
                     if one["pkg"] in packages and any(kind["kind"] is None for kind in one["dep_kinds"])
                 }
             ),

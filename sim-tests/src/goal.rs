@@ -6,7 +6,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use confman::wire::{Slug, TYPE_BASE};
+use confman_core::wire::{Slug, TYPE_BASE};
 use serde::{Deserialize, Serialize};
 
 /// The only type of a problem that [`Slug`] lacks.

@@ -6,20 +6,18 @@ use std::time::Duration;
 
 use axum::Router;
 use bytes::Bytes;
-use confman::api::{Freshness, Groups};
-use confman::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
-use confman::config::{ApiKey, NodeConfig};
-use confman::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
-use confman::http::Entrance;
-use confman::keys::{Space, StateView, changes, namespace_changes, resources};
-use confman::metrics::Metrics;
-use confman::model::Resource;
-use confman::model::latest::{ChangeRequest, ClosedChange};
-use confman::node::{Node, Startup};
-use confman::peer::{Frame, FrameKind, FrameRole};
-use confman::raft::latest::Types;
-use confman::raft::{Member, RaftRole, RaftStatus, Standing, Vote, log_id_of};
-use confman::secrets::{MasterKey, MasterKeys};
+use confman_consensus::peer::{Frame, FrameKind, FrameRole};
+use confman_consensus::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote, log_id_of};
+use confman_core::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
+use confman_core::config::{ApiKey, NodeConfig};
+use confman_core::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
+use confman_core::metrics::Metrics;
+use confman_core::model::{ChangeRequest, ClosedChange, Resource};
+use confman_server::http::Entrance;
+use confman_server::node::{Node, Startup};
+use confman_service::api::{Freshness, Locator};
+use confman_service::secrets::{MasterKey, MasterKeys};
+use confman_storage::keys::{Space, StateView, changes, namespace_changes, resources};
 use openraft::EntryPayload;
 use openraft::alias::LogIdOf;
 use openraft::raft::{AppendEntriesRequest, VoteResponse};
@@ -148,7 +146,7 @@ impl SimNode for RealNode {
             outside: raft.standing != Standing::Member,
             level: self.node.apply.view().level(),
             reads: self.reads,
-            ready: matches!(self.node.api.ready(), confman::api::Readiness::Ready { .. }),
+            ready: matches!(self.node.services().main().ready(), confman_service::api::Readiness::Ready { .. }),
             has_secrets: self.node.apply.view().cursor_key().is_some(),
             log_time: apply.log_time.max(self.node.peers.heard().get()),
         }
@@ -163,7 +161,7 @@ impl SimNode for RealNode {
                 return Ok(ReadIndex { index, applied: node.apply.status().applied });
             }
             // Other replicas do not show their read index, only the state after the wait for it.
-            let (replica, apply) = node.api.groups().local(group).zip(node.apply_of(group)).ok_or("no replica")?;
+            let (replica, apply) = node.services().groups.local(group).zip(node.apply_of(group)).ok_or("no replica")?;
             let freshness = Freshness { linearizable: true, timeout: Some(patience), ..Freshness::default() };
             replica.fresh(&freshness).await.map_err(|error| format!("{error:?}"))?;
             let applied = apply.view().applied();
@@ -180,8 +178,8 @@ impl SimNode for RealNode {
         self.node.raft.status().members
     }
 
-    fn groups(&self) -> Option<Groups> {
-        Some(self.node.api.groups())
+    fn groups(&self) -> Option<Arc<Locator>> {
+        Some(self.node.services().groups.clone())
     }
 
     fn rows(&self, group: GroupId) -> Option<Vec<Row>> {

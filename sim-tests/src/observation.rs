@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{Level, LogId, WallTime};
+use confman_core::base::{Level, LogId, WallTime};
 
 /// The beginning of the reason why a node does not start, if that is a panic.
 pub const PANICKED: &str = "panicked at its start";

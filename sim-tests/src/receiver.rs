@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use serde_json::Value;
 
 /// The only host that nodes may call.

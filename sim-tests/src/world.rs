@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
-use confman::base::LogId;
-use confman::host::Host;
+use confman_core::base::LogId;
+use confman_core::host::Host;
 use madsim::runtime::{Handle, NodeHandle};
 use rand::Rng as _;
 use rand::rngs::StdRng;

@@ -23,6 +23,7 @@ mod terminal;
 
 #[doc(hidden)]
 pub use self::bulk::formats::{ProbedFile, probe_file};
+pub use self::nodes::serve::StartNode;
 
 use std::fmt;
 use std::process::ExitCode;
@@ -174,7 +175,7 @@ enum Command {
 
 /// Parses the command line, runs the command and returns its exit code. `commit` is the commit that the program was built
 /// from, if that is known.
-pub fn main(commit: Option<&str>) -> ExitCode {
+pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
     let mut command = Arguments::command().version(version(commit));
     let arguments = order::move_options_after_command(&command, std::env::args_os().collect());
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
@@ -225,7 +226,7 @@ pub fn main(commit: Option<&str>) -> ExitCode {
         Command::Login(arguments) => profile::login(&arguments),
         Command::Logout(arguments) => profile::logout(&arguments),
         Command::Whoami(arguments) => whoami::run(&arguments),
-        Command::Serve(arguments) => serve::run(&arguments),
+        Command::Serve(arguments) => serve::run(&arguments, start_node),
         Command::Dev(arguments) => dev::run(&arguments),
         Command::Bench(arguments) => bench::run(&arguments),
         Command::Backup(arguments) => backup::run(arguments),

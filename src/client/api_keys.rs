@@ -34,7 +34,8 @@ impl Client {
 
     /// The addresses of the configuration.
     #[cfg(feature = "program")]
-    pub(crate) fn given_addresses(&self) -> Vec<String> {
+    #[doc(hidden)]
+    pub fn given_addresses(&self) -> Vec<String> {
         self.inner.config.addresses.clone()
     }
 

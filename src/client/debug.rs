@@ -5,17 +5,20 @@ use serde_json::Value;
 use super::{Client, Error};
 
 impl Client {
-    pub(crate) fn addresses(&self) -> &[String] {
+    #[doc(hidden)]
+    pub fn addresses(&self) -> &[String] {
         &self.inner.config.addresses
     }
 
     /// The report stays JSON, because a newer node may add members.
-    pub(crate) async fn debug_report(&self, base: &str) -> Result<Value, Error> {
+    #[doc(hidden)]
+    pub async fn debug_report(&self, base: &str) -> Result<Value, Error> {
         self.ask_once(base, "/api/v1/debug").await
     }
 
     /// The metrics in the text format of Prometheus.
-    pub(crate) async fn metrics(&self, base: &str) -> Result<String, Error> {
+    #[doc(hidden)]
+    pub async fn metrics(&self, base: &str) -> Result<String, Error> {
         let response = self.get_once(base, "/metrics").await?;
         let text = String::from_utf8_lossy(response.body());
         if !text.contains("# TYPE confman_") {

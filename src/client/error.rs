@@ -60,7 +60,8 @@ impl Error {
     }
 
     /// Whether a node has refused a query parameter that it does not know.
-    pub(crate) fn is_unknown_parameter(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_unknown_parameter(&self) -> bool {
         let Error::Refused(Refusal { problem: Some(problem), .. }) = self else { return false };
         // Nodes up to version 0.3.0 send no member. Their text can no longer change.
         let is_of_old_node = problem.detail.starts_with("unknown query parameter ");
@@ -69,7 +70,8 @@ impl Error {
     }
 
     /// Whether the request needs a value that was erased.
-    pub(crate) fn is_erased(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_erased(&self) -> bool {
         matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.members.contains_key("erased"))
     }
 

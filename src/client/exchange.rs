@@ -16,7 +16,7 @@ use super::transfer::transfer;
 use super::verdict::{Kind, Verdict, is_unusable_redirect, judge, refuses_session, unknown_version};
 use super::{Client, Error, Session};
 use crate::base::{Monotonic, RequestId, SessionToken, WallTime};
-use crate::host::{Connection, SendError, until};
+use crate::host::{BoxFuture, Connection, SendError, until};
 
 const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -119,7 +119,13 @@ impl Operation<'_> {
 
 impl Client {
     /// Executes a call. Returns a successful response, or a 404 of Confman.
-    pub(super) async fn exchange(&self, call: &Call) -> Result<Response<Bytes>, Error> {
+    ///
+    /// The future is boxed, because each crate that awaits an `async fn` compiles its body again.
+    pub(super) fn exchange<'a>(&'a self, call: &'a Call) -> BoxFuture<'a, Result<Response<Bytes>, Error>> {
+        Box::pin(self.run_rounds(call))
+    }
+
+    async fn run_rounds(&self, call: &Call) -> Result<Response<Bytes>, Error> {
         let clock = &self.inner.host.clock;
         let mut operation = self.operation(call)?;
         let mut pause = PAUSE_MIN;

@@ -177,7 +177,8 @@ struct Listing {
 
 impl Feed {
     #[cfg(feature = "program")]
-    pub(crate) fn client(&self) -> &Client {
+    #[doc(hidden)]
+    pub fn client(&self) -> &Client {
         &self.client
     }
 
@@ -208,7 +209,8 @@ impl Feed {
     pub fn reporting(self, given: InstanceName) -> Result<Feed, Error> {
         let mut own = self.client.inner.host.transport.instance().map_err(Error::Invalid)?;
         own.labels.extend(given.labels);
-        self.reporter.name(InstanceName { name: given.name.or(own.name), ..own })?;
+        own.name = given.name.or(own.name);
+        self.reporter.name(own)?;
         Ok(Feed { polls_from: Some(self.clock().now()), ..self })
     }
 
@@ -229,7 +231,8 @@ impl Feed {
 
     /// The needed entries of an update, if this feed replaces references.
     #[cfg(feature = "program")]
-    pub(crate) fn resolved<'a>(&'a self, update: &'a Update) -> impl Iterator<Item = &'a Entry> {
+    #[doc(hidden)]
+    pub fn resolved<'a>(&'a self, update: &'a Update) -> impl Iterator<Item = &'a Entry> {
         update.entries.iter().filter(|entry| self.selection.resolve && self.selection.needs(&entry.key))
     }
 

@@ -29,6 +29,7 @@ impl Client {
     /// It rejects values that do not fit `T`.
     ///
     /// ```no_run
+    /// # use confman_client as confman;
     /// # async fn example(client: confman::client::Client) -> Result<(), confman::client::LiveError> {
     /// #[derive(serde::Deserialize)]
     /// struct Settings {

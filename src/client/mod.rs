@@ -1,58 +1,11 @@
-//! The Rust client for the REST API.
-//!
-//! ```no_run
-//! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! use confman::client::{Client, ClientConfig};
-//!
-//! let addresses = ["http://10.0.0.1:7400", "http://10.0.0.2:7400", "http://10.0.0.3:7400"];
-//! let config = ClientConfig::new(addresses)?.with_key("cm_...");
-//! let client = Client::new(config, confman::real::client_host()?);
-//! client.set("payments", "db.url", "postgres://a", Default::default()).await?;
-//! let entry = client.get("payments", "db.url").await?;
-//! # Ok(()) }
-//! ```
-//!
-//! # Retries
-//!
-//! Every operation has a deadline. Until then, the client asks one node after the other. After it has asked all of
-//! them, it pauses for 50 ms, and twice as long after each further round, up to 1 s. If a node has sent `Retry-After`,
-//! the pause is at least that long. A read does not wait for a node that is late: it also asks the next one.
-//!
-//! Every write has an idempotency key, which is the same for all attempts. Nodes execute the write once, and return the
-//! first result to all attempts. Therefore the client can repeat a write until a node reports its outcome. Cluster
-//! changes have no idempotency key: the client never repeats one that may have been executed.
-//!
-//! | outcome of an attempt | read | write | cluster change |
-//! |---|---|---|---|
-//! | no connection, or the request was not sent | retry | retry | retry |
-//! | 307 `not-leader` | follow `Location` | follow; ask the leader first from now on | like a write |
-//! | 429, or 503 with a Confman problem: not executed | retry | retry | retry |
-//! | 504, any other 5xx, broken connection, timeout | retry | retry; the write is **in doubt** | **no retry**: [`Error::OutcomeUnknown`] |
-//! | 507 | [`Error::Unavailable`] | [`Error::Unavailable`]: other nodes would refuse it, too | like a write |
-//! | other 4xx, 501 | [`Error::Refused`] | [`Error::Refused`] | [`Error::Refused`] |
-//!
-//! A write in doubt ends when a node reports an outcome that depends on the state: success, 404, 409, 412, or 422
-//! `idempotency-mismatch`. Other errors, like 403 or 507, say nothing about the earlier attempt: the client retries,
-//! and returns [`Error::OutcomeUnknown`] at the deadline.
-//!
-//! # Consistency
-//!
-//! A client is a session: each read is at least as new as all earlier responses, from any node
-//! ([`Consistency::Session`]). If a node lags behind, the client waits, and then asks the next node. After a restore
-//! from a backup, the state that a session has seen may be gone: its next read fails once, with [`Error::Refused`] and
-//! [`Slug::VersionUnknown`](crate::wire::Slug::VersionUnknown). The read after that starts a new session.
-//!
-//! A read prefers current nodes. If none responds, it returns the newest stale data, and [`Client::take_staleness`]
-//! says so.
-//!
-//! # Files
+//! The Rust client for the REST API. `src/lib.rs` has its manual, with the table of retries.
 //!
 //! | file | contents |
 //! |---|---|
 //! | here | the client |
 //! | `operations.rs`, `members.rs`, `groups.rs`, `api_keys.rs`, `quotas.rs`, `reviews.rs`, `rollouts.rs`, `environments.rs`, `recent.rs` | the operations |
 //! | `settings.rs` | addresses, API key, consistency, timeouts |
-//! | `verdict.rs` | what to do after each response: pure functions for the table above |
+//! | `verdict.rs` | what to do after each response: pure functions for that table |
 //! | `call.rs`, `exchange.rs` | one operation, and its execution: nodes, rounds, deadlines |
 //! | `read.rs`, `staleness.rs` | the search for a current node; stale responses |
 //! | `survey/` | asks all nodes about the cluster, and merges their views |
@@ -88,7 +41,7 @@ mod path;
 #[doc(hidden)]
 pub mod plans;
 mod pool;
-pub(crate) mod problem;
+pub mod problem;
 mod quotas;
 mod read;
 mod recent;
@@ -128,9 +81,6 @@ pub use staleness::Staleness;
 #[doc(hidden)]
 pub use survey::Survey;
 pub use watch::Watch;
-
-#[doc(hidden)]
-pub use crate::released::client::ChangeStep;
 
 /// A client for one cluster. Cheap to clone: clones share their connections and their session.
 #[derive(Clone)]

@@ -8,8 +8,8 @@ use super::environments::Shows;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
 use crate::wire::{
-    AuditEvent, Cluster, DiffItem, Entry, Erasure, Health, Namespace, Ready, RollbackRequest, SetNamespaceRequest,
-    SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType, latest,
+    AuditEvent, Cluster, DiffItem, Entry, Erasure, FullEntry, FullNewValue, Health, HistoryItem, Namespace, Ready,
+    RollbackRequest, SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType,
 };
 
 /// The result of a write.
@@ -49,7 +49,7 @@ impl Client {
     }
 
     /// Reads an entry with all its members, now or `at` a revision or a time. `None` if it does not exist.
-    pub async fn entry(&self, namespace: &str, key: &str, at: Option<&str>) -> Result<Option<latest::Entry>, Error> {
+    pub async fn entry(&self, namespace: &str, key: &str, at: Option<&str>) -> Result<Option<FullEntry>, Error> {
         let path = path::entry(namespace, key)?;
         match at {
             Some(at) => self.read_entry(path::with_query(&path, &[("at", at)])).await,
@@ -59,7 +59,7 @@ impl Client {
 
     /// The revisions of an entry, including deletions, newest first. If the key was never set, the request is refused
     /// with [`Slug::NotFound`].
-    pub fn revisions(&self, namespace: &str, key: &str) -> Result<Pages<latest::HistoryItem>, Error> {
+    pub fn revisions(&self, namespace: &str, key: &str) -> Result<Pages<HistoryItem>, Error> {
         self.history_as(namespace, key)
     }
 
@@ -105,12 +105,7 @@ impl Client {
     }
 
     /// Like [`Client::set`], with everything that an entry can have.
-    pub async fn put_entry(
-        &self,
-        namespace: &str,
-        key: &str,
-        new: &latest::NewValue,
-    ) -> Result<Written<latest::Entry>, Error> {
+    pub async fn put_entry(&self, namespace: &str, key: &str, new: &FullNewValue) -> Result<Written<FullEntry>, Error> {
         self.put(put(path::entry(namespace, key)?, new)).await
     }
 
@@ -164,7 +159,7 @@ impl Client {
     }
 
     /// Like [`Client::list_with_labels`], with all members of each entry.
-    pub fn entries(&self, namespace: &str, prefix: &str, labels: &[String]) -> Result<Pages<latest::Entry>, Error> {
+    pub fn entries(&self, namespace: &str, prefix: &str, labels: &[String]) -> Result<Pages<FullEntry>, Error> {
         self.list_as(namespace, prefix, labels)
     }
 

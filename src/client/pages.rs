@@ -78,7 +78,8 @@ impl<T: DeserializeOwned> Pages<T> {
 
     /// Adds a filter of the list, by its name in the REST API.
     #[cfg(feature = "program")]
-    pub(crate) fn with_filter(mut self, name: &'static str, value: Option<&str>) -> Pages<T> {
+    #[doc(hidden)]
+    pub fn with_filter(mut self, name: &'static str, value: Option<&str>) -> Pages<T> {
         self.query.extend(value.map(|value| (name, value.to_owned())));
         self
     }
@@ -113,7 +114,8 @@ impl<T: DeserializeOwned> Pages<T> {
 
     /// Like [`Pages::next_page`], but a page with an erased value comes without the values of secrets.
     #[cfg(feature = "program")]
-    pub(crate) async fn next_page_despite_erasure(&mut self) -> Result<Option<Page<T>>, Error> {
+    #[doc(hidden)]
+    pub async fn next_page_despite_erasure(&mut self) -> Result<Option<Page<T>>, Error> {
         match self.next_page().await {
             Err(error) if error.is_erased() && !self.client.is_masked => {
                 self.client.is_masked = true;

@@ -31,7 +31,7 @@ const ADVICE_OF_OLD_NODES: &[&str] = &[
 ];
 
 /// The detail of a problem, without advice that names headers, parameters or paths.
-pub(crate) fn cause(problem: &Problem) -> &str {
+pub fn cause(problem: &Problem) -> &str {
     problem.members.get("cause").and_then(|cause| cause.as_str()).unwrap_or_else(|| {
         let advice = ADVICE_OF_OLD_NODES.iter().filter_map(|begin| problem.detail.find(begin)).min();
         advice.map_or(&problem.detail, |at| &problem.detail[..at])

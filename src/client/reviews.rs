@@ -7,10 +7,11 @@ use serde::de::DeserializeOwned;
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
-use crate::wire::latest::{ChangeRequest, DraftRequest, Hook, Policy, PolicyCheck, SetHookRequest, SetPolicyRequest};
+use crate::base::literal;
 use crate::wire::{
-    AbortRequest, AdvanceRequest, ChangeState, CommentRequest, DigestRequest, EditRequest, HookResponse,
-    PublishRequest, RejectRequest, RotateHookRequest, SkipMessageRequest, TxnOp,
+    AbortRequest, AdvanceRequest, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest,
+    Hook, HookResponse, Policy, PolicyCheck, PublishRequest, RejectRequest, RotateHookRequest, SetHookRequest,
+    SetPolicyRequest, SkipMessageRequest, TxnOp,
 };
 
 /// A kind of replicated resource, as the API shows it.
@@ -102,13 +103,13 @@ impl Client {
 
     /// Gives up the message of a revision that a hook fails to deliver, by default that of its last failure.
     pub async fn skip_hook_message(&self, name: &str, revision: Option<&str>) -> Result<Hook, Error> {
-        let request = SkipMessageRequest { revision: revision.map(str::to_owned) };
+        let request = literal!(SkipMessageRequest { revision: revision.map(str::to_owned) });
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "skip")?, false, &request).await
     }
 
     /// Gives a hook a new secret, which the result contains. The old one signs too for a time like `24h`.
     pub async fn rotate_hook_secret(&self, name: &str, keep_old: &str) -> Result<Hook, Error> {
-        let request = RotateHookRequest { keep_old: Some(keep_old.to_owned()) };
+        let request = literal!(RotateHookRequest { keep_old: Some(keep_old.to_owned()) });
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "rotate")?, false, &request).await
     }
 
@@ -136,7 +137,8 @@ impl Client {
     }
 
     /// Makes all checks of [`Client::create_change`], and stores nothing.
-    pub(crate) async fn dry_run_change(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
+    #[doc(hidden)]
+    pub async fn dry_run_change(&self, draft: &DraftRequest) -> Result<ChangeRequest, Error> {
         let path = "/api/v1/changes?dryRun=true&duplicates=true".to_owned();
         Ok(self.put(Call::write(Method::POST, path, json(draft))).await?.now)
     }
@@ -161,14 +163,16 @@ impl Client {
             ChangeAction::Approve { digest } => ("approve", json(&DigestRequest { digest })),
             ChangeAction::Publish { digest } => ("publish", json(&DigestRequest { digest })),
             ChangeAction::PublishWithoutRollout { digest } => {
-                ("publish", json(&PublishRequest { digest, no_rollout: true }))
+                ("publish", json(&literal!(PublishRequest { digest, no_rollout: true })))
             }
-            ChangeAction::Advance { rollout, stage } => ("advance", json(&AdvanceRequest { rollout, stage })),
-            ChangeAction::Abort { reason } => ("abort", json(&AbortRequest { reason })),
+            ChangeAction::Advance { rollout, stage } => ("advance", json(&literal!(AdvanceRequest { rollout, stage }))),
+            ChangeAction::Abort { reason } => ("abort", json(&literal!(AbortRequest { reason }))),
             ChangeAction::Confirm => ("confirm", Vec::new()),
             ChangeAction::Revert => ("revert", Vec::new()),
             ChangeAction::Reject => ("reject", Vec::new()),
-            ChangeAction::RejectWithReason { reason } => ("reject", json(&RejectRequest { reason: Some(reason) })),
+            ChangeAction::RejectWithReason { reason } => {
+                ("reject", json(&literal!(RejectRequest { reason: Some(reason) })))
+            }
             ChangeAction::Withdraw => ("withdraw", Vec::new()),
             ChangeAction::Comment { text } => ("comments", json(&CommentRequest { text })),
         };

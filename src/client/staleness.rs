@@ -27,7 +27,8 @@ pub struct Staleness {
 
 impl Staleness {
     /// Of a stale response with these headers.
-    pub(crate) fn of(node: &str, headers: &HeaderMap) -> Staleness {
+    #[doc(hidden)]
+    pub fn of(node: &str, headers: &HeaderMap) -> Staleness {
         Staleness { node: node.to_owned(), age: header(headers, X_CONFMAN_STALE_MS).map(Duration::from_millis) }
     }
 }

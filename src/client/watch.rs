@@ -86,7 +86,8 @@ impl Watch {
     }
 
     /// Like [`Watch::next`], with at most one long poll.
-    pub(crate) async fn step(&mut self) -> Result<Option<WatchMessage>, Error> {
+    #[doc(hidden)]
+    pub async fn step(&mut self) -> Result<Option<WatchMessage>, Error> {
         if self.is_drained() {
             self.long_poll().await?;
         }
@@ -100,12 +101,14 @@ impl Watch {
 
     /// See [`Client::reporting_outages`].
     #[cfg(feature = "program")]
-    pub(crate) fn reporting_outages(self) -> Watch {
+    #[doc(hidden)]
+    pub fn reporting_outages(self) -> Watch {
         Watch { client: self.client.reporting_outages(), ..self }
     }
 
     /// Whether all received changes were returned.
-    pub(crate) fn is_drained(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_drained(&self) -> bool {
         self.ready.is_empty()
     }
 

@@ -10,13 +10,13 @@ use super::detached::Repeated;
 use crate::host::{BoxFuture, Connection, SendError, Transport};
 
 /// Sends the token to the origin of `url`, and to no other. The file is read for each connection: tokens are rotated.
-pub(crate) fn with_token_file(inner: Arc<dyn Transport>, url: &str, file: &Path) -> Arc<dyn Transport> {
+pub fn with_token_file(inner: Arc<dyn Transport>, url: &str, file: &Path) -> Arc<dyn Transport> {
     let origin = Vec::from_iter(url.split('/').take(3)).join("/");
     Arc::new(WithToken { inner, origin, file: file.to_owned(), reads: Repeated::default() })
 }
 
 /// The header `Authorization` for the token in this file.
-pub(crate) fn read_token_file(file: &Path) -> Result<HeaderValue, String> {
+pub fn read_token_file(file: &Path) -> Result<HeaderValue, String> {
     let failed = |why: &dyn std::fmt::Display| format!("auth.issuers.tokenFile {}: {why}", file.display());
     let text = std::fs::read_to_string(file).map_err(|error| failed(&error))?;
     let value = HeaderValue::try_from(format!("Bearer {}", text.trim())).ok().filter(|_| !text.trim().is_empty());

@@ -39,7 +39,7 @@ pub fn watch_runtime(metrics: &Metrics) {
             ms.fetch_add(blocked_ms, Ordering::Relaxed);
             if logged_at.is_none_or(|at| now - at >= LOG_PAUSE) {
                 logged_at = Some(now);
-                tracing::warn!(blocked_ms, "the runtime was blocked: the node sent and answered no heartbeats");
+                crate::warn!(blocked_ms, "the runtime was blocked: the node sent and answered no heartbeats");
             }
         }
     });

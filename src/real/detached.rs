@@ -10,11 +10,11 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// A call counts as stuck after this time.
-pub(crate) const STUCK_AFTER: Duration = Duration::from_secs(5);
+pub const STUCK_AFTER: Duration = Duration::from_secs(5);
 
 /// A call that runs, or has ended.
 #[derive(Clone)]
-pub(crate) struct Detached<T>(watch::Receiver<Option<T>>);
+pub struct Detached<T>(watch::Receiver<Option<T>>);
 
 impl<T: Clone + Send + Sync + 'static> Detached<T> {
     pub fn start(call: impl FnOnce() -> T + Send + 'static) -> Detached<T> {

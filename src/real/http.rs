@@ -44,7 +44,7 @@ use tower::Service;
 
 use self::connection::{Connections, Phase};
 use self::connection_table::ConnectionTable;
-pub(crate) use self::watchdog::Watchdog;
+pub use self::watchdog::Watchdog;
 use super::listen::{ACCEPT_PAUSE, one_connection_failed};
 use super::sockets::tune;
 use super::tls::PortTls;
@@ -76,7 +76,7 @@ pub async fn serve_http<S>(
 }
 
 /// Like [`serve_http`], and tells `watchdog` what it accepts.
-pub(crate) async fn serve_watched_http<S>(
+pub async fn serve_watched_http<S>(
     listener: TcpListener,
     service: S,
     config: &HttpConfig,
@@ -101,7 +101,7 @@ pub(crate) async fn serve_watched_http<S>(
             continue;
         }
         if let Err(error) = tune(&stream, KEEPALIVE_AFTER) {
-            tracing::debug!(%error, "a new client connection failed");
+            crate::debug!(%error, "a new client connection failed");
             continue;
         }
         let (connections, open) = (connections.clone(), open.clone());
@@ -131,7 +131,7 @@ pub(crate) async fn serve_watched_http<S>(
     phase.send_replace(Phase::Stopping);
     if tokio::time::timeout(SHUTDOWN_TIMEOUT, all_closed.recv()).await.is_err() {
         let seconds = SHUTDOWN_TIMEOUT.as_secs();
-        tracing::warn!("closing connections whose requests are still running {seconds} s after the shutdown started");
+        crate::warn!("closing connections whose requests are still running {seconds} s after the shutdown started");
         phase.send_replace(Phase::Stopped);
         let _ = all_closed.recv().await;
     }
@@ -175,7 +175,7 @@ async fn accept(
                     table.request_eviction();
                 }
                 if !std::mem::replace(&mut is_reported, true) {
-                    tracing::warn!(%error, "cannot accept connections from clients; retrying");
+                    crate::warn!(%error, "cannot accept connections from clients; retrying");
                 }
                 let mut pause = pin!(tokio::time::sleep(ACCEPT_PAUSE));
                 let paused = std::future::poll_fn(|cx| match shutdown.as_mut().poll(cx) {

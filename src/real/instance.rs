@@ -2,10 +2,11 @@
 
 use std::process::Command;
 
+use crate::base::literal;
 use crate::host::InstanceName;
 
-pub(crate) const NAME: &str = "CONFMAN_INSTANCE";
-pub(crate) const LABELS: &str = "CONFMAN_INSTANCE_LABELS";
+pub const NAME: &str = "CONFMAN_INSTANCE";
+pub const LABELS: &str = "CONFMAN_INSTANCE_LABELS";
 
 pub(super) fn of_environment() -> Result<InstanceName, String> {
     let labels = variable(LABELS).unwrap_or_default();
@@ -14,7 +15,7 @@ pub(super) fn of_environment() -> Result<InstanceName, String> {
         _ => Err(format!("invalid {LABELS} {labels:?}: expected a list like zone=a,tier=web")),
     };
     let labels = labels.split(',').filter(|text| !text.trim().is_empty()).map(label).collect::<Result<_, _>>()?;
-    Ok(InstanceName { name: variable(NAME).or_else(host_name), labels })
+    Ok(literal!(InstanceName { name: variable(NAME).or_else(host_name), labels }))
 }
 
 fn variable(name: &str) -> Option<String> {

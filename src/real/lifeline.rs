@@ -45,12 +45,12 @@ impl ProcessLifeline {
 impl Lifeline for ProcessLifeline {
     fn fatal(&self, reason: &str) {
         if self.is_stopping.swap(true, Ordering::SeqCst) {
-            tracing::error!(reason, "another fatal error while the node is stopping");
+            crate::error!(reason, "another fatal error while the node is stopping");
         } else {
             if self.exits {
                 exit_after(LOG_TIMEOUT);
             }
-            tracing::error!(reason, "fatal error: stopping the node");
+            crate::error!(reason, "fatal error: stopping the node");
             (self.hook)(reason);
         }
     }

@@ -19,7 +19,7 @@ mod entropy;
 mod files;
 #[cfg(feature = "node")]
 mod http;
-pub(crate) mod instance;
+pub mod instance;
 #[cfg(feature = "node")]
 mod lifeline;
 #[cfg(feature = "node")]
@@ -47,10 +47,10 @@ mod proxy;
 mod read_only;
 #[cfg(feature = "node")]
 mod receivers;
-pub(crate) mod replace;
+pub mod replace;
 mod resolver;
 #[cfg(feature = "node")]
-pub(crate) mod signal_mask;
+pub mod signal_mask;
 mod sockets;
 #[cfg(feature = "node")]
 mod spawn;
@@ -59,20 +59,20 @@ mod stores;
 #[cfg(feature = "node")]
 mod temporary;
 #[cfg(feature = "program")]
-pub(crate) mod time_zone;
+pub mod time_zone;
 #[cfg(feature = "tls")]
 mod tls;
 #[cfg(feature = "node")]
 mod traces;
 #[cfg(feature = "program")]
-pub(crate) mod unix;
+pub mod unix;
 #[cfg(feature = "node")]
 mod workers;
 #[cfg(feature = "node")]
-pub(crate) mod write_back;
+pub mod write_back;
 
 #[cfg(feature = "node")]
-pub(crate) use bearer::{read_token_file, with_token_file};
+pub use bearer::{read_token_file, with_token_file};
 #[cfg(feature = "node")]
 pub use blocked::watch_runtime;
 pub use cache::cache_file;
@@ -80,11 +80,9 @@ pub use client::{HttpTransport, client_host};
 #[cfg(feature = "tls")]
 pub use client::{begin_response, client_host_with_tls};
 #[cfg(feature = "node")]
-pub(crate) use detached::{Detached, STUCK_AFTER};
+pub use detached::{Detached, STUCK_AFTER};
 #[cfg(feature = "node")]
-pub use http::serve_http;
-#[cfg(feature = "node")]
-pub(crate) use http::{Watchdog, serve_watched_http};
+pub use http::{Watchdog, serve_http, serve_watched_http};
 #[cfg(feature = "node")]
 pub use lifeline::{FATAL_EXIT_CODE, ProcessLifeline};
 #[cfg(feature = "node")]
@@ -99,7 +97,7 @@ pub use open_files::connections_within_file_limit;
 #[cfg(feature = "node")]
 pub use openraft_rt_tokio::TokioRuntime as Runtime;
 #[cfg(feature = "node")]
-pub(crate) use peer_names::watch_resolver;
+pub use peer_names::watch_resolver;
 #[cfg(feature = "node")]
 pub use process::register_process_metrics;
 #[cfg(feature = "node")]
@@ -113,11 +111,9 @@ pub use replace::{Readers, replace_file};
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]
 pub use temporary::{TemporaryFolder, copy_folder};
-#[cfg(feature = "node")]
-pub(crate) use tls::first_to_expire;
 #[cfg(feature = "tls")]
 pub use tls::{ClientTls, TlsError, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]
-pub use tls::{Finding, Port, PortTls, check_system_authorities, register_expiry_metrics};
+pub use tls::{Finding, Port, PortTls, check_system_authorities, first_to_expire, register_expiry_metrics};
 #[cfg(feature = "node")]
 pub use traces::export_traces;

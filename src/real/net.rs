@@ -84,7 +84,7 @@ impl PeerNet for TcpPeers {
                     match link(stream, remote.clone(), slot) {
                         Ok(link) => return Ok(link),
                         // The peer has closed the connection already.
-                        Err(error) => tracing::debug!(%remote, %error, "a new peer connection failed"),
+                        Err(error) => crate::debug!(%remote, %error, "a new peer connection failed"),
                     }
                 }
             };
@@ -96,7 +96,7 @@ impl PeerNet for TcpPeers {
                 };
                 match next {
                     Either::Left(Ok(link)) => return Ok(link),
-                    Either::Left(Err(error)) => tracing::debug!(%error, "a new peer connection failed"),
+                    Either::Left(Err(error)) => crate::debug!(%error, "a new peer connection failed"),
                     Either::Right((stream, remote, slot)) => {
                         let (shared, tls) = (shared.clone(), tls.port.clone());
                         handshakes.spawn(async move {
@@ -129,7 +129,7 @@ impl Shared {
                 Err(error) if one_connection_failed(&error) => {}
                 Err(error) => {
                     if !std::mem::replace(&mut is_reported, true) {
-                        tracing::warn!(%error, "cannot accept connections from peers; retrying");
+                        crate::warn!(%error, "cannot accept connections from peers; retrying");
                     }
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
@@ -147,7 +147,7 @@ impl Shared {
             return link(stream, remote, slot);
         }
         if !self.has_refused_plain.swap(true, Ordering::Relaxed) {
-            tracing::warn!(%remote, "refusing connections from nodes without TLS: set their peer.tls.connect to \"tls\"");
+            crate::warn!(%remote, "refusing connections from nodes without TLS: set their peer.tls.connect to \"tls\"");
         }
         Err(io::Error::new(io::ErrorKind::PermissionDenied, "the other node does not use TLS"))
     }

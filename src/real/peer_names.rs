@@ -50,7 +50,7 @@ struct Unanswered {
 }
 
 /// Reports a resolver that fails for the names of all other nodes.
-pub(crate) fn watch_resolver(metrics: &Metrics) {
+pub fn watch_resolver(metrics: &Metrics) {
     metrics.register_check(|| PEER_NAMES.trouble());
 }
 

@@ -29,7 +29,7 @@ impl Spawn for TokioSpawn {
                 lifeline.fatal(&format!("task {name} panicked: {}", panic_message(&*panic)));
             }
         };
-        let running = self.runtime.spawn(guarded.instrument(tracing::debug_span!("task", name)));
+        let running = self.runtime.spawn(guarded.instrument(crate::debug_span!("task", name)));
         TaskHandle::new(move || running.abort())
     }
 }

@@ -126,8 +126,8 @@ async fn run(exporter: SpanExporter, mut spans: mpsc::Receiver<Vec<SpanData>>, d
             dropped.fetch_add(count, Ordering::Relaxed);
         }
         match &exported {
-            Ok(()) if is_failing => tracing::info!("traces are exported again"),
-            Err(error) if !is_failing => tracing::warn!(%error, "cannot export traces: dropping them until it works"),
+            Ok(()) if is_failing => crate::info!("traces are exported again"),
+            Err(error) if !is_failing => crate::warn!(%error, "cannot export traces: dropping them until it works"),
             _ => {}
         }
         is_failing = exported.is_err();

@@ -381,7 +381,7 @@ impl Folder {
         // A cluster takes its ports from a block of 200.
         static NEXT_PORT: AtomicU16 = AtomicU16::new(28_000);
         let (binary, port) = (binary(), NEXT_PORT.fetch_add(200, Ordering::Relaxed));
-        let built = self.path().join("repository/target/dev/release");
+        let built = self.path().join("repository/target/debug");
         fs::create_dir_all(&built).expect("a folder");
         symlink(&binary, built.join("confman")).expect("a link");
         let data = self.path().join("repository/confman-data");

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
-use confman::cli::probe_file;
 use confman::wire::{FileFormat, FileWriter, ValueType};
+use confman_cli::cli::probe_file;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};

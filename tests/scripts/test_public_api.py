@@ -1,5 +1,6 @@
 """scripts/public-api finds each kind of incompatible change in a small crate, and accepts compatible ones."""
 
+import os
 import pathlib
 import shutil
 import subprocess
@@ -18,8 +19,7 @@ BREAKS = {
     "hidden": (HIDE + "pub fn f(«¦_: u8») {}", "f: no longer `fn()`"),
     "hidden_module": (HIDE + "pub mod a { pub enum E { A, «¦B» } }", "a::E::B: a closed type grew"),
     "hidden_impl": (f"pub struct S; {HIDE} impl S {{ pub fn f(«¦_: u8») {{}} }}", "S::f: no longer `fn()`"),
-    "twin": (TWIN + "pub struct Twin; pub fn f(_: «¦latest::»Twin) {}", "now `fn(twin::latest::Twin)`"),
-    "unnamed_twin": (TWIN + "mod a { pub struct Twin; } pub fn f(_: «a¦latest»::Twin) {}", "latest::Twin)`"),
+    "twin": (TWIN + "pub struct Twin; pub fn f(_: «¦latest::»Twin) {}", "now `fn(_::Twin)`"),
     "twin_impl": (TWIN + "pub struct Twin; pub trait T {} impl T for «¦latest::»Twin {}", "T: no longer `impl"),
     "node_item": (f"«¦{NODE} pub fn f() {{}}»", "f: a new item of the node"),
     "node_method": (f"pub struct S; {NODE} impl S {{ «¦pub fn f() {{}}» }}", "S::f: a new item of the node"),
@@ -100,6 +100,20 @@ def compare(modules: dict[str, str]) -> subprocess.CompletedProcess[str]:
     return check_last([version(source, False), version(source, True)])
 
 
+def describe(root: pathlib.Path, source: str) -> subprocess.CompletedProcess[str]:
+    """Writes the JSON of a lower crate with this source, and of a root package that exports all of it."""
+    (root / "confman_core.rs").write_text(source)
+    (root / "confman.rs").write_text("pub use confman_core::*;")
+    commands = """
+        set -- --edition=2024 --cfg 'feature="node"'
+        rustc "$@" --crate-type=lib --cap-lints=allow confman_core.rs
+        scripts/rustdoc "$@" --test confman_core.rs
+        scripts/rustdoc "$@" --test confman.rs --extern=confman_core=libconfman_core.rlib
+    """
+    variables = {**os.environ, "CARGO_PKG_NAME": "confman", "CONFMAN_API_JSON": "target/api"}
+    return subprocess.run(["sh", "-ec", commands], cwd=root, env=variables, capture_output=True, text=True, check=False)
+
+
 def check_last(sources: list[str]) -> subprocess.CompletedProcess[str]:
     """Releases each version of a crate but the last, and checks that one. Stops at the first failure."""
     with tempfile.TemporaryDirectory() as folder:
@@ -110,9 +124,7 @@ def check_last(sources: list[str]) -> subprocess.CompletedProcess[str]:
             (root / f"tests/api/{features}.txt").write_text("no release\n")
         for number, source in enumerate(sources, 1):
             options = ["--release", f"{number}.0.0"] if number < len(sources) else []
-            (root / "confman.rs").write_text(source)
-            rustdoc = ["scripts/rustdoc", "--edition=2024", "--test", "confman.rs", "--cfg", 'feature="node"']
-            built = subprocess.run(rustdoc, cwd=root, capture_output=True, text=True, check=False)
+            built = describe(root, source)
             if built.returncode:
                 return built
             command = [str(root / "scripts/public-api"), "--no-build", *options]

@@ -43,8 +43,7 @@ class Adapter:
 
 def rust(folder: Path) -> Adapter:
     build = "cargo build --quiet --locked --no-default-features --features client --target-dir target/client"
-    env = dict(os.environ, CARGO_PROFILE_DEV_DEBUG="false")
-    output = subprocess.check_output([*build.split(), "--message-format=json-render-diagnostics"], cwd=ROOT, env=env)
+    output = subprocess.check_output([*build.split(), "--message-format=json-render-diagnostics"], cwd=ROOT)
     command = ["clippy-driver", "--edition=2024", "-Dwarnings", "tests/sdk/adapter.rs", "-o", f"{folder}/adapter"]
     for built in map(json.loads, output.splitlines()):
         if (name := built.get("target", {}).get("name")) in ("confman", "serde", "serde_json", "tokio"):

@@ -1,4 +1,4 @@
-//! Tests that each rule of `tests/tidy.rs` finds a violation in an example.
+//! Tests that each rule of `tests/tidy/main.rs` finds a violation in an example.
 
 use super::*;
 
@@ -11,44 +11,44 @@ fn found_in(check: fn(&[Source]) -> Vec<Finding>, path: &str, text: &str) -> Vec
 #[test]
 fn an_import_upward_is_found_however_it_is_written() {
     let found = |path, text| found_in(check_imports, path, text);
-    assert_eq!(found("src/log/wal.rs", "use crate::host::Host;\nuse crate::raft::Raft;"), [2]);
-    assert_eq!(found("src/log/wal.rs", "fn f() {\n    crate::api::go();\n}"), [2]);
+    assert_eq!(found("src/storage/log/wal.rs", "use crate::host::Host;\nuse crate::raft::Raft;"), [2]);
+    assert_eq!(found("src/storage/log/wal.rs", "fn f() {\n    crate::api::go();\n}"), [2]);
     assert_eq!(
-        found("src/log/wal.rs", "use crate::{\n    base::LogId,\n    host::{Host, raft},\n    api::Api,\n};"),
+        found("src/storage/log/wal.rs", "use crate::{\n    base::LogId,\n    host::{Host, raft},\n    api::Api,\n};"),
         [4]
     );
-    assert_eq!(found("src/log/wal.rs", "use crate::{log, raft::{Raft}, base};"), [1]);
-    assert_eq!(found("src/model/mod.rs", "use crate::host::Host;"), [1]);
-    assert_eq!(found("src/base/ids.rs", "use crate::model::Key;"), [1]);
-    assert_eq!(found("src/main.rs", "fn main() {\n    confman::cli::main();\n    confman::raft::main();\n}"), [3]);
-    assert_eq!(found("src/novel/mod.rs", "use crate::base::LogId;"), [1], "a module without a row");
+    assert_eq!(found("src/storage/log/wal.rs", "use crate::{log, raft::{Raft}, base};"), [1]);
+    assert_eq!(found("src/core/model/mod.rs", "use crate::host::Host;"), [1]);
+    assert_eq!(found("src/core/base/ids.rs", "use crate::model::Key;"), [1]);
+    assert_eq!(found("src/server/http/a.rs", "use confman_storage::keys::Scope;"), [1]);
+    assert_eq!(found("src/core/novel/mod.rs", "use crate::base::LogId;"), [1], "a module without a row");
     assert_eq!(found("src/lib.rs", "pub use crate::raft::Raft;"), [0; 0], "lib.rs names all");
-    assert_eq!(found("src/log/wal.rs", "//! See [`crate::raft`].\n/// And crate::api."), [0; 0], "comments may");
-    assert_eq!(found("src/log/wal.rs", "use other_crate::raft;\nuse mycrate::raft::X;"), [0; 0]);
+    assert_eq!(
+        found("src/storage/log/wal.rs", "//! See [`crate::raft`].\n/// And crate::api."),
+        [0; 0],
+        "comments may"
+    );
+    assert_eq!(found("src/storage/log/wal.rs", "use other_crate::raft;\nuse mycrate::raft::X;"), [0; 0]);
 }
 
 #[test]
 fn climbing_to_the_root_by_super_is_found() {
     let found = |path, text| found_in(check_imports, path, text);
-    assert_eq!(found("src/log/wal.rs", "use super::super::raft::Raft;"), [1]);
-    assert_eq!(found("src/log/mod.rs", "use super::raft::Raft;"), [1]);
-    assert_eq!(found("src/config.rs", "use super::raft::Raft;"), [1]);
-    assert_eq!(found("src/log/wal.rs", "use super::segment;\nmod tests {\n    use super::super::segment;\n}"), [0; 0]);
-    assert_eq!(found("src/log/wal/deep.rs", "use super::super::segment;"), [0; 0]);
-}
-
-#[test]
-fn tests_of_host_may_import_what_stands_on_it_and_others_may_not() {
-    let tests = "#[cfg(test)]\nmod tests {\n    use crate::log::Wal;\n}";
-    assert_eq!(found_in(check_imports, "src/host/mod.rs", tests), [0; 0]);
-    assert_eq!(found_in(check_imports, "src/keys/mod.rs", tests), [3]);
+    assert_eq!(found("src/storage/log/wal.rs", "use super::super::raft::Raft;"), [1]);
+    assert_eq!(found("src/storage/log/mod.rs", "use super::raft::Raft;"), [1]);
+    assert_eq!(found("src/core/config.rs", "use super::raft::Raft;"), [1]);
+    assert_eq!(
+        found("src/storage/log/wal.rs", "use super::segment;\nmod tests {\n    use super::super::segment;\n}"),
+        [0; 0]
+    );
+    assert_eq!(found("src/storage/log/wal/deep.rs", "use super::super::segment;"), [0; 0]);
 }
 
 #[test]
 fn a_constant_that_should_be_a_limit_is_found() {
     let text = "const FORMAT: u32 = 1;\npub const PAUSE: Duration = Duration::ZERO;\nconst NAME: &str = \"\";";
-    assert_eq!(found_in(limits::check, "src/apply/pointer.rs", text), [2]);
-    assert_eq!(found_in(limits::check, "src/apply/actor.rs", text), [1, 2]);
+    assert_eq!(found_in(limits::check, "src/storage/apply/pointer.rs", text), [2]);
+    assert_eq!(found_in(limits::check, "src/storage/apply/actor.rs", text), [1, 2]);
     assert_eq!(found_in(limits::check, "src/cli/set.rs", text), [0; 0]);
 }
 
@@ -71,7 +71,8 @@ fn a_read_without_a_reader_is_found() {
     let found = |path: &str, text: &str| {
         let api = "pub struct Services {\n    pub reads: Arc<Reads>,\n}\n\
              impl Reads {\n    pub async fn entries() {}\n    pub(crate) fn novel() {}\n    pub fn level() {}\n}";
-        let files = [("src/api/groups/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
+        let files =
+            [("src/service/api/groups/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
         Vec::from_iter(reads::check(&read(files.into())).into_iter().map(|finding| finding.line))
     };
     for bad in [
@@ -87,8 +88,8 @@ fn a_read_without_a_reader_is_found() {
         "let all = state.services();",
         "let all = state.groups();",
     ] {
-        assert_eq!(found("src/http/rest/list.rs", bad).len(), 1, "{bad}");
-        assert_eq!(found("src/node/timers.rs", bad), [0; 0], "{bad}");
+        assert_eq!(found("src/server/http/rest/list.rs", bad).len(), 1, "{bad}");
+        assert_eq!(found("src/server/node/timers.rs", bad), [0; 0], "{bad}");
     }
     for good in [
         "reader.entries(&query)",
@@ -97,7 +98,7 @@ fn a_read_without_a_reader_is_found() {
         "groups.len()",
         "let groups = state.groups();",
     ] {
-        assert_eq!(found("src/http/rest/list.rs", good), [0; 0], "{good}");
+        assert_eq!(found("src/server/http/rest/list.rs", good), [0; 0], "{good}");
     }
 }
 
@@ -107,16 +108,16 @@ fn each_ban_bites() {
         for pattern in *patterns {
             let code = format!("fn f() {{\n    let x = {pattern};\n}}");
             let within = if *pattern == "#[ignore" { format!("\n{pattern}]") } else { code };
-            assert_eq!(found_in(check_bans, "src/apply/actor.rs", &within), [2], "{pattern}");
+            assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &within), [2], "{pattern}");
             let in_cli = found_in(check_bans, "src/cli/mod.rs", &within);
             assert_eq!(in_cli.is_empty(), *scope == Where::Simulated, "{pattern}");
             let in_simulator = found_in(check_bans, "sim-tests/src/lib.rs", &within);
             assert_eq!(in_simulator.is_empty(), *scope != Where::Code, "{pattern}");
             let tests = format!("#[cfg(test)]\nmod tests {{\n    fn f() {{ {pattern}] }}\n}}");
-            let in_tests = found_in(check_bans, "src/apply/actor.rs", &tests);
+            let in_tests = found_in(check_bans, "src/storage/apply/actor.rs", &tests);
             assert_eq!(in_tests.is_empty(), *scope == Where::Simulated, "{pattern}");
             let comment = format!("/// Not {pattern}.\nfn f() {{}} // nor {pattern}");
-            let in_comment = found_in(check_bans, "src/apply/actor.rs", &comment);
+            let in_comment = found_in(check_bans, "src/storage/apply/actor.rs", &comment);
             assert_eq!(in_comment.is_empty(), *scope != Where::ProductText, "{pattern}");
         }
     }
@@ -124,7 +125,7 @@ fn each_ban_bites() {
 
 #[test]
 fn bans_see_through_groups_and_do_not_mistake_names() {
-    let found = |text| found_in(check_bans, "src/apply/actor.rs", text);
+    let found = |text| found_in(check_bans, "src/storage/apply/actor.rs", text);
     assert_eq!(found("use std::{\n    sync::Arc,\n    fs,\n};"), [3]);
     assert_eq!(found("use tokio::{sync::mpsc, time::sleep};"), [1]);
     assert_eq!(found("use std::net::{IpAddr, TcpStream};"), [1]);
@@ -141,47 +142,53 @@ fn bans_see_through_groups_and_do_not_mistake_names() {
 fn test_code_ends_where_its_block_ends_and_follows_its_modules() {
     let ban = "fn f() { std::fs::read(); }";
     let text = format!("#[cfg(test)]\nmod tests {{\n    {ban}\n}}\n\n{ban}\n#[cfg(test)]\nuse std::fs;\n{ban}");
-    assert_eq!(found_in(check_bans, "src/apply/actor.rs", &text), [6, 9]);
+    assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &text), [6, 9]);
     let not_for_tests = format!("#[cfg(not(test))]\n{ban}");
-    assert_eq!(found_in(check_bans, "src/apply/actor.rs", &not_for_tests), [2]);
+    assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &not_for_tests), [2]);
     let files = [
-        ("src/apply/mod.rs", "#[cfg(test)]\nmod tests;\n#[cfg(test)]\n#[path = \"odd.rs\"]\nmod other;\nmod real_one;"),
-        ("src/apply/tests/deep.rs", ban),
-        ("src/apply/tests.rs", ban),
-        ("src/apply/odd.rs", ban),
-        ("src/apply/real_one.rs", ban),
-        ("src/apply/real_one/tests.rs", ban),
-        ("src/log/mod.rs", "#[cfg(test)]\npub(crate) mod fake;"),
-        ("src/log/fake/files.rs", ban),
-        ("src/log/faker.rs", ban),
+        (
+            "src/storage/apply/mod.rs",
+            "#[cfg(test)]\nmod tests;\n#[cfg(test)]\n#[path = \"odd.rs\"]\nmod other;\nmod real_one;",
+        ),
+        ("src/storage/apply/tests/deep.rs", ban),
+        ("src/storage/apply/tests.rs", ban),
+        ("src/storage/apply/odd.rs", ban),
+        ("src/storage/apply/real_one.rs", ban),
+        ("src/storage/apply/real_one/tests.rs", ban),
+        ("src/storage/log/mod.rs", "#[cfg(test)]\npub(crate) mod fake;"),
+        ("src/storage/log/fake/files.rs", ban),
+        ("src/storage/log/faker.rs", ban),
     ];
     let sources = read(files.map(|(path, text)| (path.to_owned(), text.to_owned())).into());
     let found: Vec<_> = check_bans(&sources).into_iter().map(|finding| finding.file).collect();
-    assert_eq!(found, ["src/apply/real_one.rs", "src/apply/real_one/tests.rs", "src/log/faker.rs"]);
+    assert_eq!(
+        found,
+        ["src/storage/apply/real_one.rs", "src/storage/apply/real_one/tests.rs", "src/storage/log/faker.rs"]
+    );
 }
 
 #[test]
 fn long_files_are_found_unless_a_reason_is_given() {
     let found = |lines, listed: &[(&str, &str)]| {
-        check_sizes(&read(vec![("src/log/wal.rs".to_owned(), "x\n".repeat(lines))]), listed).len()
+        check_sizes(&read(vec![("src/storage/log/wal.rs".to_owned(), "x\n".repeat(lines))]), listed).len()
     };
     assert_eq!(found(FILE_LINES_SOFT, &[]), 0);
     assert_eq!(found(FILE_LINES_SOFT + 1, &[]), 1);
-    assert_eq!(found(FILE_LINES_SOFT + 1, &[("src/log/wal.rs", "one table")]), 0);
-    assert_eq!(found(FILE_LINES_SOFT + 1, &[("src/log/wal.rs", "")]), 1, "a reason, please");
-    assert_eq!(found(FILE_LINES_HARD + 1, &[("src/log/wal.rs", "one table")]), 1);
-    assert_eq!(found(10, &[("src/log/wal.rs", "one table")]), 1, "it is short now");
-    assert_eq!(found(10, &[("src/log/gone.rs", "one table")]), 1, "it is gone");
+    assert_eq!(found(FILE_LINES_SOFT + 1, &[("src/storage/log/wal.rs", "one table")]), 0);
+    assert_eq!(found(FILE_LINES_SOFT + 1, &[("src/storage/log/wal.rs", "")]), 1, "a reason, please");
+    assert_eq!(found(FILE_LINES_HARD + 1, &[("src/storage/log/wal.rs", "one table")]), 1);
+    assert_eq!(found(10, &[("src/storage/log/wal.rs", "one table")]), 1, "it is short now");
+    assert_eq!(found(10, &[("src/storage/log/gone.rs", "one table")]), 1, "it is gone");
 }
 
 #[test]
 fn a_module_without_a_doc_is_found() {
     let found = |path, text| found_in(check_module_docs, path, text);
-    assert_eq!(found("src/log/mod.rs", "mod wal;"), [1]);
-    assert_eq!(found("src/log/mod.rs", "//! (to be filled)"), [1]);
+    assert_eq!(found("src/storage/log/mod.rs", "mod wal;"), [1]);
+    assert_eq!(found("src/storage/log/mod.rs", "//! (to be filled)"), [1]);
     assert_eq!(found("sim-tests/src/lib.rs", ""), [1]);
-    assert_eq!(found("src/log/mod.rs", "//! The write-ahead log, and how it recovers."), [0; 0]);
-    assert_eq!(found("src/log/wal.rs", "mod wal;"), [0; 0]);
+    assert_eq!(found("src/storage/log/mod.rs", "//! The write-ahead log, and how it recovers."), [0; 0]);
+    assert_eq!(found("src/storage/log/wal.rs", "mod wal;"), [0; 0]);
 }
 
 #[test]
@@ -194,16 +201,16 @@ fn paths_of_a_machine_and_excuses_are_found() {
     }
     let excuse = ["dead", "code"].join("_");
     assert_eq!(found("tests/support/mod.rs", format!("#![allow({excuse})]")), 1);
-    assert_eq!(found("src/log/wal.rs", format!("#[cfg_attr(test, allow(unused_imports, {excuse}))]")), 1);
+    assert_eq!(found("src/storage/log/wal.rs", format!("#[cfg_attr(test, allow(unused_imports, {excuse}))]")), 1);
     assert_eq!(found("Cargo.toml", format!("{excuse} = \"allow\"")), 1);
-    assert_eq!(found("src/log/wal.rs", format!("#![allow({})", EXCUSES[1])), 1);
+    assert_eq!(found("src/storage/log/wal.rs", format!("#![allow({})", EXCUSES[1])), 1);
     assert_eq!(found("README.md", format!("the compiler warns of {excuse}")), 0);
 }
 
 #[test]
 fn a_finding_names_file_and_line() {
-    let finding = Finding { file: "src/log/wal.rs".to_owned(), line: 7, what: "do this".to_owned() };
-    assert_eq!(finding.to_string(), "src/log/wal.rs:7: do this");
+    let finding = Finding { file: "src/storage/log/wal.rs".to_owned(), line: 7, what: "do this".to_owned() };
+    assert_eq!(finding.to_string(), "src/storage/log/wal.rs:7: do this");
 }
 
 #[test]
@@ -216,7 +223,7 @@ fn a_sleep_on_real_time_is_found_in_tests() {
     assert_eq!(found("tests/host_contract/a.rs", paused), [3]);
     let unit = "thread::sleep(D);\n#[cfg(test)]\nmod tests {\n    thread::sleep(D);\n    sleep(D).await;\n}";
     assert_eq!(found("src/real/pool.rs", unit), [4, 5]);
-    assert_eq!(found("src/log/wal.rs", unit), [4]);
+    assert_eq!(found("src/storage/log/wal.rs", unit), [4]);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::{Finding, Source};
 
 /// The modules of a node that the simulator runs. The numbers of `model` are part of the stored format.
-const MODULES: &[&str] = &["api", "apply", "audit", "http", "keys", "log", "node", "peer", "raft", "watch"];
+pub const MODULES: &[&str] = &["api", "apply", "audit", "http", "keys", "log", "node", "peer", "raft", "watch"];
 
 /// Files whose numbers all describe a format.
 const FORMATS: &[&str] = &["api/replica/read/cursor.rs", "log/record.rs", "log/snapshot/format.rs", "peer/frame.rs"];
@@ -15,6 +15,7 @@ const FIXED: &[(&str, &[&str])] = &[
     ("api/replica/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
     ("http/response/cache.rs", &["SLOT_BYTES"]),
+    ("http/rest/file.rs", &["FILE_BYTES_MAX"]),
     ("http/rest/metrics.rs", &["STATUSES_MAX"]),
     ("http/rest/patch.rs", &["WHOLE_BYTES"]),
     ("http/request/rate.rs", &["SECOND"]),
@@ -35,7 +36,7 @@ const FIXED: &[(&str, &[&str])] = &[
 pub fn check(sources: &[Source]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for source in sources.iter().filter(|source| source.module().is_some_and(|module| MODULES.contains(&module))) {
-        let path = source.path.trim_start_matches("src/");
+        let path = source.inside().unwrap_or_default();
         let is_fixed =
             |name| FORMATS.contains(&path) || FIXED.iter().any(|(of, all)| *of == path && all.contains(&name));
         for (at, line) in source.lines.iter().enumerate().filter(|(_, line)| !line.in_tests) {

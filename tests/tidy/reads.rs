@@ -17,7 +17,7 @@ const WITHOUT_ENTRIES: &str = "
     verify_audit verify_audits wait_until warnings warnings_of_draft with_age";
 
 /// A replica executes the relayed request with a reader of its own.
-const OF_RELAY: (&str, &[&str]) = ("src/http/request/relay.rs", &["relay", "open_response", "seal_response"]);
+const OF_RELAY: (&str, &[&str]) = ("src/server/http/request/relay.rs", &["relay", "open_response", "seal_response"]);
 
 /// The names by which `http/` knows the handles: as variables, as fields, and as methods.
 const HANDLES: &[&str] = &["api", "groups", "main", "replica", "services"];
@@ -46,7 +46,7 @@ pub fn check(sources: &[Source]) -> Vec<Finding> {
                 let after = member[name.len()..].trim_start_matches(".clone()");
                 if let Some(method) = after.strip_prefix('.') {
                     called.push(method);
-                } else if !after.starts_with('(') && (name != "groups" || source.path != "src/http/mod.rs") {
+                } else if !after.starts_with('(') && (name != "groups" || source.path != "src/server/http/mod.rs") {
                     findings.push(
                         source.finding(at, format!("call a method of `{name}` here, so that its reads can be found")),
                     );

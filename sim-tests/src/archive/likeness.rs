@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use clap::ValueEnum;
-use confman::base::Level;
-use confman::wire::Group;
+use confman_core::base::Level;
+use confman_core::wire::Group;
 
 use super::{Archive, Report, features, settings};
 use crate::host::net::NetSettings;

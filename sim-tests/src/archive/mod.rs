@@ -20,8 +20,8 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use confman::wire::debug::DebugEvent;
-use confman::wire::{ClusterNode, Formats, Group};
+use confman_core::wire::debug::DebugEvent;
+use confman_core::wire::{ClusterNode, Formats, Group};
 pub use likeness::Likeness;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use confman::config::{self, Sources, parse_bytes, parse_duration};
+use confman_core::config::{self, Sources, parse_bytes, parse_duration};
 use serde_json::Value;
 
 use super::Archive;

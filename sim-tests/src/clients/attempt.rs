@@ -2,7 +2,7 @@
 
 use axum::http::{Method, Request};
 use bytes::Bytes;
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 
 use super::transport::{Reply, Seen};
 use crate::cluster::Cluster;

@@ -1,4 +1,4 @@
-//! A user of Confman's own client, `confman::client`.
+//! A user of Confman's own client, `confman_client::client`.
 //!
 //! The model checks the responses of the nodes, with the session that the library must keep. This file checks what the
 //! library makes of them.
@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
-use confman::base::{LogId, RequestId};
-use confman::client::{ChangeStep, Client, ClientConfig, Error, Pages, Watch};
-use confman::plan::Pace;
-use confman::wire::{self, Slug};
+use confman_client::client::{ChangeAction, Client, ClientConfig, Error, Pages, Watch};
+use confman_core::base::{LogId, RequestId};
+use confman_core::wire::{self, Slug};
+use confman_plans::plan::Pace;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -131,10 +131,10 @@ impl Library {
                 Write::DeletePolicy(path) => client.delete_resource::<wire::Policy>(path).await.map(drop),
                 Write::Propose(_) => client.propose(&body(plain)?).await.map(drop),
                 Write::Step(id, Step::Publish(digest)) => {
-                    client.review(id, ChangeStep::Publish(digest.clone())).await.map(drop)
+                    client.act_on_change(id, ChangeAction::Publish { digest: digest.clone() }).await.map(drop)
                 }
-                Write::Step(id, Step::Confirm) => client.review(id, ChangeStep::Confirm).await.map(drop),
-                Write::Step(id, Step::Revert) => client.review(id, ChangeStep::Revert).await.map(drop),
+                Write::Step(id, Step::Confirm) => client.act_on_change(id, ChangeAction::Confirm).await.map(drop),
+                Write::Step(id, Step::Revert) => client.act_on_change(id, ChangeAction::Revert).await.map(drop),
                 _ => return None,
             })
         };

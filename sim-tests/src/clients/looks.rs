@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use crate::cluster::Cluster;
 use crate::host::flights::Touched;

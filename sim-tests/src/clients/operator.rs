@@ -8,9 +8,9 @@ use std::{fmt, io};
 
 use axum::http::{Method, Request as HttpRequest, StatusCode};
 use bytes::Bytes;
-use confman::base::LogId;
-use confman::host::{BoxFuture, File};
-use confman::node::restore;
+use confman_core::base::LogId;
+use confman_core::host::{BoxFuture, File};
+use confman_server::node::restore;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde_json::json;

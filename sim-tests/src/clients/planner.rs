@@ -1,9 +1,9 @@
 //! Makes, rehearses and executes a plan, as `promote`, `revert`, `rollback --to` and `import` do. The model checks its requests.
 
-use confman::client::Client;
-use confman::client::plans::{Event, Execution, Rehearsal, Review};
-use confman::plan::{self, Pace, Plan, Revert, Wish};
-use confman::wire::{PlanRequest, TxnAnswer};
+use confman_client::client::Client;
+use confman_client::client::plans::{Event, Execution, Rehearsal, Review};
+use confman_core::wire::{PlanRequest, TxnAnswer};
+use confman_plans::plan::{self, Pace, Plan, Revert, Wish};
 use serde_json::{Value, json};
 
 use crate::trace::Trace;

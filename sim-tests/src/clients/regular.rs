@@ -1,9 +1,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::LogId;
-use confman::client::{Client, ClientConfig, Error};
-use confman::wire::ValueType;
+use confman_client::client::{Client, ClientConfig, Error};
+use confman_core::base::LogId;
+use confman_core::wire::ValueType;
 
 use super::library_host::client_host;
 use crate::cluster::Cluster;

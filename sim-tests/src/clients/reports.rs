@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use confman::base::LogId;
+use confman_core::base::LogId;
 use http_body_util::BodyExt;
 use rand::RngExt;
 use rand::rngs::StdRng;

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::base::LogId;
+use confman_core::base::LogId;
 use madsim::task::AbortHandle;
 use tokio::sync::oneshot;
 

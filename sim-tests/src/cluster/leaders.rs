@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use confman::api::{GroupReport, RaftRole};
-use confman::base::{GroupId, LogId, NodeId};
-use confman::model::{Namespace, Registry};
+use confman_core::base::{GroupId, LogId, NodeId};
+use confman_core::model::{Namespace, Registry};
+use confman_service::api::{GroupReport, RaftRole};
 
 use crate::cluster::Cluster;
 

@@ -9,16 +9,16 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::Router;
-use confman::api::Groups;
-use confman::base::{GroupId, Level, LogId, NodeId};
-use confman::config::{
+use confman_consensus::raft::Member;
+use confman_core::base::{GroupId, Level, LogId, NodeId};
+use confman_core::config::{
     ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
     RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
-use confman::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
-use confman::http::Entrance;
-use confman::raft::Member;
-use confman::secrets::MasterKeys;
+use confman_core::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
+use confman_server::http::Entrance;
+use confman_service::api::Locator;
+use confman_service::secrets::MasterKeys;
 use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
 
@@ -62,7 +62,7 @@ pub trait SimNode: Send + Sync {
     /// The history of a group, with the changes from the log index `from` on. `None` while it cannot be read.
     fn history(&self, group: GroupId, _from: u64) -> Option<KeptHistory>;
     /// The Raft groups, as the node sees them.
-    fn groups(&self) -> Option<Groups>;
+    fn groups(&self) -> Option<Arc<Locator>>;
     /// All rows of a group. Rows that are in memory are read from there. `None` while they cannot be read.
     fn rows(&self, group: GroupId) -> Option<Vec<Row>>;
     /// The metrics as text, without a request.

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use crate::model::{Answered, Exchange, Moment, Op, Read, Step, Write};
 use crate::receiver::Message;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 use crate::host::flights::{Flight, Progress};
 use crate::model::Does;
@@ -177,7 +177,7 @@ fn trims(fate: &Fate, version: LogId) -> bool {
 mod tests {
     use axum::http::Request;
     use bytes::Bytes;
-    use confman::base::Level;
+    use confman_core::base::Level;
 
     use super::*;
     use crate::host::flights::Flights;

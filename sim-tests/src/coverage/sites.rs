@@ -5,12 +5,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 
-/// The location of a statement: `src/raft/actor.rs:421`.
+/// The location of a statement: `src/consensus/raft/actor.rs:421`.
 pub type Site = String;
 
 /// The folders with code whose decisions depend on faults.
-const FOLDERS: [&str; 9] = ["api", "apply", "audit", "keys", "log", "node", "peer", "raft", "watch"];
-const STATEMENTS: [&str; 4] = ["tracing::error!(", "tracing::warn!(", "tracing::info!(", "tracing::debug!("];
+const FOLDERS: [&str; 9] = [
+    "service/api",
+    "storage/apply",
+    "storage/audit",
+    "storage/keys",
+    "storage/log",
+    "server/node",
+    "consensus/peer",
+    "consensus/raft",
+    "storage/watch",
+];
+const STATEMENTS: [&str; 4] = ["crate::error!(", "crate::warn!(", "crate::info!(", "crate::debug!("];
 
 static REACHED: Mutex<BTreeSet<(&str, u32)>> = Mutex::new(BTreeSet::new());
 
@@ -64,13 +74,17 @@ mod tests {
 
     #[test]
     fn statements_are_found_with_their_lines_and_messages() {
-        let text = "fn f() {\n    tracing::warn!(\n        %error, n = 1, \"it broke\"\n    );\n    tracing::info!(\"well\");\n}";
+        let text =
+            "fn f() {\n    crate::warn!(\n        %error, n = 1, \"it broke\"\n    );\n    crate::info!(\"well\");\n}";
         assert_eq!(statements(text).collect::<BTreeSet<_>>(), [(2, "it broke"), (5, "well")].into());
     }
 
     #[test]
     fn the_products_own_are_found() {
         let all = all(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
-        assert!(all.values().any(|says| says == "src/raft/actor.rs: leadership transferred"), "{all:#?}");
+        assert!(all.values().any(|says| says == "src/consensus/raft/actor.rs: leadership transferred"), "{all:#?}");
+        for folder in FOLDERS {
+            assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join("../src").join(folder).is_dir(), "{folder}");
+        }
     }
 }

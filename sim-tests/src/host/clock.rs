@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::base::{Monotonic, WallTime};
-use confman::host::{BoxFuture, Clock};
+use confman_core::base::{Monotonic, WallTime};
+use confman_core::host::{BoxFuture, Clock};
 
 use crate::runtime::progress::count_call;
 use crate::runtime::{elapsed, sleep_until};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use confman::host::{Entropy, Rng};
+use confman_core::host::{Entropy, Rng};
 
 use crate::seed::stream;
 use crate::world::Incarnation;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use axum::http::{Request, StatusCode};
 use bytes::Bytes;
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::net::{FIRST_CLIENT, Place};
 use crate::runtime::{elapsed, within};

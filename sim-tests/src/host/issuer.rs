@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::config::{ClaimGrant, Interfaces, OidcConfig, Sources, load};
-use confman::host::{BoxFuture, Connection, SendError, Transport};
-use confman::model::{Grant, Namespace, Role};
+use confman_core::config::{ClaimGrant, Interfaces, OidcConfig, Sources, load};
+use confman_core::host::{BoxFuture, Connection, SendError, Transport};
+use confman_core::model::{Grant, Namespace, Role};
 use rand::RngExt;
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use confman::host::Lifeline;
+use confman_core::host::Lifeline;
 
 use crate::world::Incarnation;
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::peer::{FrameKind, FrameRole};
+use confman_consensus::peer::{FrameKind, FrameRole};
 use tokio::sync::oneshot;
 
 use super::flights::Flight;
@@ -254,7 +254,7 @@ pub fn before_frame(frame: &Bytes) -> Option<Point> {
 /// The point after a frame was sent (`sent`), or when it arrives.
 pub fn of_frame(frame: &Bytes, sent: bool) -> Option<Point> {
     let is = |at: usize, byte: u8| frame.get(at) == Some(&byte);
-    // The first byte is the format, followed by kind and role: see `confman::peer`.
+    // The first byte is the format, followed by kind and role: see `confman_consensus::peer`.
     let kind = FrameKind::ALL.into_iter().find(|kind| is(1, *kind as u8))?;
     let asks = has_role(frame, FrameRole::Request);
     let answers = has_role(frame, FrameRole::Response);

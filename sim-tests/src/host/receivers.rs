@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::base::WallTime;
-use confman::host::{BoxFuture, Clock, Receivers};
+use confman_core::base::WallTime;
+use confman_core::host::{BoxFuture, Clock, Receivers};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use confman::host::{BoxFuture, Spawn, TaskHandle};
+use confman_core::host::{BoxFuture, Spawn, TaskHandle};
 
 use crate::runtime::cause::Caused;
 use crate::runtime::{Guarded, Panicked};

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::host::{Spawn, Work, Workers};
+use confman_core::host::{Spawn, Work, Workers};
 
 use super::spawn::SimSpawn;
 use super::store::Shelf;

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use confman::base::NodeId;
-use confman::raft::Member;
+use confman_consensus::raft::Member;
+use confman_core::base::NodeId;
 
 /// The cluster records the addresses of its members, also after they have changed: that for other nodes, and the URL
 /// that clients are redirected to.

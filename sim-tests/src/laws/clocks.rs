@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 
 /// A clock that runs ahead moves the time of the log ahead by about a minute at most, whoever leads. Otherwise API keys
 /// would expire too early, and times would stay wrong for as long as the clock was ahead.

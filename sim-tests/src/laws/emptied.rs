@@ -16,7 +16,7 @@ pub fn check(node: u64, seen: &Observation) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

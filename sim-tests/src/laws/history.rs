@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
-use confman::model::Registry;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::Registry;
 
 use super::linearizable::{self, Registers};
 use super::timers::{self, Timeline};

@@ -80,7 +80,7 @@ pub fn check_replicas(tasks: &[(&str, usize)], replicas: usize) -> Result<(), St
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
     use serde_json::json;
 
     use super::*;

@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::Laws;
 use crate::observation::Observation;

@@ -71,7 +71,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::base::{GroupId, Level, LogId};
+use confman_core::base::{GroupId, Level, LogId};
 pub use history::Ending;
 pub use record::History;
 use tokio::sync::oneshot;

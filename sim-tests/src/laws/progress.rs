@@ -32,7 +32,7 @@ impl NothingGoesBack {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

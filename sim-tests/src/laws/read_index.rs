@@ -1,4 +1,4 @@
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 /// A read index covers every write that was acknowledged before the request, and every state that a read returned
 /// before. The node that returns it has applied it.

@@ -1,4 +1,4 @@
-use confman::base::Level;
+use confman_core::base::Level;
 
 use super::Laws;
 use crate::observation::Observation;

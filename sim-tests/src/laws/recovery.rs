@@ -1,5 +1,5 @@
-use confman::log::LogError;
-use confman::log::survey::LogContent;
+use confman_storage::log::LogError;
+use confman_storage::log::survey::LogContent;
 
 use crate::runtime::Panicked;
 
@@ -28,7 +28,7 @@ pub fn check(found: Result<Result<[LogContent; 2], LogError>, Panicked>) -> Resu
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

@@ -89,7 +89,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

@@ -1,6 +1,6 @@
 use std::collections::BTreeSet;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 /// A restored cluster has the state of the old cluster at the revision of the backup: the same audit events up to
 /// there, and the entries that result from them. Its writes get version tokens that are greater than all tokens of the

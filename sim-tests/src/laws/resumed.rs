@@ -1,4 +1,4 @@
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use crate::model::Answered;

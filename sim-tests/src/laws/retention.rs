@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use crate::observation::KeptHistory;
 use crate::schedule::History;

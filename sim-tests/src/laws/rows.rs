@@ -1,6 +1,6 @@
-use confman::base::GroupId;
-use confman::host::Row;
-use confman::inspect::{Report, StateCheck};
+use confman_core::base::GroupId;
+use confman_core::host::Row;
+use confman_server::inspect::{Report, StateCheck};
 
 use crate::runtime::MadRuntime;
 
@@ -23,7 +23,7 @@ pub fn check(node: u64, group: GroupId, rows: &[Row]) -> Result<(), String> {
 mod tests {
     #[test]
     fn a_state_without_its_summary_violates_it() {
-        let damage = super::check(2, confman::base::GroupId::MAIN, &[]).unwrap_err();
+        let damage = super::check(2, confman_core::base::GroupId::MAIN, &[]).unwrap_err();
         assert_eq!(damage, "node 2, group 0, the state: the summary row is missing");
     }
 }

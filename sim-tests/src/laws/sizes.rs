@@ -1,9 +1,9 @@
-use confman::base::limits::APPEND_BYTES;
+use confman_core::base::limits::APPEND_BYTES;
 
 /// Only a single item may be larger than a page, and only a single entry larger than an append. The limits of pages
 /// change nothing but their number.
 ///
-/// Source: "Limits" in the guide on the REST API, and `confman::base::limits`.
+/// Source: "Limits" in the guide on the REST API, and `confman_core::base::limits`.
 pub const NAME: &str = "lists and appends are divided within their limits";
 
 /// What an append has besides its entries, and an entry besides its payload.

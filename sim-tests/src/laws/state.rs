@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use crate::observation::Observation;
 

@@ -1,4 +1,4 @@
-use confman::inspect::Report;
+use confman_server::inspect::Report;
 use serde_json::{Value, json};
 
 use super::reports::check_has;
@@ -74,7 +74,7 @@ pub fn check_start(
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

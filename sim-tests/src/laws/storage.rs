@@ -1,7 +1,7 @@
 //! The laws of the log and the snapshots without a node. Their models are in `scenes/log.rs` and
 //! `scenes/snapshots.rs`.
 //!
-//! Source: the documentation of `confman::log`.
+//! Source: the documentation of `confman_storage::log`.
 
 /// After a power loss, a log has its operations up to some record, and all that it has confirmed. It refuses damage.
 pub const LOG: &str = "the log keeps what it has confirmed";

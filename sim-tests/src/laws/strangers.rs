@@ -16,7 +16,7 @@ pub fn check(copied_at: u64, seen: &Observation) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

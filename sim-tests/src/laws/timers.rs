@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
 
 /// The timer of a change request does not fire because of one wrong clock. After the faults, each timer that is due
 /// fires. The model checks that log time has reached a timer, and what the timer does.

@@ -1,4 +1,4 @@
-use confman::host::Span;
+use confman_core::host::Span;
 
 /// The trace of a write has all its steps on all nodes, in one tree. Requests that are not sampled have no spans.
 ///
@@ -27,8 +27,8 @@ pub fn check(spans: &[Span]) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use confman::base::{Monotonic, TraceContext};
-    use confman::host::SpanKind;
+    use confman_core::base::{Monotonic, TraceContext};
+    use confman_core::host::SpanKind;
 
     use super::*;
 

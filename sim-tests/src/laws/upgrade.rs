@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::Level;
+use confman_core::base::Level;
 
 use super::Laws;
 use super::retention::CLOCK_RATE_MAX;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
 use super::real_time::Bound;

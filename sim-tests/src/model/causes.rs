@@ -7,7 +7,7 @@ mod rules;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::Model;

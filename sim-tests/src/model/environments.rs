@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use super::Expected;

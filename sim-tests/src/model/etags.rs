@@ -2,7 +2,7 @@
 //!
 //! Source: the guide on the REST API, "The ETag of a list changes with every write in the namespace".
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::reads::Reading;
 use super::state::{Change, Cut, Id, revision};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::http::{Response, StatusCode};
 use bytes::Bytes;
-use confman::base::LogId;
+use confman_core::base::LogId;
 use flate2::bufread::GzDecoder;
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use super::logs::Logs;
 use super::state::{Change, Cut, Id, State};

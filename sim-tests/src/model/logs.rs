@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::{GroupId, Level, LogId, WallTime};
-use confman::model::{ClusterEvent, Registry, RolloutStep};
+use confman_core::base::{GroupId, Level, LogId, WallTime};
+use confman_core::model::{ClusterEvent, Registry, RolloutStep};
 
 use super::members::Members;
 use super::request::{Content, Name};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::Level;
+use confman_core::base::Level;
 
 use super::state::{Id, Stamp, State};
 

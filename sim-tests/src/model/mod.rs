@@ -86,7 +86,7 @@ use std::mem::discriminant;
 pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use erasure::Applied;
 pub use erasure::ErasedValue;
 pub use exchange::{Answered, Exchange, decompressed, version_of, versions};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::Model;

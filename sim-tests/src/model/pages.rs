@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use confman::base::limits::PAGE_ITEMS_BYTES;
+use confman_core::base::limits::PAGE_ITEMS_BYTES;
 use serde_json::{Value, json};
 
 use super::environments::is_secret;
@@ -59,7 +59,7 @@ impl<'a> Item<'a> {
 
 /// A page ends early, even without items, after it has skipped many rows. A run has that many only if the limit is low.
 pub fn pages_may_end_early() -> bool {
-    confman::base::limits::ROWS_PASSED.get() < 1_000
+    confman_core::base::limits::ROWS_PASSED.get() < 1_000
 }
 
 impl Reading<'_> {
@@ -94,7 +94,7 @@ impl Reading<'_> {
             return Err(format!("a page with {} items cannot have {pagination}", found.len()));
         }
         // Only a low limit is worth the time: a drill checks the usual one. The items of a search are always small.
-        if confman::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
+        if confman_core::base::limits::PAGE_ITEMS_BYTES.get() < 1 << 20 && !matches!(position.read, Read::Search(_)) {
             check_page_size(&self.stored_items(&position))?;
         }
         let mut items = items.filter(|item| copy.is_none() || item.place != Place::Withheld);

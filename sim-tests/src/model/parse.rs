@@ -3,7 +3,7 @@
 use axum::http::Request as HttpRequest;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::layouts::Layout;

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
 
 use super::logs::Logs;
 use super::request::{Op, Read, Request, Write};

@@ -5,7 +5,7 @@ mod rows;
 
 use std::borrow::Cow;
 
-use confman::base::{GroupId, WallTime};
+use confman_core::base::{GroupId, WallTime};
 use serde_json::Value;
 
 use super::access::Caller;

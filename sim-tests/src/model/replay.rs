@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::{GroupId, Level, LogId, WallTime};
-use confman::model::Action;
+use confman_core::base::{GroupId, Level, LogId, WallTime};
+use confman_core::model::Action;
 use serde_json::Value;
 
 use super::access::{Caller, Secrets};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use sha2::{Digest, Sha256};
 
 use super::request::is_within;
@@ -20,8 +20,8 @@ pub struct Take {
 #[derive(Clone, Default)]
 pub struct Routes(pub Vec<(GroupId, Take)>);
 
-impl From<&confman::model::Take> for Take {
-    fn from(take: &confman::model::Take) -> Take {
+impl From<&confman_core::model::Take> for Take {
+    fn from(take: &confman_core::model::Take) -> Take {
         let mut slots = BTreeSet::new();
         for range in take.slots.to_string().split_terminator(',') {
             let (first, last) = range.split_once('-').unwrap_or((range, range));

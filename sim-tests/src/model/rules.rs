@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use super::layouts::has_duplicate_keys;

@@ -2,7 +2,7 @@
 //!
 //! Source: the guide on environments, "Secrets", and that on deployment, "Master keys".
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 use super::Model;
 use super::environments::is_secret;

@@ -2,7 +2,7 @@
 //!
 //! Source: the guide on Raft groups, "Split".
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 use super::logs::{Does, Logs};
 use super::replay::Audited;

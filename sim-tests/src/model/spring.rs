@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::{Map, Value};
 
 use super::environments::is_secret;

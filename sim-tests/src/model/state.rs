@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
 use serde_json::Value;
 
 use super::environments::stored_bytes;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::Response;
-use confman::base::{GroupId, WallTime};
-use confman::model::{GroupState, Namespace, Registry, Take};
+use confman_core::base::{GroupId, WallTime};
+use confman_core::model::{GroupState, Namespace, Registry, Take};
 
 use super::*;
 use crate::confidential::ADMIN_KEY;
@@ -38,7 +38,7 @@ struct Run {
 impl Run {
     /// The entry is "a" from 1:5, and "b" from 1:7.
     fn new() -> Run {
-        let run = Run::default().logs(at(1), Does::RaiseLevel(confman::base::Level::NEWEST)).writes(
+        let run = Run::default().logs(at(1), Does::RaiseLevel(confman_core::base::Level::NEWEST)).writes(
             set("a"),
             at(5),
             201,

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 use serde_json::Value;
 
 use super::access::Caller;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use serde_json::{Value, json};
 
 use super::Model;

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use super::Model;
 use super::access::Caller;

@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::pattern::brief;

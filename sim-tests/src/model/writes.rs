@@ -4,7 +4,7 @@ pub mod nesting;
 
 use std::collections::BTreeMap;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::Expected;

@@ -1,6 +1,6 @@
 //! Collects what the model needs of a cluster at the end of its run.
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use crate::cluster::Cluster;

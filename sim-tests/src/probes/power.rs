@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::GroupId;
-use confman::host::Host;
-use confman::log::{LogError, Wal, WalSettings, survey};
+use confman_core::base::GroupId;
+use confman_core::host::Host;
+use confman_storage::log::{LogError, Wal, WalSettings, survey};
 use rand::RngExt;
 use tokio::sync::oneshot;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use futures_util::future::try_join_all;
 use madsim::task::JoinHandle;
 

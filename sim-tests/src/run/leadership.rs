@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman::api::{LeaderRequest, OnFollower};
-use confman::base::{GroupId, NodeId, RequestId};
-use confman::raft::{ChangeRequest, MemberChange};
+use confman_consensus::raft::{ChangeRequest, MemberChange};
+use confman_core::base::{GroupId, NodeId, RequestId};
+use confman_service::api::{LeaderRequest, OnFollower};
 use serde_json::json;
 
 use super::Course;

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
-use confman::api::{GroupReport, RaftRole};
-use confman::base::GroupId;
+use confman_core::base::GroupId;
+use confman_service::api::{GroupReport, RaftRole};
 
 use crate::host::net::Place;
 use crate::nodes::role_name;

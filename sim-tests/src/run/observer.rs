@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use confman::api::{GroupReport, Groups, RaftRole, Readiness};
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
+use confman_service::api::{GroupReport, Locator, RaftRole, Readiness};
 
 use super::notice::Notices;
 use crate::cluster::Cluster;
@@ -124,7 +124,7 @@ impl Observer {
         });
     }
 
-    fn sample_replica(&mut self, node: u64, groups: &Groups, report: &GroupReport) {
+    fn sample_replica(&mut self, node: u64, groups: &Locator, report: &GroupReport) {
         let registry = groups.registry();
         let steady = registry.groups.get(&report.group).filter(|it| report.role == RaftRole::Leader && !it.is_moving());
         let voters = steady.map(|it| BTreeSet::from_iter(it.members.voters.iter().map(|voter| voter.0)));
@@ -160,7 +160,7 @@ impl Observer {
     /// Checks the replicas of the other groups, and reports the points of splits.
     fn look_at_groups(&mut self) {
         let serving = self.cluster.world().nodes().into_iter().filter_map(|node| self.cluster.node(node));
-        let nodes: Vec<(Arc<Incarnation>, Groups)> =
+        let nodes: Vec<(Arc<Incarnation>, Arc<Locator>)> =
             serving.filter_map(|(process, node)| Some((process, node.groups()?))).collect();
         for (process, groups) in &nodes {
             let reports = groups.main().report().groups;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use serde_json::{Value, json};
 
 use super::Course;

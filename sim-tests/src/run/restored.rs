@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::Course;

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use confman::base::WallTime;
-use confman::host::Clock;
+use confman_core::base::WallTime;
+use confman_core::host::Clock;
 use serde_json::Value;
 
 use super::Course;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::NodeId;
+use confman_core::base::NodeId;
 
 use super::Course;
 use crate::clients::Operator;

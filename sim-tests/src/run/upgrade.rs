@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::Level;
+use confman_core::base::Level;
 use serde_json::{Value, json};
 
 use super::{Course, LONGEST_RUN};

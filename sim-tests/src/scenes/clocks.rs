@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 

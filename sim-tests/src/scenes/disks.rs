@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use rand::seq::IndexedRandom;
 
 use super::checked::{Checked, needs};

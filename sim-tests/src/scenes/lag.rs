@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use rand::RngExt;
 use serde_json::json;
 

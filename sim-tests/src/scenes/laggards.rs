@@ -1,6 +1,6 @@
 //! A follower that lags or hangs keeps neither erased values nor old log entries on the other nodes.
 
-use confman::base::limits::{APPEND_BYTES, LINK_CALLS};
+use confman_core::base::limits::{APPEND_BYTES, LINK_CALLS};
 
 use super::checked::{Checked, require, same};
 use super::new_cluster::{self, SEGMENT_BYTES};

@@ -4,8 +4,8 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::base::{LogId, LogIndex};
-use confman::log::{LogEntry, Wal, WalSettings, survey};
+use confman_core::base::{LogId, LogIndex};
+use confman_storage::log::{LogEntry, Wal, WalSettings, survey};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use rand::RngExt;

@@ -1,7 +1,7 @@
 //! Damage to the synced part of a log. It is never taken for the end of the log.
 
-use confman::base::LogId;
-use confman::log::{LogError, Wal, survey};
+use confman_core::base::LogId;
+use confman_storage::log::{LogError, Wal, survey};
 use rand::RngExt;
 
 use super::checked::{Checked, require, same};

@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::base::GroupId;
-use confman::host::{Host, Lifeline};
+use confman_core::base::GroupId;
+use confman_core::host::{Host, Lifeline};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::Level;
+use confman_core::base::Level;
 use serde_json::{Value, json};
 
 use super::checked::{Checked, require, same};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::NodeId;
-use confman::config::MemberConfig;
+use confman_core::base::NodeId;
+use confman_core::config::MemberConfig;
 use futures_util::future::try_join;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::limits::SNAPSHOT_ENTRIES;
+use confman_core::base::limits::SNAPSHOT_ENTRIES;
 use rand::RngExt;
 
 use super::checked::{Checked, needs};

@@ -1,6 +1,6 @@
 //! Each list in small pages, and in larger ones like those that the model has checked.
 
-use confman::base::limits::{PAGE_ITEMS_BYTES, ROWS_PASSED};
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, ROWS_PASSED};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::config::{NodeConfig, Secret};
+use confman_core::config::{NodeConfig, Secret};
 use rand::RngExt;
 
 use super::checked::Checked;

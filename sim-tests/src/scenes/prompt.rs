@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use futures_util::future::try_join_all;
 use rand::RngExt;
 use rand::seq::IndexedRandom;

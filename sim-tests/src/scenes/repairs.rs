@@ -1,10 +1,10 @@
 //! One follower after the other has a broken disk. It says so, and does what the guide on failures promises.
 
 use axum::body::Body;
-use confman::base::GroupId;
-use confman::base::limits::SNAPSHOT_ENTRIES;
-use confman::host::KeyRange;
-use confman::keys::{Space, meta};
+use confman_core::base::GroupId;
+use confman_core::base::limits::SNAPSHOT_ENTRIES;
+use confman_core::host::KeyRange;
+use confman_storage::keys::{Space, meta};
 use http_body_util::BodyExt;
 use rand::seq::SliceRandom;
 use serde_json::{Value, json};

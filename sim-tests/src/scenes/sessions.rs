@@ -1,6 +1,6 @@
 //! The sessions of the client library.
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::checked::Checked;
 use super::stage::{PLACE, Stage};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use confman::base::limits::RESPONSE_PART_BYTES;
+use confman_core::base::limits::RESPONSE_PART_BYTES;
 use http_body_util::BodyExt;
 use rand::RngExt;
 use serde_json::json;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::base::LogId;
-use confman::host::{Direction, KeyRange, Row, StoreError, StoreView};
-use confman::log::{LogError, SnapshotFile, SnapshotMeta, Snapshots};
+use confman_core::base::LogId;
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
+use confman_storage::log::{LogError, SnapshotFile, SnapshotMeta, Snapshots};
 use rand::RngExt;
 
 use super::checked::{Checked, require, same};

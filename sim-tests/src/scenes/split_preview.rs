@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use rand::seq::IndexedRandom;
 use serde_json::{Value, json};
 

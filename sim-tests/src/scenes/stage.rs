@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
-use confman::base::limits::Limit;
+use confman_core::base::limits::Limit;
 use futures_util::future::try_join_all;
 use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;

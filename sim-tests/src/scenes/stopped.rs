@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::base::{Level, NodeId};
-use confman::host::{Direction, Files, Host, KeyRange, Row, StoreError, StoreView};
-use confman::inspect::{self, Report, StoreFiles};
-use confman::node::salvage::{Entries, SalvageError, salvage};
+use confman_core::base::{Level, NodeId};
+use confman_core::host::{Direction, Files, Host, KeyRange, Row, StoreError, StoreView};
+use confman_server::inspect::{self, Report, StoreFiles};
+use confman_server::node::salvage::{Entries, SalvageError, salvage};
 use futures_util::TryStreamExt;
 use futures_util::future::join;
 use rand::RngExt;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman::host::KeyRange;
-use confman::keys::{Space, config};
-use confman::model::Namespace;
+use confman_core::host::KeyRange;
+use confman_core::model::Namespace;
+use confman_storage::keys::{Space, config};
 use rand::RngExt;
 use serde_json::json;
 

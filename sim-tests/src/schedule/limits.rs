@@ -168,12 +168,12 @@ fn place(limit: &str) -> Option<(&str, &str)> {
 pub fn set(limits: &BTreeMap<String, usize>) {
     let full_name =
         |name: &String| place(name).map_or(name.clone(), |(module, name)| format!("confman::{module}::{name}"));
-    confman::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
+    confman_core::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
 }
 
 #[cfg(test)]
 mod tests {
-    use confman::base::limits::LIMITS;
+    use confman_core::base::limits::LIMITS;
 
     use super::*;
 
@@ -184,8 +184,10 @@ mod tests {
     fn the_limits_of_modules_exist() {
         for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES) {
             let Some((module, name)) = place(path) else { continue };
-            let file = format!("{}/../src/{}", env!("CARGO_MANIFEST_DIR"), module.replace("::", "/"));
-            let source = [".rs", "/mod.rs"].iter().find_map(|end| std::fs::read_to_string(file.clone() + end).ok());
+            let crates = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../src")).unwrap();
+            let stems = crates.map(|folder| folder.unwrap().path().join(module.replace("::", "/")));
+            let mut files = stems.flat_map(|stem| [stem.with_extension("rs"), stem.join("mod.rs")]);
+            let source = files.find_map(|file| std::fs::read_to_string(file).ok());
             assert_eq!(source.unwrap().contains(&format!(" {name}: ")), !REMOVED.contains(path), "{path}");
         }
     }

@@ -192,7 +192,8 @@ impl Schedule {
     /// Applies [`Liveness::defaults`].
     pub fn with_defaults(mut self) -> Schedule {
         if self.liveness.as_ref().is_some_and(|plan| plan.defaults) {
-            let config = confman::config::parse(Path::new("node.toml"), SHORTEST_CONFIGURATION, &|_| Ok(String::new()));
+            let config =
+                confman_core::config::parse(Path::new("node.toml"), SHORTEST_CONFIGURATION, &|_| Ok(String::new()));
             let (config, ms) = (config.expect("the configuration is valid"), |time: Duration| time.as_millis() as u64);
             self.knobs = Knobs {
                 heartbeat_ms: ms(config.raft.heartbeat),

@@ -150,7 +150,7 @@ pub struct Knobs {
     /// `requests.writeTimeout`, if it is shorter than the usual 5 s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub write_timeout_ms: Option<u64>,
-    /// Low values for limits that only large loads reach. See `confman::base::limits::LIMITS`.
+    /// Low values for limits that only large loads reach. See `confman_core::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,
 }

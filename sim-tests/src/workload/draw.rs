@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use axum::http::Method;
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use serde_json::Value;
 
 use super::{Drawn, REVIEWER};

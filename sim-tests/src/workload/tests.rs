@@ -3,7 +3,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{Method, Response};
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use madsim::runtime::Runtime;
 
 use serde_json::{Value, json};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::host::{Batch, Host, Link, Store, contract};
+use confman_core::host::{Batch, Host, Link, Store, contract};
 use sim_tests::host::files::{DiskFault, DiskSettings};
 use sim_tests::host::net::{Disturbance, Effect, NetSettings};
 use sim_tests::host::workers::at_work;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use confman::wire::debug::{DebugEvent, DebugReplica, DebugReport};
+use confman_core::wire::debug::{DebugEvent, DebugReplica, DebugReport};
 use serde_json::{Value, json};
 use sim_tests::schedule::{Feature, GroupChange, Schedule};
 use tempfile::TempDir;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::host::{Batch, Host};
+use confman_core::host::{Batch, Host};
 use sim_tests::host::files::{DiskFault, DiskSettings};
 use sim_tests::host::net::{Disturbance, Effect, NetSettings};
 use sim_tests::host::workers::at_work;
@@ -161,7 +161,7 @@ fn a_boot_is_its_first_call_and_recovery_lasts_until_links_are_accepted() {
 
 #[test]
 fn a_frame_has_left_when_it_is_sent_and_is_not_read_where_its_receiver_dies() {
-    let vote = Bytes::from(vec![1, confman::peer::FrameKind::Vote as u8, 0, 9]);
+    let vote = Bytes::from(vec![1, confman_consensus::peer::FrameKind::Vote as u8, 0, 9]);
     for (point, arrives) in [(Point::VoteSent, true), (Point::VoteReceived, false)] {
         let vote = vote.clone();
         in_a_world(1, |world| async move {
@@ -251,7 +251,7 @@ fn who_is_paused_twice_goes_on_after_both() {
         host.spawn("beats", async move {
             loop {
                 counted.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-                let next = confman::base::Monotonic(clock.now().0 + Duration::from_millis(10));
+                let next = confman_core::base::Monotonic(clock.now().0 + Duration::from_millis(10));
                 clock.sleep_until(next).await;
             }
         });

@@ -14,8 +14,7 @@ use crate::cli::{Failure, input};
 use crate::client::Client;
 use crate::config::Loaded;
 use crate::secrets::MasterKeys;
-use crate::wire::latest::Hook;
-use crate::wire::{ChangeState, Keyring, NodeKeys};
+use crate::wire::{ChangeState, Hook, Keyring, NodeKeys};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]

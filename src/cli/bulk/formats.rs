@@ -1,39 +1,12 @@
-//! The formats of files on the command line: the values of `--format`, and the options that help with a file.
+//! The formats of files on the command line: the options that help with a file.
 
 use std::path::Path;
-
-use clap::ValueEnum;
-use clap::builder::PossibleValue;
 
 use crate::cli::Failure;
 use crate::formats::export::StoreFormat;
 use crate::formats::layout::Layout;
 use crate::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
 use crate::wire::ValueType;
-
-impl ValueEnum for Source {
-    fn value_variants<'a>() -> &'a [Source] {
-        &Source::SELECTABLE
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        let help = match self {
-            Source::Entries => "The output of `confman export` or `confman list -o json`",
-            Source::Env => "A .env file, or variables for a shell",
-            Source::Properties => "Java properties",
-            Source::Ini => "An INI file",
-            Source::Yaml => "A YAML document",
-            Source::Json => "A JSON document, like appsettings.json",
-            Source::Toml => "A TOML document",
-            Source::Consul => "The output of `consul kv export`",
-            Source::Etcd => r#"The output of `etcdctl get --prefix "" -w json`"#,
-            Source::Azure => "The output of `az appconfig kv list` or `az appconfig kv export`",
-            Source::Kubernetes => "ConfigMaps and Secrets, in YAML or JSON",
-            Source::Pulled => return None,
-        };
-        Some(PossibleValue::new(self.name()).aliases(self.alias()).help(help))
-    }
-}
 
 /// How `export` and `render` write the keys of `--format`.
 #[derive(clap::Args, Default, PartialEq)]
@@ -62,23 +35,21 @@ impl LayoutOptions {
     }
 }
 
-impl Remedy {
-    /// The advice of `confman import`.
-    pub(super) fn advice(self) -> &'static str {
-        match self {
-            Remedy::Namespace => "Set it with --namespace",
-            Remedy::Format => "Select the format with --format",
-            Remedy::SpringProfile => "Select profiles with --spring-profile",
-            Remedy::NoProfile => "Omit --spring-profile",
-            Remedy::Separator => "Omit --separator",
-        }
+/// The advice of `confman import`.
+pub(super) fn advice_for(remedy: Remedy) -> &'static str {
+    match remedy {
+        Remedy::Namespace => "Set it with --namespace",
+        Remedy::Format => "Select the format with --format",
+        Remedy::SpringProfile => "Select profiles with --spring-profile",
+        Remedy::NoProfile => "Omit --spring-profile",
+        Remedy::Separator => "Omit --separator",
     }
 }
 
 /// With the options of `confman import`.
 impl From<Unreadable> for Failure {
     fn from(Unreadable { what, advice, option, .. }: Unreadable) -> Failure {
-        let advice = Vec::from_iter(advice.as_deref().into_iter().chain(option.map(Remedy::advice)));
+        let advice = Vec::from_iter(advice.as_deref().into_iter().chain(option.map(advice_for)));
         if advice.is_empty() { Failure::invalid(what) } else { Failure::invalid(what).advise(advice.join(". ")) }
     }
 }

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
+use super::formats::advice_for;
 use super::plan::notes::{self, Files, WarningOptions};
 use super::plan::{self, show, write};
 use crate::cli::connection::{ConnectionOptions, Format};
@@ -17,7 +18,7 @@ use crate::cli::{Failure, input};
 use crate::client::plans::{Event, Review};
 use crate::formats::Source;
 use crate::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
-use crate::wire::{PlanNote, PlanValue, TxnOutcome};
+use crate::wire::{PlanNote, TxnOutcome};
 
 #[derive(clap::Args)]
 #[command(after_help = IMPORT_EXAMPLES)]
@@ -181,7 +182,7 @@ fn read(arguments: &Import) -> Result<File, Failure> {
 
 /// Refuses a file that the options do not allow.
 fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Failure> {
-    let remedies = String::from_iter(notes.remedies.iter().flat_map(|it| [". ", it.advice()]));
+    let remedies = String::from_iter(notes.remedies.iter().flat_map(|it| [". ", advice_for(*it)]));
     let refuse = |what: Vec<String>, advice: &str| match what.is_empty() {
         true => Ok(()),
         false => Err(Failure::invalid(what.join("\n")).advise(format!("Nothing was imported. {advice}{remedies}"))),
@@ -209,7 +210,7 @@ fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Fail
 fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
     notes::lines(&plan.notes.problems, &Files::new()).iter().for_each(|line| output::note(line));
     let told = arguments.warnings.tell(plan, &Files::new());
-    plan.notes.remedies.iter().for_each(|remedy| output::note(remedy.advice()));
+    plan.notes.remedies.iter().for_each(|remedy| output::note(advice_for(*remedy)));
     if plan.notes.warnings.iter().any(|it| [kind::CREDENTIAL, kind::OVERRIDES_SECRET].contains(&&*it.kind)) {
         output::note(match arguments.secret_keys.is_empty() {
             true => "add --secret-keys PATTERN to store some entries as secrets, or add --secret for all",
@@ -261,8 +262,11 @@ fn planned_line(format: Format, plan: &Plan, step: &Step) -> String {
     if format == Format::Json {
         let effect = plan.effect(step);
         let value = |seen| {
-            let shown = effect.value(seen);
-            PlanValue { value: shown.value.filter(|_| !plan.may_be_secret(&effect)), ..shown }
+            let mut shown = effect.value(seen);
+            if plan.may_be_secret(&effect) {
+                shown.value = None;
+            }
+            shown
         };
         more = json!({ "before": effect.before.map(value), "after": effect.after.map(value), "reaches": plan.reaches(&effect) });
     }

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::{self, PlanOptions};
@@ -15,8 +16,7 @@ use crate::cli::terminal::diff::section;
 use crate::cli::terminal::times;
 use crate::client::{Client, Deleted, Error, RolledBack, Written};
 use crate::plan::{Pace, Wish};
-use crate::wire::latest::HistoryItem;
-use crate::wire::{DiffItem, Entry, NewValue, PlanRollback, Slug, TxnOp, ValueType};
+use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -247,7 +247,7 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         if to.is_empty() {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
-        let rollback = PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets };
+        let rollback = literal!(PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets });
         let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, namespace, plan).await?;
         if plan.is_empty() {

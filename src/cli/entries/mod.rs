@@ -11,8 +11,6 @@ pub(super) mod set;
 pub(super) mod txn;
 pub(super) mod warnings;
 
-use clap::ValueEnum;
-use clap::builder::PossibleValue;
 use serde_json::json;
 
 use self::warnings::Warnings;
@@ -25,7 +23,7 @@ use crate::cli::review::staged;
 use crate::cli::terminal::times;
 use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Deleted, Page};
-use crate::wire::{Entry, TxnOp, TxnRequest, ValueType, latest};
+use crate::wire::{Entry, FullEntry, TxnOp, TxnRequest};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -122,16 +120,6 @@ Examples:
 Exit codes: 0 success (also for an unknown namespace), 2 usage, 3 refused, 4 unavailable.";
 
 /// The names of the types on the command line are those in JSON.
-impl ValueEnum for ValueType {
-    fn value_variants<'a>() -> &'a [ValueType] {
-        &ValueType::ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.as_str()))
-    }
-}
-
 /// What an entry has besides its value and type. A label is shown like `env:prod`.
 pub(super) fn details(entry: &Entry) -> Vec<String> {
     entry.labels.iter().flatten().map(|(name, value)| format!("{name}:{value}")).collect()
@@ -269,7 +257,7 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
     let columns = if *show_labels { LIST_COLUMNS.len() } else { LIST_COLUMNS.len() - 1 };
     let (format, is_terminal) = (options.format()?, Screen::stdout().is_terminal());
     let mut listing = Listing::new(format, &LIST_COLUMNS[..columns]);
-    let row = |entry: latest::Entry| {
+    let row = |entry: FullEntry| {
         let entry = Entry::from(entry);
         let labels = details(&entry).join(", ");
         let (kind, version) =

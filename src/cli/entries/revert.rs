@@ -12,8 +12,7 @@ use crate::cli::terminal::times;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client};
 use crate::plan::{Pace, Plan, Revert, Wish, kind};
-use crate::wire::latest::ChangeRequest;
-use crate::wire::{AuditEvent, ChangeState, PlanNote};
+use crate::wire::{AuditEvent, ChangeRequest, ChangeState, PlanNote};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]

@@ -9,13 +9,14 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use super::enclosing::Enclosing;
 use super::warnings::Warnings;
 use super::{nesting, not_found, warn_of_old_values};
+use crate::base::literal;
 use crate::cli::connection::WriteOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::{Failure, input, output};
 use crate::client::{Client, Error};
 use crate::plan::{Typing, kind};
-use crate::wire::{Labels, Slug, TxnOp, TxnRequest, ValueType, latest};
+use crate::wire::{ChangeRequest, DraftRequest, FullEntry, FullNewValue, Labels, Slug, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -121,9 +122,9 @@ impl Input {
 /// A write that is ready to be sent.
 struct Prepared<'a> {
     arguments: &'a Set,
-    new: latest::NewValue,
+    new: FullNewValue,
     /// The value as a string, if it has taken another type from an ancestor.
-    untyped: Option<latest::NewValue>,
+    untyped: Option<FullNewValue>,
     lost_type: Option<ValueType>,
     /// Whether the newest value in the history of the entry is plain.
     was_plain: bool,
@@ -145,11 +146,13 @@ impl<'a> Prepared<'a> {
             None => Typing::over(replaced, *secret, |old| input.text_as(old)),
         };
         let labels = nesting::labels_to_send(client, key, input.labels.clone(), effective.as_ref()).await;
-        let value_as = |value_type| latest::NewValue {
-            value: input.text_as(value_type).to_owned(),
-            value_type,
-            labels: labels.clone(),
-            secret: secret.then_some(true),
+        let value_as = |value_type| {
+            literal!(FullNewValue {
+                value: input.text_as(value_type).to_owned(),
+                value_type,
+                labels: labels.clone(),
+                secret: secret.then_some(true),
+            })
         };
         let new = value_as(typing.value_type);
         let inherits_type = value_type.is_none() && own.is_none() && typing.value_type != ValueType::String;
@@ -167,7 +170,7 @@ impl<'a> Prepared<'a> {
 
     /// Sends the value. Versions before 0.5.0 took no type from an ancestor, so if the idempotency key was used for
     /// another request, this tries theirs. The key is taken, so that can only return the first result.
-    async fn send<T>(&self, send: impl AsyncFn(&latest::NewValue) -> Result<T, Error>) -> Result<T, Error> {
+    async fn send<T>(&self, send: impl AsyncFn(&FullNewValue) -> Result<T, Error>) -> Result<T, Error> {
         match (send(&self.new).await, &self.untyped) {
             (Err(error), Some(untyped)) if error.slug() == Some(Slug::IdempotencyMismatch) => send(untyped).await,
             (result, _) => result,
@@ -229,7 +232,7 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
     if entry.secret == Some(true) {
         entry.value = None;
     }
-    let latest::Entry { version, revision, .. } = &entry;
+    let FullEntry { version, revision, .. } = &entry;
     output::print_result(format, &entry, &format!("{did} {namespace}/{key}: version {version}, revision {revision}\n"))
 }
 
@@ -246,12 +249,7 @@ pub(in crate::cli) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -
     error
 }
 
-async fn propose(
-    client: &Client,
-    arguments: &Set,
-    input: &Input,
-    reason: &str,
-) -> Result<latest::ChangeRequest, Failure> {
+async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) -> Result<ChangeRequest, Failure> {
     let prepared = Prepared::read(client, arguments, input).await?;
     // A draft may have old values with duplicate keys, but this value is new.
     if let Err(error) = prepared.new.value_type.check_new(&prepared.new.value) {
@@ -260,14 +258,14 @@ async fn propose(
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
     let draft_of =
-        |new: &latest::NewValue| latest::DraftRequest { ops: vec![operation(arguments, new)], ..empty.clone() };
+        |new: &FullNewValue| literal!(DraftRequest { ops: vec![operation(arguments, new)], ..empty.clone() });
     let created = prepared.send(async |new| client.create_change(draft_of(new)).await).await?;
     prepared.print_warnings();
     prepared.print_effects();
     Ok(change::summary(created))
 }
 
-fn operation(arguments: &Set, new: &latest::NewValue) -> TxnOp {
+fn operation(arguments: &Set, new: &FullNewValue) -> TxnOp {
     TxnOp::set(arguments.namespace.clone(), arguments.key.clone(), new.clone().into())
 }
 

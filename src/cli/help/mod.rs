@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn each_heading_has_its_folder() {
         for (_, folder, _) in HEADINGS {
-            assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cli").join(folder).is_dir(), "{folder}");
+            assert!(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).is_dir(), "{folder}");
         }
     }
 }

@@ -41,7 +41,7 @@ impl io::Write for Queue {
 
 /// From now on, nothing waits for stderr. Call it before anything can fail.
 pub(super) fn detach() -> Result<(), Failure> {
-    detached::start_stderr(|lines| tracing::warn!(lines, "dropped log lines that could not be written"))
+    detached::start_stderr(|lines| crate::warn!(lines, "dropped log lines that could not be written"))
 }
 
 /// Starts logging. Must be called only once.

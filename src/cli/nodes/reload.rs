@@ -52,7 +52,7 @@ impl<'a> Reloader<'a> {
         self.is_due = read.is_err();
         let keys = read.unwrap_or_else(|_| Err("reading secrets.keyFile hangs".to_owned()));
         keys.unwrap_or_else(|why| {
-            tracing::warn!(why, "starting without master keys, and so without secrets");
+            crate::warn!(why, "starting without master keys, and so without secrets");
             self.report(Some(why));
             MasterKeys::default()
         })
@@ -85,7 +85,7 @@ impl<'a> Reloader<'a> {
         let loaded = match loaded.and_then(|loaded| self.logging.change(&loaded.log).map(|()| loaded)) {
             Ok(loaded) => loaded,
             Err(failure) => {
-                tracing::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
+                crate::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
                 // The reason may quote the file, and every client can read the report.
                 return self.report(Some(format!("{file} is invalid, and `confman config check` says why")));
             }
@@ -96,14 +96,14 @@ impl<'a> Reloader<'a> {
         self.report(master_keys.as_ref().err().cloned());
         match master_keys {
             Ok(keys) => node.reload_master_keys(keys),
-            Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
+            Err(why) => crate::error!(why, "SIGHUP: the master keys were not changed"),
         }
         let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
         journal::reloaded(&self.logging.journal, &loaded, &need_restart);
         let keys = loaded.node.api_keys.len();
-        tracing::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
+        crate::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
         if !need_restart.is_empty() {
-            tracing::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
+            crate::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
         }
         // The other settings stay those of the running node, for the comparison at the next reload.
         self.loaded.log = loaded.log;
@@ -115,7 +115,7 @@ impl<'a> Reloader<'a> {
         if let Ok(result) = timeout(STUCK_AFTER, read.as_mut()).await {
             return result;
         }
-        tracing::error!("SIGHUP: reading {file} hangs");
+        crate::error!("SIGHUP: reading {file} hangs");
         self.report(Some(format!("reading {file} hangs")));
         read.await
     }

@@ -16,7 +16,7 @@ use super::reload::{Reloader, detach};
 use crate::cli::Failure;
 use crate::cli::signals::{self, Signals};
 use crate::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
-use crate::host::{Host, Transport};
+use crate::host::{BoxFuture, Host, Transport};
 use crate::node::{Metrics, Node, StartError, Startup, Trouble};
 use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
 
@@ -40,12 +40,16 @@ master keys and the log level, and reads the TLS certificates again.";
 /// message between two actors on one thread wakes no other thread.
 const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+/// [`Node::start_with`] on the real runtime. The crate that names the runtime compiles all of Raft, and must be optimised
+/// for speed. So the root package does that.
+pub type StartNode = fn(Host, NodeConfig, Startup) -> BoxFuture<'static, Result<Node, StartError>>;
+
+pub(in crate::cli) fn run(arguments: &Arguments, on_runtime: StartNode) -> Result<(), Failure> {
     logging::detach()?;
     let loaded = arguments.config.load()?;
     let logging = logging::start(&loaded.log, journal::begin(&loaded))?;
     if !loaded.ignored.is_empty() {
-        tracing::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
+        crate::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
     }
     let start = |threads: &mut Builder| {
         threads.enable_all().build().map_err(|error| Failure::failed(format!("cannot start threads: {error}")))
@@ -57,7 +61,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let mut signals = Signals::catch().map_err(signals::unhandled)?;
         let files = loaded.clone();
         let Some(tls) = unless_stopped(&mut signals, detach(move || Tls::open(&files))).await else { return Ok(()) };
-        run_node(Reloader::new(&arguments.config, logging, loaded, tls?), signals, actors.handle()).await
+        run_node(Reloader::new(&arguments.config, logging, loaded, tls?), signals, actors.handle(), on_runtime).await
     });
     // The remaining tasks have been told to stop, or are no longer needed.
     clients.shutdown_timeout(Duration::from_secs(1));
@@ -142,14 +146,19 @@ async fn unless_stopped<T>(signals: &mut Signals, step: impl Future<Output = T>)
     match future::select(pin!(step), pin!(signals.next_stop())).await {
         Either::Left((done, _)) => Some(done),
         Either::Right((signal, _)) => {
-            tracing::info!(signal, "stopped during startup");
+            crate::info!(signal, "stopped during startup");
             None
         }
     }
 }
 
 /// Opens ports and files, starts the node, and serves until a signal asks to stop.
-async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Handle) -> Result<(), Failure> {
+async fn run_node(
+    mut reloader: Reloader<'_>,
+    mut signals: Signals,
+    actors: &Handle,
+    on_runtime: StartNode,
+) -> Result<(), Failure> {
     let config = reloader.loaded.node.clone();
     let failed = |error: &dyn std::fmt::Display| Failure::failed(error.to_string());
     let client_tls = reloader.tls.http.clone();
@@ -158,7 +167,7 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     for port in reloader.tls.ports() {
         tokio::spawn(port.clone().follow_files());
     }
-    tracing::info!(
+    crate::info!(
         node = config.node.0,
         cluster = config.cluster,
         version = env!("CARGO_PKG_VERSION"),
@@ -174,12 +183,12 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     let read = unless_stopped(&mut signals, future::join(check, reloader.first_master_keys())).await;
     let Some((findings, master_keys)) = read else { return Ok(()) };
     for Finding { what, .. } in findings.unwrap_or(Ok(Vec::new()))? {
-        tracing::warn!("{what}");
+        crate::warn!("{what}");
     }
     let mut http_config = config.http.clone();
     let connections_max = real::connections_within_file_limit(http_config.connections_max);
     if connections_max < http_config.connections_max {
-        tracing::warn!(
+        crate::warn!(
             connections = connections_max,
             "accepting fewer connections than http.connectionsMax, because the limit of open files is too low: raise \
              it (LimitNOFILE=65536 in systemd, ulimit -n 65536 in a shell), or lower http.connectionsMax"
@@ -223,28 +232,28 @@ async fn run_node(mut reloader: Reloader<'_>, mut signals: Signals, actors: &Han
     real::serve_watched_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
         // clients, and a signal can stop the node.
-        let starting = actors.spawn(start_node(host, config, startup.clone()));
+        let starting = actors.spawn(start_node(on_runtime, host, config, startup.clone()));
         let node = match future::select(starting, pin!(signals.next_stop())).await {
             Either::Left((Ok(Ok(node)), _)) => node,
             Either::Left((Ok(Err(failure)), _)) => return outcome = Err(failure),
             Either::Left((Err(lost), _)) => return outcome = Err(failed(&lost)),
             Either::Right((signal, starting)) => {
                 starting.abort();
-                return tracing::info!(signal, "stopped during startup");
+                return crate::info!(signal, "stopped during startup");
             }
         };
         journal::keep_in(&reloader.loaded.node.data_dir, journal.clone());
-        tracing::info!(url = http_config.url, "serving");
+        crate::info!(url = http_config.url, "serving");
         let signal = reloader.serve(&node, &mut signals).await;
         node.end_watches();
-        tracing::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
+        crate::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
         outcome = Ok(Some(node));
     })
     .await;
     if let Some(node) = outcome? {
         node.stop().await;
         journal::stopped(&journal);
-        tracing::info!("stopped");
+        crate::info!("stopped");
     }
     Ok(())
 }
@@ -289,7 +298,7 @@ fn warn_if_unencrypted(config: &NodeConfig) {
     let ports: Vec<String> =
         ports.iter().filter(|(_, is_open, _)| *is_open).map(|(name, _, at)| format!("{name}.listen {at}")).collect();
     if !ports.is_empty() {
-        tracing::warn!(
+        crate::warn!(
             ports = ports.join(", "),
             "accepting connections from other machines without TLS: keys and values can be read on the network. \
              `confman tls new` creates certificates"
@@ -302,11 +311,11 @@ fn warn_if_unencrypted(config: &NodeConfig) {
 const CLIENT_BACKLOG: u32 = 4096;
 
 /// Starts the node. It runs in its own tasks.
-async fn start_node(host: Host, config: NodeConfig, startup: Startup) -> Result<Node, Failure> {
+async fn start_node(on_runtime: StartNode, host: Host, config: NodeConfig, startup: Startup) -> Result<Node, Failure> {
     let data = config.data_dir.clone();
     let refused = |error: StartError| {
         Failure::failed(error.to_string())
             .advise(format!("File names are relative to the data directory, {}", data.display()))
     };
-    Node::start_with::<real::Runtime>(host, config, &startup).await.map_err(refused)
+    on_runtime(host, config, startup).await.map_err(refused)
 }

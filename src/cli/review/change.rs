@@ -8,14 +8,14 @@ mod text;
 
 use std::io::{self, IsTerminal};
 
-use clap::builder::PossibleValue;
-use clap::{ArgGroup, Subcommand, ValueEnum};
+use clap::{ArgGroup, Subcommand};
 
 use self::editor::{Edited, Sheet, Workspace};
 pub(in crate::cli) use self::text::result as result_line;
 use super::staged;
 use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
@@ -24,8 +24,7 @@ use crate::cli::entries::warnings::Warnings;
 use crate::cli::output::{self, Listing, plain};
 use crate::cli::terminal::times;
 use crate::client::{ChangeAction, Client};
-use crate::wire::latest::{ChangeRequest, DraftRequest};
-use crate::wire::{ChangeState, EditRequest, EntryName, TxnOp, TxnRequest};
+use crate::wire::{ChangeRequest, ChangeState, DraftRequest, EditRequest, EntryName, TxnOp, TxnRequest};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -196,11 +195,11 @@ impl Content {
         let time = |given: &Option<String>, old: Option<&String>| {
             given.as_ref().or(old).filter(|time| !time.is_empty()).cloned()
         };
-        let draft = DraftRequest {
+        let draft = literal!(DraftRequest {
             publish_at: time(&self.publish_at, old.and_then(|old| old.publish_at.as_ref())),
             confirm_within: time(&self.confirm_within, old.and_then(|old| old.confirm_within.as_ref())),
             ..draft(reason, txn)
-        };
+        });
         self.stages.add_to(draft, old)
     }
 }
@@ -255,16 +254,6 @@ impl ReviewOptions {
 }
 
 /// The names of the states on the command line are those in JSON.
-impl ValueEnum for ChangeState {
-    fn value_variants<'a>() -> &'a [ChangeState] {
-        &ChangeState::ALL
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.as_str()).aliases((*self == ChangeState::Scheduled).then_some("rolling")))
-    }
-}
-
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::New(arguments) => new(arguments),
@@ -329,7 +318,7 @@ fn not_found(id: &str) -> Failure {
 }
 
 pub(super) fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
-    DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() }
+    literal!(DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() })
 }
 
 /// Creates a draft of a transaction.
@@ -368,7 +357,7 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
         item.inherited = None;
         item.erased.clear();
     }
-    ChangeRequest {
+    literal!(ChangeRequest {
         approvals_missing: Vec::new(),
         rollout: None,
         rollout_is_default: false,
@@ -378,7 +367,7 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
         last_progress: None,
         edited: None,
         ..change
-    }
+    })
 }
 
 pub(in crate::cli) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
@@ -472,8 +461,8 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old))?;
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
-        let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
-        let edit = EditRequest { keep, ..draft.into() };
+        let keep = keep.into_iter().map(|(namespace, key)| literal!(EntryName { namespace, key })).collect();
+        let edit = literal!(EditRequest { keep, ..draft.into() });
         options.run(async |client| {
             let edited = client.update_change(id, edit, revision).await.map_err(Failure::of_resource)?;
             // Only the node has the operations that were kept.
@@ -551,6 +540,7 @@ fn print_step(format: Format, step: &ChangeAction, change: &ChangeRequest) -> Re
         ChangeAction::Reject | ChangeAction::RejectWithReason { .. } => "rejected",
         ChangeAction::Withdraw => "withdrew the approval of",
         ChangeAction::Comment { .. } => "commented on",
+        _ => "updated",
     };
     output::print_result(format, change, &text::result(did, change))
 }

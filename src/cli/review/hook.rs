@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
-use clap::builder::PossibleValue;
-use clap::{Subcommand, ValueEnum};
+use clap::Subcommand;
 use serde_json::json;
 
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
-use crate::wire::latest::{Hook, SetHookRequest};
-use crate::wire::{HookFormat, HookResponse};
+use crate::wire::{Hook, HookFormat, HookResponse, SetHookRequest};
 
 /// The default of `--timeout` for a test. The node waits for the receiver.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -101,23 +100,6 @@ struct Named {
     connection: ConnectionOptions,
 }
 
-impl ValueEnum for HookFormat {
-    fn value_variants<'a>() -> &'a [HookFormat] {
-        &[HookFormat::Json, HookFormat::Slack]
-    }
-
-    fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(format_name(*self)))
-    }
-}
-
-fn format_name(format: HookFormat) -> &'static str {
-    match format {
-        HookFormat::Json => "json",
-        HookFormat::Slack => "slack",
-    }
-}
-
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
@@ -137,7 +119,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
             let mut request =
-                SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None };
+                literal!(SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None });
             let format = connection.format()?;
             let hook = connection.run_linearizable(async |client| {
                 // Older nodes refuse the member.
@@ -198,7 +180,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// The members that `skip` and `rotate` print.
 fn summary(hook: Hook) -> Hook {
-    Hook { effective: None, ..hook }
+    literal!(Hook { effective: None, ..hook })
 }
 
 fn not_found(name: &str) -> Failure {
@@ -232,7 +214,7 @@ fn outcome(response: &HookResponse) -> String {
 
 fn row(hook: Hook) -> Vec<Cell> {
     let (namespace, actions) = (hook.namespace.as_deref().unwrap_or("*"), actions(&hook));
-    let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, format_name(hook.format), state(&hook)];
+    let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, hook.format.as_str(), state(&hook)];
     cells.map(plain).to_vec()
 }
 
@@ -243,7 +225,7 @@ fn describe(hook: &Hook) -> String {
         ("url", hook.url.clone()),
         ("namespace", hook.namespace.as_deref().unwrap_or("*").to_owned()),
         ("actions", actions(hook)),
-        ("format", format_name(hook.format).to_owned()),
+        ("format", hook.format.as_str().to_owned()),
         ("values", if hook.values { "yes" } else { "no" }.to_owned()),
         ("effective", if hook.effective.is_some() { "yes" } else { "no" }.to_owned()),
         ("position", hook.position.clone()),

@@ -8,8 +8,7 @@ use serde_json::json;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, count, plain};
-use crate::wire::Violation;
-use crate::wire::latest::{Policy, PolicyCheck};
+use crate::wire::{Policy, PolicyCheck, Violation};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]

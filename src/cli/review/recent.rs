@@ -2,8 +2,8 @@
 
 use std::num::NonZeroUsize;
 
-use crate::base::WallTime;
 use crate::base::limits::PAGE_ITEMS_MAX;
+use crate::base::{WallTime, literal};
 use crate::cli::Failure;
 use crate::cli::connection::{Format, ReadOptions};
 use crate::cli::output::{self, Screen, Tone, count, one_line};
@@ -63,13 +63,13 @@ fn or_too_old(error: Error) -> Failure {
 async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<RecentList, Error> {
     let default = if arguments.since.is_some() { usize::MAX } else { ROWS_DEFAULT };
     let limit = arguments.limit.map_or(default, NonZeroUsize::get);
-    let mut request = RecentRequest {
+    let mut request = literal!(RecentRequest {
         namespace: arguments.namespace.clone(),
         since: arguments.since.clone(),
         // The transactions of an import are only recognized within a page.
         limit: Some(limit.clamp(50, PAGE_ITEMS_MAX)),
-        cursor: None,
-    };
+        ..RecentRequest::default()
+    });
     let mut all = client.recent(&request).await?;
     all.pagination.limit = limit.min(PAGE_ITEMS_MAX);
     request.cursor = all.pagination.next_cursor.take();

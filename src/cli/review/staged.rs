@@ -12,13 +12,14 @@ use futures_util::future::{Either, select};
 
 use self::draft::Prepared;
 use super::change::{self, follow};
-use crate::base::LogId;
+use crate::base::{LogId, literal};
 use crate::cli::connection::WriteOptions;
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client, Error};
-use crate::wire::latest::{ChangeDiff, ChangeRequest, Entry};
-use crate::wire::{ChangeState, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult};
+use crate::wire::{
+    ChangeDiff, ChangeRequest, ChangeState, FullEntry, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult,
+};
 
 /// What a command writes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,18 +53,18 @@ impl StagedWrite {
     }
 
     /// The entry of the first operation, without the value of a secret. `None` after a delete.
-    pub fn entry(&self, options: &WriteOptions) -> Option<Entry> {
+    pub fn entry(&self, options: &WriteOptions) -> Option<FullEntry> {
         let derived = self.entry_of(self.change.diff.first()?)?;
-        let Entry { namespace, key, revision, .. } = &derived;
+        let FullEntry { namespace, key, revision, .. } = &derived;
         // Only the stored entry says who has passed the last stage. The write has succeeded even if this read fails.
         let stored = options.run(async |client| Ok(client.masked().entry(namespace, key, Some(revision)).await?));
         Some(stored.ok().flatten().unwrap_or(derived))
     }
 
-    fn entry_of(&self, item: &ChangeDiff) -> Option<Entry> {
+    fn entry_of(&self, item: &ChangeDiff) -> Option<FullEntry> {
         let (new, base) = (item.proposed.clone()?, item.base.as_ref());
         let Some(published_at) = &self.change.published_at else { return base.cloned() };
-        Some(Entry {
+        Some(literal!(FullEntry {
             namespace: item.namespace.clone(),
             key: item.key.clone(),
             value: new.value,
@@ -76,7 +77,7 @@ impl StagedWrite {
             labels: new.labels.or_else(|| base?.labels.clone()).filter(|labels| !labels.is_empty()),
             secret: new.secret,
             from: None,
-        })
+        }))
     }
 
     /// The response that a direct write would have had.

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::config::{format_duration, parse_duration};
-use crate::wire::latest::{ChangeRequest, DraftRequest};
-use crate::wire::{Rollout, RolloutStage};
+use crate::wire::{ChangeRequest, DraftRequest, Rollout, RolloutStage};
 
 /// The ids of the options.
 pub(super) const OPTIONS: [&str; 5] =
@@ -44,12 +44,12 @@ impl RolloutOptions {
     pub fn over(&self, old: Rollout) -> Rollout {
         let principals = if self.rollout_principal.is_empty() { &old.principals } else { &self.rollout_principal };
         let principals = BTreeSet::from_iter(principals.iter().filter(|name| !name.is_empty()).cloned());
-        Rollout {
+        literal!(Rollout {
             stages: self.rollout.clone().map_or(old.stages, |Stages(stages)| stages),
             timeout: self.rollout_timeout.clone().or(old.timeout),
             tolerate_percent: self.rollout_tolerate.unwrap_or(old.tolerate_percent),
             principals: principals.into_iter().collect(),
-        }
+        })
     }
 
     pub fn min_outcomes(&self) -> Option<u64> {
@@ -69,7 +69,7 @@ impl RolloutOptions {
                 return Err(Failure::invalid(what));
             }
         };
-        Ok(DraftRequest { rollout, rollout_min_outcomes, ..draft })
+        Ok(literal!(DraftRequest { rollout, rollout_min_outcomes, ..draft }))
     }
 }
 
@@ -99,17 +99,17 @@ fn stages(text: &str) -> Result<Stages, String> {
         if labels.len() < count {
             return Err(format!("the stage {text:?} has a label twice. An instance must have all labels of a stage"));
         }
-        Ok(RolloutStage { percent, bake, labels })
+        Ok(literal!(RolloutStage { percent, bake, labels }))
     };
     text.split(',').filter(|_| !text.is_empty()).map(stage).collect::<Result<_, _>>().map(Stages)
 }
 
 /// The stages in the syntax of `--rollout`, and all that differs from the defaults.
 pub(super) fn describe(
-    Rollout { stages, timeout, tolerate_percent, principals }: &Rollout,
+    Rollout { stages, timeout, tolerate_percent, principals, .. }: &Rollout,
     min_outcomes: Option<u64>,
 ) -> String {
-    let stage = |RolloutStage { percent, bake, labels }: &RolloutStage| {
+    let stage = |RolloutStage { percent, bake, labels, .. }: &RolloutStage| {
         let labels = labels.iter().map(|(name, value)| format!("{name}={value}"));
         Vec::from_iter([format!("{percent}%")].into_iter().chain(bake.clone()).chain(labels)).join(":")
     };
@@ -129,7 +129,9 @@ mod tests {
 
     #[test]
     fn stages_are_read_as_people_type_them() {
-        let read = |text| stages(text).map(|Stages(stages)| describe(&Rollout { stages, ..Rollout::default() }, None));
+        let read = |text| {
+            stages(text).map(|Stages(stages)| describe(&literal!(Rollout { stages, ..Rollout::default() }), None))
+        };
         assert_eq!(read("5 % : 300s :zone = a, 50%,100%:tier=web").unwrap(), "5%:5m:zone=a,50%,100%:tier=web");
         assert_eq!(read("").unwrap(), "");
         for wrong in [

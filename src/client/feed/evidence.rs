@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use bytes::Bytes;
 use http::{Response, StatusCode};
 
+use crate::base::literal;
 use crate::client::Error;
 use crate::wire::InstanceReport;
 use crate::wire::instance::{Outcomes, REPORT_LEVEL};
@@ -29,10 +30,10 @@ impl Evidence {
     /// Adds the counters to a report, or removes what the nodes would refuse.
     pub fn adapt(&self, report: InstanceReport) -> InstanceReport {
         if !self.is_accepted.load(Relaxed) {
-            return InstanceReport { unaffected: false, unchecked: false, ..report };
+            return literal!(InstanceReport { unaffected: false, unchecked: false, ..report });
         }
-        let outcomes = Outcomes { ok: self.ok.load(Relaxed), failed: self.failed.load(Relaxed) };
-        InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), ..report }
+        let outcomes = literal!(Outcomes { ok: self.ok.load(Relaxed), failed: self.failed.load(Relaxed) });
+        literal!(InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), ..report })
     }
 
     /// Learns from the response to a report. Returns whether the report has to be repeated without these members.

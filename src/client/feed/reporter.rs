@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use super::evidence::Evidence;
 use super::{LiveError, Selection, Update, poll};
-use crate::base::Monotonic;
+use crate::base::{Monotonic, literal};
 use crate::client::cache::CacheWriter;
 use crate::client::call::{Call, Confirmation};
 use crate::client::{Client, Error};
@@ -113,7 +113,7 @@ impl State {
             let keys = key.clone().map_or_else(|| self.overlay_keys.clone(), |key| vec![key]);
             self.warning = Some(LiveError::Rejected { rollout, keys, reason: error.clone() });
         }
-        let rejection = Some(Rejection { tag: mark.tag.clone(), rollout: mark.rollout.clone(), key, error });
+        let rejection = Some(literal!(Rejection { tag: mark.tag.clone(), rollout: mark.rollout.clone(), key, error }));
         let slot = if mark.is_overlay() { &mut self.rejected_overlay } else { &mut self.rejected_published };
         // That of the newest entries must not give way to that of older ones.
         if slot.as_ref().is_none_or(|it| !self.seen.is(&it.tag, &it.rollout)) {
@@ -157,15 +157,15 @@ impl State {
         let unaffected = applied.as_ref().is_some_and(|(mark, _)| mark.is_unaffected);
         let applied = applied.map(|(mark, since)| {
             let time = since.filter(|_| self.verdict == Some(Ok(()))).map_or(Duration::ZERO, |since| now.since(since));
-            AppliedValues {
+            literal!(AppliedValues {
                 tag: mark.tag,
                 revision: Some(mark.revision),
                 rollout: mark.rollout,
                 for_ms: time.as_millis() as u64,
-            }
+            })
         });
         let rejected = self.rejection_of(&self.seen).or(self.rejected_overlay.as_ref()).filter(|it| !it.tag.is_empty());
-        InstanceReport { applied, rejected: rejected.cloned(), unaffected, ..self.own.clone() }
+        literal!(InstanceReport { applied, rejected: rejected.cloned(), unaffected, ..self.own.clone() })
     }
 }
 
@@ -206,11 +206,15 @@ impl Reporter {
         &self.0.evidence
     }
 
-    pub(super) fn name(&self, InstanceName { name, labels }: InstanceName) -> Result<(), Error> {
+    pub(super) fn name(&self, InstanceName { name, labels, .. }: InstanceName) -> Result<(), Error> {
         let random: u64 = self.0.client.inner.rng.lock().expect("no holder of this lock can panic").random();
         let process = format!("{random:016x}");
-        let own =
-            InstanceReport { name: name.unwrap_or(process.clone()), process, labels, ..InstanceReport::default() };
+        let own = literal!(InstanceReport {
+            name: name.unwrap_or(process.clone()),
+            process,
+            labels,
+            ..InstanceReport::default()
+        });
         own.check().map_err(Error::Invalid)?;
         self.0.state.send_modify(|state| state.own = own);
         Ok(())
@@ -328,7 +332,8 @@ impl Reporter {
         });
         loop {
             let seen = Some(seen.clone());
-            let report = InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
+            let report =
+                literal!(InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 });
             let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) else { return };
             let call = Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call };
             if !self.0.evidence.negotiate(&self.0.client.exchange(&call).await) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::Method;
 
+use crate::base::literal;
 use crate::client::call::Call;
 use crate::client::exchange::Round;
 use crate::client::operations::{found, json, parse};
@@ -35,7 +36,7 @@ impl Client {
     }
 
     async fn warnings_of(&self, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
-        let body = json(&PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() });
+        let body = json(&literal!(PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() }));
         let call = Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) };
         // Each node is asked only once, because the write is waiting.
         let Round::Done(response) = self.read_round(&self.operation(&call)?).await else {

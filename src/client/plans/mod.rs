@@ -27,10 +27,9 @@ use super::operations::json;
 use super::{Client, Error, path};
 use crate::base::LogId;
 use crate::plan::{Events, Listed, Source};
-use crate::wire::latest::ChangeRequest;
 use crate::wire::{
-    AuditEvent, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, SetNamespaceRequest, Settings,
-    Slug,
+    AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings,
+    SetNamespaceRequest, Settings, Slug,
 };
 
 /// How long a list over groups may take before the client asks whether all of them work.

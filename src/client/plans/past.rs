@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 use http::Method;
 
-use crate::base::LogId;
+use crate::base::{LogId, literal};
 use crate::client::call::Call;
 use crate::client::environments::Shows;
 use crate::client::operations::{json, parse};
 use crate::client::{Client, Error, Pages, path};
 use crate::plan::{Events, Listed};
-use crate::wire::{self, AuditEvent, Entry, Me, PlanRequest, PlanRevert, Role, latest};
+use crate::wire::{self, AuditEvent, Entry, FullEntry, Me, PlanRequest, PlanRevert, Role};
 
 /// The number of audit logs that are searched at the same time.
 const SEARCHES_MAX: usize = 8;
@@ -21,8 +21,8 @@ const LATER_PAGE_EVENTS: usize = 1000;
 
 impl Client {
     pub(super) async fn events_of(&self, revision: LogId) -> Result<Events, Error> {
-        let revert = PlanRevert { revision: revision.to_string(), secrets: false, events_only: true };
-        let body = json(&PlanRequest { revert: Some(revert), ..PlanRequest::default() });
+        let revert = literal!(PlanRevert { revision: revision.to_string(), secrets: false, events_only: true });
+        let body = json(&literal!(PlanRequest { revert: Some(revert), ..PlanRequest::default() }));
         let call = Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) };
         match self.must_find(&call).await {
             // Older nodes lack the member or the route.
@@ -74,11 +74,10 @@ impl Client {
     pub(super) async fn list_around_erased(&self, namespace: &str, at: &str) -> Result<Listed, Error> {
         let current = self.list(namespace, "")?.all().await?;
         let mut current = BTreeMap::from_iter(current.into_iter().map(|entry| (entry.key.clone(), entry)));
-        let mut fields = [latest::Entry::MEMBERS, latest::Entry::FURTHER_MEMBERS].concat();
+        let mut fields = [FullEntry::MEMBERS, FullEntry::FURTHER_MEMBERS].concat();
         fields.retain(|name| *name != "value");
         let fields = fields.join(",");
-        let pages =
-            Pages::<latest::Entry>::new(self.clone(), path::list(namespace)?, &[("at", at), ("fields", &fields)]);
+        let pages = Pages::<FullEntry>::new(self.clone(), path::list(namespace)?, &[("at", at), ("fields", &fields)]);
         let mut pages = pages.showing(Shows::Namespace);
 
         let mut listed = Listed::default();

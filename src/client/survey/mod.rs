@@ -29,7 +29,6 @@ type Views = BTreeMap<String, Result<Cluster, Error>>;
 
 /// What all nodes say about their cluster.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Survey {
     /// The merged report.
     pub cluster: Cluster,
@@ -144,7 +143,8 @@ impl Client {
     }
 
     /// Like [`Client::survey`], without retries.
-    pub(crate) async fn survey_once(&self) -> Result<Survey, Error> {
+    #[doc(hidden)]
+    pub async fn survey_once(&self) -> Result<Survey, Error> {
         let views = self.collect_views().await;
         let errors = Vec::from_iter(views.values().filter_map(|view| view.as_ref().err().cloned()));
         Survey::of(views, &self.inner.config.addresses).ok_or_else(|| most_telling(&errors))

@@ -22,7 +22,7 @@ const EXHAUSTED_FOR: Duration = Duration::from_secs(5);
 
 /// Watches the port of one server.
 #[derive(Clone, Default)]
-pub(crate) struct Watchdog(Arc<Mutex<State>>);
+pub struct Watchdog(Arc<Mutex<State>>);
 
 #[derive(Default)]
 struct State {

@@ -14,7 +14,7 @@ mod linux;
 #[cfg(not(all(target_os = "linux", feature = "node")))]
 mod portable;
 #[cfg(unix)]
-pub(crate) mod rights;
+pub mod rights;
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -53,7 +53,7 @@ pub fn replace_file(path: &Path, content: &[u8], readers: Readers) -> io::Result
 }
 
 /// A new file that has not replaced its target yet. It is removed when this is dropped.
-pub(crate) struct Replacement {
+pub struct Replacement {
     file: File,
     target: PathBuf,
     /// Its hidden name beside the target, while it has one.
@@ -121,7 +121,7 @@ impl Drop for Replacement {
 }
 
 /// The folder of a file, also if its path is only a name.
-pub(crate) fn folder_of(file: &Path) -> &Path {
+pub fn folder_of(file: &Path) -> &Path {
     match file.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
         _ => Path::new("."),

@@ -29,7 +29,7 @@ mod tag {
 
 /// The owner, the group, the mode and the ACL of a file or folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Rights {
+pub struct Rights {
     pub user: u32,
     pub group: u32,
     mode: u32,

@@ -295,12 +295,12 @@ impl Drop for Engine {
             let written = if is_removed || recent.is_empty() { Ok(()) } else { files.write(&recent) };
             drop((tables, files));
             if is_removed && let Err(error) = folder::remove_folder(&folder) {
-                tracing::warn!(store = name, %error, "cannot delete a removed store until the next start");
+                crate::warn!(store = name, %error, "cannot delete a removed store until the next start");
             }
             let mut registry = lock(&registry);
             registry.open.remove(&name);
             if let Err(error) = written {
-                tracing::warn!(store = name, %error, "cannot write the last rows of a store: they stay in memory");
+                crate::warn!(store = name, %error, "cannot write the last rows of a store: they stay in memory");
                 registry.unwritten.insert(name, recent);
             }
             drop(registry);

@@ -106,14 +106,14 @@ pub(super) fn sweep(root: &Path) {
         let marked = list_marked(root)?;
         for name in folders(root)? {
             if marked.binary_search(&name).is_err() {
-                tracing::info!(store = name, "deleting an incomplete store");
+                crate::info!(store = name, "deleting an incomplete store");
                 remove_folder(&root.join(name))?;
             }
         }
         io::Result::Ok(())
     })();
     if let Err(error) = result {
-        tracing::warn!(%error, folder = %root.display(), "cannot delete incomplete stores");
+        crate::warn!(%error, folder = %root.display(), "cannot delete incomplete stores");
     }
 }
 

@@ -148,7 +148,7 @@ impl Tables {
     pub fn remove_replaced(&self) {
         let (keyspace, oldest_view) = (self.keyspace(), self.shared.oldest_view());
         if let Err(error) = keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), oldest_view) {
-            tracing::warn!(folder = %keyspace.path().display(), %error, "cannot delete old tables");
+            crate::warn!(folder = %keyspace.path().display(), %error, "cannot delete old tables");
         }
     }
 }
@@ -193,7 +193,7 @@ impl Shared {
         match self.replace(|| Ok(self.keyspace.tree.compact(merge_strategy(), self.oldest_view())?)) {
             Err(error) if is_full(&error) => {
                 let free_bytes = self.free_bytes();
-                tracing::warn!(free_bytes, "the disk is too full to merge the tables of the store");
+                crate::warn!(free_bytes, "the disk is too full to merge the tables of the store");
                 *shortage = Some(Shortage { at: Instant::now(), free_bytes });
                 Ok(())
             }

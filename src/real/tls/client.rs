@@ -74,7 +74,8 @@ impl ClientTls {
     }
 
     /// Performs the handshake, and verifies that the certificate of the other side is valid for `host`.
-    pub(crate) async fn connect(&self, host: &str, stream: TcpStream) -> Result<TlsStream<TcpStream>, String> {
+    #[doc(hidden)]
+    pub async fn connect(&self, host: &str, stream: TcpStream) -> Result<TlsStream<TcpStream>, String> {
         connect(&self.0, host, stream).await.map_err(|error| error.to_string())
     }
 }

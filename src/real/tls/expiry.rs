@@ -52,7 +52,7 @@ impl ClientExpiries {
 }
 
 /// The file with the certificate that expires first.
-pub(crate) fn first_to_expire<'a>(files: impl Iterator<Item = &'a Path>) -> Option<&'a Path> {
+pub fn first_to_expire<'a>(files: impl Iterator<Item = &'a Path>) -> Option<&'a Path> {
     files.filter_map(|file| Some((first_expiry(&read(file).ok()?)?, file))).min().map(|(_, file)| file)
 }
 

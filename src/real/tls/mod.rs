@@ -37,7 +37,7 @@ pub use check::{Finding, check_system_authorities};
 pub(super) use client::default_tls;
 pub use client::{ClientTls, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]
-pub(crate) use expiry::first_to_expire;
+pub use expiry::first_to_expire;
 #[cfg(feature = "node")]
 pub use expiry::register_expiry_metrics;
 pub(super) use explain::refused_certificate;

@@ -183,10 +183,10 @@ impl PortTls {
         match loaded {
             Ok(loaded) => {
                 let expires = loaded.expires.map(|at| at.to_string()).unwrap_or_default();
-                tracing::info!(expires, "{setting}: new connections use the new certificate");
+                crate::info!(expires, "{setting}: new connections use the new certificate");
                 (current.loaded, current.warned_at) = (loaded, None);
             }
-            Err(error) => tracing::error!("{setting}: {error}. The old certificate stays in use"),
+            Err(error) => crate::error!("{setting}: {error}. The old certificate stays in use"),
         }
     }
 
@@ -200,7 +200,8 @@ impl PortTls {
     }
 
     /// Like [`PortTls::reload`], without blocking. A read that an operator has asked for never joins an earlier one.
-    pub(crate) async fn read_again(&self, is_requested: bool) {
+    #[doc(hidden)]
+    pub async fn read_again(&self, is_requested: bool) {
         let Shared { config, reads, requests, .. } = &*self.0;
         if is_requested {
             requests.fetch_add(1, Ordering::Relaxed);
@@ -223,7 +224,8 @@ impl PortTls {
     }
 
     /// Why the files that were read last are not in use.
-    pub(crate) fn file_error(&self) -> Option<String> {
+    #[doc(hidden)]
+    pub fn file_error(&self) -> Option<String> {
         let current = self.0.current.read().expect("no code that holds this lock can panic");
         current.error.as_ref().map(|error| format!("{}: {error}", self.0.port.setting()))
     }
@@ -234,7 +236,7 @@ impl PortTls {
         if current.warned_at.is_none_or(|warned_at| now - warned_at >= DAY) {
             current.warned_at = Some(now);
             let (setting, what) = (self.0.port.setting(), if expires < now { "expired" } else { "expires" });
-            tracing::warn!("{setting}: the certificate {} {what} at {expires}", self.0.config.certificate.display());
+            crate::warn!("{setting}: the certificate {} {what} at {expires}", self.0.config.certificate.display());
         }
     }
 

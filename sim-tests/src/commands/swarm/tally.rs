@@ -208,7 +208,7 @@ pub mod tests {
 
     #[test]
     fn log_statements_are_reached_or_not() {
-        let site = |line: u32| format!("src/raft/actor.rs:{line}");
+        let site = |line: u32| format!("src/consensus/raft/actor.rs:{line}");
         let mut tally = Tally::of_source([(site(1), "one".to_owned()), (site(2), "two".to_owned())].into());
         tally.add(&Summary { reached: [site(2), site(3)].into(), ..summary(1, "holds") });
         assert_eq!((tally.unreached(), tally.statements["two"]), (vec!["one"], 1));

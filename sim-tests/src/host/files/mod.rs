@@ -14,7 +14,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use confman::host::{BoxFuture, File, Files};
+use confman_core::host::{BoxFuture, File, Files};
 pub use content::Content;
 pub use damage::{Damage, How};
 pub use disk::{Disk, DiskSettings, Losses, TakenFiles};

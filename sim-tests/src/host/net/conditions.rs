@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use confman::peer::{FrameKind, FrameRole};
+use confman_consensus::peer::{FrameKind, FrameRole};
 use serde::{Deserialize, Serialize};
 
 use super::Place;

@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 pub use conditions::{Conditions, Disturbance, Effect, Frames, NetSettings};
-use confman::base::LogId;
-use confman::host::{BoxFuture, Link, PeerNet};
+use confman_core::base::LogId;
+use confman_core::host::{BoxFuture, Link, PeerNet};
 pub use disturbed::Disturbed;
 pub use losses::{Losses, Lost};
 pub use lots::Lot;

@@ -1,4 +1,4 @@
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::{DurableState, Judged};
 use crate::laws::Laws;

@@ -18,7 +18,7 @@ pub const NAME: &str = "applied is durable on the node itself";
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::super::testing::{Disks, append};
     use super::*;

@@ -32,7 +32,7 @@ pub const AHEAD: &str = "an entry is durable before its committed id";
 
 #[cfg(test)]
 mod tests {
-    use confman::base::LogId;
+    use confman_core::base::LogId;
 
     use super::*;
 

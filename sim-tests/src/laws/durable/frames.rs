@@ -2,10 +2,9 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use bytes::Bytes;
-use confman::base::LogId;
-use confman::peer::{Frame, FrameKind, FrameRole};
-use confman::raft::latest::Types;
-use confman::raft::{Vote, log_id_of};
+use confman_consensus::peer::{Frame, FrameKind, FrameRole};
+use confman_consensus::raft::{Types, Vote, log_id_of};
+use confman_core::base::LogId;
 use openraft::raft::{AppendEntriesRequest, VoteResponse};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

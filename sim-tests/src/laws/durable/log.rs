@@ -1,6 +1,6 @@
 use std::collections::BTreeMap;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::order::logged;

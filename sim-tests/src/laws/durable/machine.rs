@@ -1,6 +1,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 use super::log::{DurableLog, Event};
 use super::reader::{self, Ballot};
@@ -191,9 +191,9 @@ mod tests {
     use std::sync::{Arc, Mutex};
 
     use bytes::Bytes;
-    use confman::base::GroupId;
-    use confman::host::Host;
-    use confman::log::{LogEntry, Wal, WalSettings};
+    use confman_core::base::GroupId;
+    use confman_core::host::Host;
+    use confman_storage::log::{LogEntry, Wal, WalSettings};
 
     use super::*;
     use crate::host::files::{DiskSettings, DiskTap};

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::{GroupId, LogId};
-use confman::model::latest::{Command, Op, Step, TxnOp};
-use confman::model::{ClusterEvent, GroupOp, Key, Keyring, Namespace, Qualifier, Requester, Resource, RolloutStep};
-use confman::wire;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{
+    ClusterEvent, Command, GroupOp, Key, Keyring, Namespace, Op, Qualifier, Requester, Resource, RolloutStep, Step,
+    TxnOp,
+};
+use confman_core::wire;
 
 use super::log::Event;
 use super::reader::members;

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::machine::Machine;
 use super::members::Members;

@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 
 use super::machine::Machine;
 use super::members::Members;

@@ -4,9 +4,8 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use confman::base::{GroupId, LogId, NodeId};
-use confman::raft::latest::Types;
-use confman::raft::{Member, Vote};
+use confman_consensus::raft::{Member, Types, Vote};
+use confman_core::base::{GroupId, LogId, NodeId};
 use openraft::{EntryPayload, RaftTypeConfig};
 
 use crate::host::files::{Content, DurableFiles};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::{GroupId, LogId, NodeId};
-use confman::raft::Vote;
+use confman_consensus::raft::Vote;
+use confman_core::base::{GroupId, LogId, NodeId};
 
 use super::DurableState;
 use super::log::Event;

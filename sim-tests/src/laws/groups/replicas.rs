@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::api::{GroupReport, RaftRole};
-use confman::base::{GroupId, LogId};
-use confman::model::Registry;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::Registry;
+use confman_service::api::{GroupReport, RaftRole};
 
 use super::{ABSTAINS, BORN_ONCE, ONE_GROUP, UNNOTICED};
 use crate::laws::{Laws, leaders, progress, state};

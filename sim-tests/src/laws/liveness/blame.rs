@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::wire::Warning;
+use confman_core::wire::Warning;
 
 pub const NAME: &str = "the report names the faulty nodes and no others";
 

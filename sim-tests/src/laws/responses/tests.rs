@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::json;
 
 use super::*;

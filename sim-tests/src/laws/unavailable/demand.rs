@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use super::{Failure, SAMPLED_WITHIN, Samples};
 use crate::model::{Answered, Exchange, Model, Op, Read, Write};

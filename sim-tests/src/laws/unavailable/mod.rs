@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use demand::Demand;
 use obstacles::Obstacles;
 pub use samples::{Members, NodeState, ReplicaState, Sample, Samples};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use super::samples::{Members, Sample};
 use super::{Circumstances, Failure, SAMPLED_WITHIN};

@@ -2,7 +2,7 @@
 //!
 //! A node passes on the refusals of the replicas of other groups, so these rules cover requests that use only group 0.
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 use super::demand::Demand;
 use super::obstacles::Obstacles;

@@ -12,7 +12,7 @@ mod tests;
 
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 pub use questions::Questions;
 pub use replicas::{Leadership, Progress, Replicas};
 use replicas::{REPORTS_WITHIN, Stretch};

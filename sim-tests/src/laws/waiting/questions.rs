@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 
 /// The times of the questions of each node to each group.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 /// A replica that has not reported for this time has ended, or has a fault.
 pub(super) const REPORTS_WITHIN: Duration = Duration::from_millis(25);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 use super::{Cause, describe, parents};
 use crate::model::logs::Does;

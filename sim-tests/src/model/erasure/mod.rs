@@ -14,7 +14,7 @@ mod writes;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 pub(super) use writes::{has_erased, refusal};
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{Applied, Erased, name_of};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::LogId;
-use confman::base::limits::TRIMMED_CHANGES;
+use confman_core::base::LogId;
+use confman_core::base::limits::TRIMMED_CHANGES;
 use serde_json::{Value, json};
 
 use super::{ACTION, name_of};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::{items, warnings_of};

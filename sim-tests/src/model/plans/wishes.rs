@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use serde_json::Value;
 
 use super::file::File;

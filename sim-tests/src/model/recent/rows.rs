@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 use serde_json::{Value, json};
 
 use super::{Page, is_of_entry};

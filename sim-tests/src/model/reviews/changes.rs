@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{GroupId, LogId, WallTime};
+use confman_core::base::{GroupId, LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::items;

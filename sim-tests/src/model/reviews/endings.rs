@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 use serde_json::Value;
 
 use super::canaries::placed;

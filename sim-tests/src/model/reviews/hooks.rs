@@ -21,7 +21,7 @@ mod testing;
 
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::{Value, json};
 pub use testing::HookTests;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::reads::{group_of, rows_of};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 
 /// A node without a fault does work that needs no other node within this time.
 pub(super) const PROMPT: Duration = Duration::from_millis(50);

@@ -5,8 +5,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::WallTime;
-use confman::model::{Canaries, CanaryRecords, Fate, RolloutStep};
+use confman_core::base::WallTime;
+use confman_core::model::{Canaries, CanaryRecords, Fate, RolloutStep};
 use serde_json::{Value, json};
 
 use super::changes::{changed, is_in};

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::{LogId, WallTime};
+use confman_core::base::{LogId, WallTime};
 use serde_json::{Value, json};
 
 use super::changes::{self, changed, is_in, namespaces};

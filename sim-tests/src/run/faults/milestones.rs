@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman::base::{GroupId, Level, LogId};
+use confman_core::base::{GroupId, Level, LogId};
 
 use crate::cluster::Cluster;
 use crate::cluster::leaders::{claims, head, newest_registry, replicas, voters};

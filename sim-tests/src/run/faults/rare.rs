@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 use rand::RngExt;
 use rand::seq::SliceRandom;
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman::config::format_duration;
+use confman_core::config::format_duration;
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 use site::Site;

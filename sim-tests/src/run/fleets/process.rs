@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman::client::{Feed, Reporter, Update};
+use confman_client::client::{Feed, Reporter, Update};
 use futures_util::future::select;
 use rand::RngExt;
 

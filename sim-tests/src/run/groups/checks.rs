@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, NodeId};
-use confman::keys::{space_of, split};
-use confman::model::GroupState;
+use confman_core::base::{GroupId, NodeId};
+use confman_core::model::GroupState;
+use confman_storage::keys::{space_of, split};
 
 use crate::cluster::Cluster;
 use crate::cluster::leaders::newest_registry;

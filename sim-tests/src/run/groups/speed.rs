@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use confman::model::Namespace;
+use confman_core::model::Namespace;
 
 use super::steps;
 use crate::cluster::Cluster;

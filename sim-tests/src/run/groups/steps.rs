@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman::base::NodeId;
-use confman::client::{Client, Error};
-use confman::wire::{AddMemberRequest, SetQuotaRequest, Slug};
+use confman_client::client::{Client, Error};
+use confman_core::base::NodeId;
+use confman_core::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
-use confman::client::Client;
-use confman::wire::Warning;
+use confman_client::client::Client;
+use confman_core::base::GroupId;
+use confman_core::wire::Warning;
 use serde_json::json;
 
 use super::lasting::Seats;

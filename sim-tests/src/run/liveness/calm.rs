@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use futures_util::future::try_join_all;
 
 use super::lasting::Troubles;

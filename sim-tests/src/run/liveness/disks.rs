@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use futures_util::future::{join_all, try_join};
 
 use super::lasting::Troubles;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use tokio::sync::oneshot;
 
 use crate::cluster::Cluster;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
 
-use confman::base::GroupId;
+use confman_core::base::GroupId;
 use futures_util::future::{select, try_join_all};
 use lasting::{Seats, Troubles};
 use probes::Probes;

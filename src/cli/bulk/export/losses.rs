@@ -8,8 +8,7 @@ use crate::cli::output;
 use crate::client::Client;
 use crate::formats::{self, Destination, Line, Source, existing};
 use crate::plan::{is_unchanged, is_within};
-use crate::wire::latest::Policy;
-use crate::wire::{Entry, Namespace, ValueType};
+use crate::wire::{Entry, Namespace, Policy, ValueType};
 
 /// Maximum number of keys that a note names.
 const KEYS_SHOWN: usize = 10;

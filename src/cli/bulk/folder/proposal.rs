@@ -1,12 +1,12 @@
 //! The change that holds a plan for review. Its reason begins with its name, by which the next run finds it.
 
+use crate::base::literal;
 use crate::cli::bulk::plan::notes::Files;
 use crate::cli::bulk::plan::write::refusal;
 use crate::cli::review::change::ReviewOptions;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client};
-use crate::wire::latest::{ChangeDiff, ChangeRequest, DraftRequest};
-use crate::wire::{ChangeState, TxnOp, TxnRequest};
+use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
 
 pub(super) struct Proposal<'a> {
     pub name: Option<&'a str>,
@@ -59,12 +59,12 @@ impl Proposal<'_> {
             self.title(),
             self.review.propose.as_deref().unwrap_or("Make the cluster match the files")
         );
-        let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
+        let draft = literal!(DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() });
         let draft = self.review.stages.add_to(draft, None)?;
         let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
             return Ok(("created", client.create_change(draft).await.map_err(refusal)?));
         };
-        let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
+        let draft = literal!(DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft });
         Ok(("edited", client.update_change(&old.id, draft.into(), None).await.map_err(refusal)?))
     }
 

@@ -24,8 +24,7 @@ use crate::cli::{Failure, namespaces};
 use crate::client::Client;
 use crate::client::plans::Review;
 use crate::plan::{self, Pace, Plan, Unplanned, Wish};
-use crate::wire::DiffItem;
-use crate::wire::latest::ChangeRequest;
+use crate::wire::{ChangeRequest, DiffItem};
 
 #[derive(clap::Args)]
 pub(in crate::cli) struct PlanOptions {

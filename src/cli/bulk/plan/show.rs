@@ -198,7 +198,7 @@ mod tests {
     use expect_test::expect;
 
     use super::*;
-    use crate::plan::tests::{Model, folder};
+    use crate::plan::testing::{Model, folder};
 
     #[test]
     fn a_file_from_windows_is_compared_by_lines() {

@@ -12,8 +12,7 @@ use crate::cli::{Failure, output};
 use crate::client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
 use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write};
-use crate::wire::Slug;
-use crate::wire::latest::Policy;
+use crate::wire::{Policy, Slug};
 
 /// Decides what is written and what is proposed, and fails if the cluster would refuse that. With the names of its
 /// `files`, a plan is also checked against the schemas and quotas that a reader can see.

@@ -31,7 +31,7 @@ pub(in crate::cli::nodes) fn keep_in(folder: &Path, journal: Journal) {
         append(&folder, line)
     };
     if let Err(error) = EVENTS.start(sink, |_| {}) {
-        tracing::warn!(%error, "cannot save the events of this node");
+        crate::warn!(%error, "cannot save the events of this node");
     }
 }
 

@@ -15,8 +15,7 @@ use serde::Serialize;
 use crate::cli::connection::variable;
 use crate::cli::{Failure, input, output};
 use crate::real::TemporaryFolder;
-use crate::wire::latest::ChangeDiff;
-use crate::wire::{Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
+use crate::wire::{ChangeDiff, Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
 
 const FORMAT: &str = r#"# Each line is one entry: namespace, key, type, the value as a JSON string, and optional labels.
 #   payments db.url string "postgres://db-1/payments" {"env":"prod"}
@@ -295,6 +294,7 @@ impl Workspace {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::literal;
 
     fn entry(key: &str, value: &str, revision: &str) -> Entry {
         let (key, value, revision) = (key.to_owned(), value.to_owned(), revision.to_owned());
@@ -346,14 +346,14 @@ mod tests {
 
     #[test]
     fn saving_a_stale_change_rebases_it() {
-        let item = ChangeDiff {
+        let item = literal!(ChangeDiff {
             namespace: "n".to_owned(),
             key: "k".to_owned(),
             base: Some(entry("k", "old", "1:1").into()),
             proposed: Some(crate::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
             stale: true,
             ..ChangeDiff::default()
-        };
+        });
         let mut sheet = Sheet::for_edit();
         sheet.add_proposed(&item, Some(entry("k", "theirs", "1:2")));
         assert!(sheet.text().contains("# live: n k string \"theirs\"\n"));

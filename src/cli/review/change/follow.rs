@@ -9,8 +9,7 @@ use crate::cli::applications::instances::rejection;
 use crate::cli::output::{self, count, one_line};
 use crate::cli::review::stages;
 use crate::client::{Client, Error};
-use crate::wire::latest::ChangeRequest;
-use crate::wire::{ChangeState, Instance, InstanceStatus, ReportingInstances};
+use crate::wire::{ChangeRequest, ChangeState, Instance, InstanceStatus, ReportingInstances};
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// The number of canaries or principals that are named.
@@ -21,7 +20,7 @@ const LATE_AFTER_MS: u64 = 10_000;
 /// The stages of a draft, who reports, and what the rollout would not see. Empty if it has no stages.
 pub(in crate::cli::review) async fn forecast(client: &Client, draft: &ChangeRequest) -> Result<Vec<String>, Failure> {
     let Some(plan) = &draft.rollout else { return Ok(Vec::new()) };
-    let ReportingInstances { names, processes, principals, mut warnings } =
+    let ReportingInstances { names, processes, principals, mut warnings, .. } =
         client.canaries(&draft.id).await?.reporting.unwrap_or_default();
     if names == 0 && !plan.principals.is_empty() {
         warnings.extend(other_principals(client, draft, &plan.principals).await);
@@ -170,14 +169,17 @@ fn fate<'a>(change: &ChangeRequest, canary: &'a Instance) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::base::literal;
 
     #[test]
     fn failed_canaries_are_named_before_those_that_left() {
-        let canary = |name: &str, fate: Option<&str>| Instance {
-            namespace: "shop".to_owned(),
-            name: name.to_owned(),
-            fate: fate.map(str::to_owned),
-            ..Instance::default()
+        let canary = |name: &str, fate: Option<&str>| {
+            literal!(Instance {
+                namespace: "shop".to_owned(),
+                name: name.to_owned(),
+                fate: fate.map(str::to_owned),
+                ..Instance::default()
+            })
         };
         let mut canaries = vec![canary("old", Some("left")); NAMED_MAX + 1];
         canaries.extend([canary("fine", None), canary("sick", Some("vanished"))]);

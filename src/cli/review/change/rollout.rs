@@ -5,8 +5,7 @@ use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::output;
 use crate::client::{ChangeAction, Client};
-use crate::wire::ChangeState;
-use crate::wire::latest::ChangeRequest;
+use crate::wire::{ChangeRequest, ChangeState};
 
 #[derive(clap::Args)]
 pub(super) struct Publish {

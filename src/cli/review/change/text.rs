@@ -5,8 +5,7 @@ use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::output::count;
 use crate::cli::review::stages;
 use crate::cli::terminal::diff;
-use crate::wire::latest::{ChangeDiff, ChangeRequest, Entry};
-use crate::wire::{ChangeState, InheritedValue, Instance, Labels, ValueType};
+use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, FullEntry, InheritedValue, Instance, Labels, ValueType};
 
 pub(super) fn state(change: &ChangeRequest) -> String {
     let state = if change.progress.is_some() { "rolling" } else { change.state.as_str() };
@@ -138,7 +137,7 @@ fn difference(item: &ChangeDiff) -> String {
         if item.proposed.is_some() { (inherited.as_ref(), None) } else { (None, inherited.as_ref()) };
     let base = base.or(replaced.and_then(|it| it.content.value.as_deref()));
     let is_erased = |name: &str| erased.iter().any(|it| it == name);
-    let of_ancestor = |what: &str, InheritedValue { from, content }: &InheritedValue| {
+    let of_ancestor = |what: &str, InheritedValue { from, content, .. }: &InheritedValue| {
         let is_secret = content.value.is_none() && !is_erased("inherited");
         heading(&format!("{what} from {from}"), content.value_type, content.labels.as_ref(), is_secret)
     };
@@ -151,7 +150,7 @@ fn difference(item: &ChangeDiff) -> String {
     let whole = |value: Option<&str>, sign: char| {
         String::from_iter(value.iter().flat_map(|value| value.split('\n')).map(|line| format!("  {sign} {line}\n")))
     };
-    let stored = |name: &str, entry: &Entry| {
+    let stored = |name: &str, entry: &FullEntry| {
         heading(
             &format!("{name} at revision {}", entry.revision),
             entry.value_type,

@@ -6,6 +6,7 @@ use serde_json::Value;
 
 use super::{HEADING, not_found, row, warn};
 use crate::base::limits::JSON_NODES_MAX;
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::if_supported;
@@ -13,8 +14,7 @@ use crate::cli::review::stages::RolloutOptions;
 use crate::cli::terminal::input;
 use crate::cli::terminal::output::{self, Screen};
 use crate::formats::json::count_nodes;
-use crate::wire::Rollout;
-use crate::wire::latest::{Policy, SetPolicyRequest};
+use crate::wire::{Policy, Rollout, SetPolicyRequest};
 
 #[derive(clap::Args)]
 pub(super) struct Set {
@@ -185,7 +185,7 @@ fn write(
     let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
     let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
     let rollout = (new.rollout != before.rollout).then_some(Some(new.rollout));
-    let request = SetPolicyRequest {
+    let request = literal!(SetPolicyRequest {
         approvals: new.approvals,
         self_approval: new.self_approval,
         schemas: new.schemas,
@@ -194,7 +194,7 @@ fn write(
         rollout,
         rollout_required: (new.requires_rollout != before.requires_rollout).then_some(new.requires_rollout),
         rollout_min_outcomes: (new.min_outcomes != before.min_outcomes).then_some(new.min_outcomes),
-    };
+    });
     let policy = connection.run(async |client| {
         let revision = old.map(|old| old.revision.as_str());
         let policy = if_supported(revision, |revision| client.put_policy(prefix, &request, revision, *force)).await?;

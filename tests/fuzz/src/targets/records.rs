@@ -1,4 +1,4 @@
-//! Segments of the write-ahead log. A second implementation of the tables in `src/log/mod.rs` writes them, and they
+//! Segments of the write-ahead log. A second implementation of the tables in `src/storage/log/mod.rs` writes them, and they
 //! are then damaged.
 
 use std::sync::Arc;

@@ -9,14 +9,14 @@ use confman::apply::row_hash;
 use confman::base::{GroupId, Level, LogId, LogIndex, NodeId, RequestId, SteadyTime, StorageId, Term, WallTime};
 use confman::host::{Direction, Host, KeyRange, Row, StoreError, StoreView};
 use confman::inspect::{self, Report};
-use confman::keys::{self, Space, Superseded};
 use confman::log::snapshot;
 use confman::log::{LogError, SnapshotMeta, SnapshotStream, Snapshots};
-use confman::model::latest::{Content, Entry, KeyState, Receipt, StoredOutcome};
 use confman::model::{
     Fingerprint, IdempotencyKey, Key, Namespace, NamespaceRecord, NamespaceState, ReceiptPlace, Tombstone, ValueType,
 };
 use confman::raft;
+use confman_core::model::{Content, Entry, KeyState, Receipt, StoredOutcome};
+use confman_storage::keys::{self, Space, Superseded};
 use openraft_rt_tokio::TokioRuntime;
 
 use super::disk::{Disk, now};

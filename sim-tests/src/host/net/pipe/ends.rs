@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::host::{BoxFuture, LinkReceiver, LinkSender};
+use confman_core::host::{BoxFuture, LinkReceiver, LinkSender};
 
 use super::{Item, Message, Net, Pipe};
 use crate::host::points;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::Life;
@@ -157,7 +157,7 @@ impl Model {
     fn is_large(&self, change: &Change) -> bool {
         let changes = &self.state.changes[self.numbers_of(change.stamp.at)];
         let rows = changes.iter().flat_map(|it| it.before.iter().chain(&it.after));
-        let has_low_limit = confman::base::limits::PAGE_ITEMS_BYTES.get() < LARGE_BYTES;
+        let has_low_limit = confman_core::base::limits::PAGE_ITEMS_BYTES.get() < LARGE_BYTES;
         has_low_limit || rows.map(|row| text(&row["value"]).len()).sum::<usize>() > LARGE_BYTES
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::http::Method;
 use base64::prelude::{BASE64_STANDARD, Engine};
-use confman::base::WallTime;
+use confman_core::base::WallTime;
 use sha2::{Digest, Sha256};
 
 use super::{Life, Requests, is_after, subject};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::{GroupId, WallTime};
+use confman_core::base::{GroupId, WallTime};
 use serde_json::{Value, json};
 
 use super::attempts::TIMEOUT;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::Reports;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::{Value, json};
 
 use super::collection::FRESH_FOR;

@@ -25,7 +25,7 @@ mod status;
 
 use std::time::Duration;
 
-use confman::base::LogId;
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use super::{CouldAsk, Machines, Polls};

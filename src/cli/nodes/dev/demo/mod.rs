@@ -12,8 +12,7 @@ use crate::cli::Failure;
 use crate::client::{Client, ClientConfig, Consistency};
 use crate::host::ClientHost;
 use crate::real::{self, TlsOptions};
-use crate::wire::latest::{DraftRequest, SetPolicyRequest};
-use crate::wire::{CreateApiKeyRequest, NamespaceSettings, TxnRequest};
+use crate::wire::{CreateApiKeyRequest, DraftRequest, NamespaceSettings, SetPolicyRequest, TxnRequest};
 
 const COMPANY: &str = include_str!("company.json");
 

@@ -1,0 +1,8 @@
+//! The client of the REST API. It reaches the outside only through traits, so the simulator runs it too.
+
+#[path = "mod.rs"]
+pub mod client;
+pub mod released;
+
+use confman_core::{base, host, wire};
+use confman_plans::plan;

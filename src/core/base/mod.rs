@@ -1,0 +1,35 @@
+//! Ids, limits, time and text: the types that all other modules share. It imports no other module.
+
+#[cfg(feature = "node")]
+mod build;
+mod ids;
+mod json;
+mod level;
+pub mod limits;
+mod literal;
+pub mod logging;
+#[cfg(any(test, feature = "testing"))]
+pub mod low_limits;
+mod packed;
+#[cfg(any(test, feature = "testing"))]
+pub mod pins;
+mod session;
+mod sha256;
+mod text;
+mod time;
+mod trace;
+mod versioned;
+
+#[cfg(feature = "node")]
+pub use build::IS_OPTIMISED;
+pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};
+pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
+pub use level::Level;
+pub use literal::{Fields, literal};
+pub use packed::{PackedRows, RowRef};
+pub use session::{SessionToken, VersionVector};
+pub use sha256::sha256;
+pub use text::{NotText, text, with_short_quotes};
+pub use time::{HeardTime, Monotonic, SteadyTime, WallTime};
+pub use trace::TraceContext;
+pub use versioned::encode_versioned;

@@ -1,0 +1,137 @@
+//! Everything outside the process, as traits: clock, tasks, randomness, files, stores, peers.
+//!
+//! In production a node gets the real host (`real/`), and in the simulator a seeded one. The node cannot tell the
+//! difference. Nothing above this module reads a clock, sleeps, spawns a task, opens a file or a socket, or draws
+//! random numbers, except through a [`Host`].
+
+pub mod contract;
+#[cfg(any(test, feature = "testing"))]
+pub mod fake;
+
+mod cache;
+mod files;
+mod net;
+#[cfg(feature = "node")]
+mod pace;
+mod receivers;
+mod store;
+mod traces;
+mod transport;
+mod until;
+mod visitor;
+mod workers;
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use cache::CacheFile;
+pub use files::{File, Files};
+pub use net::{Link, LinkReceiver, LinkSender, PeerNet};
+#[cfg(feature = "node")]
+pub use pace::Pace;
+use rand::rngs::StdRng;
+pub use receivers::Receivers;
+pub use store::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
+pub use traces::{Span, SpanKind, Traces};
+pub use transport::{ClientHost, Connection, InstanceName, SendError, Transport};
+pub use until::until;
+pub use visitor::{AnyVisitor, CertificateExpiry, CertificateNames, PartBytes, Visitor};
+pub use workers::{Work, Workers};
+
+use crate::base::{Monotonic, WallTime};
+
+/// A boxed future that may move between threads.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// A stream of random numbers. Every stream of a node descends from one [`Entropy`].
+pub type Rng = StdRng;
+
+/// Time as this node knows it.
+pub trait Clock: Send + Sync {
+    /// Elapsed time that never goes back.
+    fn now(&self) -> Monotonic;
+    /// The time of the wall clock. It may jump, and may differ from that of other nodes.
+    fn wall(&self) -> WallTime;
+    /// The time of this machine alone. Within a node, [`Clock::wall`] is corrected by the clocks of the other nodes.
+    #[doc(hidden)]
+    fn uncorrected_wall(&self) -> WallTime {
+        self.wall()
+    }
+    /// Completes at `at` or soon after. Completes at once if `at` has passed.
+    fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()>;
+}
+
+/// Starts tasks. A task that panics stops the node ([`Host::fatal`]).
+pub trait Spawn: Send + Sync {
+    /// Starts `task` at once. `name` appears in logs and traces.
+    fn spawn(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle;
+}
+
+/// A running task. It continues if the handle is dropped.
+pub struct TaskHandle(Box<dyn FnOnce() + Send + Sync>);
+
+impl TaskHandle {
+    /// A handle that ends its task by calling `abort`.
+    pub fn new(abort: impl FnOnce() + Send + Sync + 'static) -> TaskHandle {
+        TaskHandle(Box::new(abort))
+    }
+
+    /// Ends the task at its next await.
+    pub fn abort(self) {
+        (self.0)();
+    }
+}
+
+/// The source of all randomness.
+pub trait Entropy: Send + Sync {
+    /// An independent stream. In a simulation the same seed and the same order of forks give the same streams.
+    fn fork(&self, label: &'static str) -> Rng;
+}
+
+/// Stops the node after a fatal error: a broken invariant, a failed sync, a panic.
+pub trait Lifeline: Send + Sync {
+    /// Reports the reason and stops the node. This returns, so that the caller can clean up, but nothing that the
+    /// caller does afterwards may be observable.
+    fn fatal(&self, reason: &str);
+}
+
+/// Everything that a node needs from outside.
+#[derive(Clone)]
+pub struct Host {
+    pub clock: Arc<dyn Clock>,
+    pub spawn: Arc<dyn Spawn>,
+    pub workers: Arc<dyn Workers>,
+    pub entropy: Arc<dyn Entropy>,
+    pub files: Arc<dyn Files>,
+    pub stores: Arc<dyn Stores>,
+    pub peers: Arc<dyn PeerNet>,
+    pub lifeline: Arc<dyn Lifeline>,
+}
+
+impl Host {
+    /// Starts a task.
+    pub fn spawn(&self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) -> TaskHandle {
+        self.spawn.spawn(name, Box::pin(task))
+    }
+
+    /// Sleeps for `by`.
+    pub fn sleep(&self, by: Duration) -> BoxFuture<'static, ()> {
+        self.clock.sleep_until(self.clock.now().after(by))
+    }
+
+    /// Runs `work` until `deadline`. Returns `None` if it has not completed by then.
+    pub fn until<T>(
+        &self,
+        deadline: Monotonic,
+        work: impl Future<Output = T> + Send,
+    ) -> impl Future<Output = Option<T>> + Send {
+        until(&*self.clock, deadline, work)
+    }
+
+    /// See [`Lifeline::fatal`].
+    pub fn fatal(&self, reason: &str) {
+        self.lifeline.fatal(reason);
+    }
+}

@@ -1,0 +1,15 @@
+//! What all other crates share: names and times, the traits of the host, the state machine, and the JSON of the API.
+
+pub mod base;
+#[cfg(feature = "node")]
+pub mod config;
+pub mod host;
+#[cfg(feature = "node")]
+pub mod metrics;
+pub mod model;
+pub mod released;
+pub mod syntax;
+pub mod wire;
+
+#[cfg(test)]
+lower_limits_before_tests!();

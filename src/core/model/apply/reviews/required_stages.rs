@@ -1,0 +1,84 @@
+//! Keeps the steps of a change request from skipping the stages that its policies require.
+
+use super::{Stepped, Subject, refuse, unless};
+use crate::model::apply::Transition;
+use crate::model::rollout::RolloutAttempt;
+use crate::model::{ChangeRequest, Denial, Draft, Policies, Role, RolloutPlan, Shortcut, View};
+
+impl<V: View> Transition<'_, V> {
+    fn policies_of(&self, draft: &Draft) -> Result<Policies, V::Error> {
+        Policies::above(self.view, &draft.changed())
+    }
+
+    pub(super) fn may_name_plan(&self, draft: &Draft, plan: Option<&RolloutPlan>) -> Stepped<(), V> {
+        if plan.is_none() {
+            return Ok(());
+        }
+        let prefix = self.policies_of(draft)?.requiring_stages().next().cloned();
+        unless(prefix.map(|prefix| Denial::RolloutRequired { prefix, shortcut: Shortcut::OwnPlan }))
+    }
+
+    /// Checks a publishing without stages, and records the policies whose stages it may skip.
+    pub(super) fn waive_stages(&mut self, subject: &mut Subject, lacks_evidence: bool) -> Stepped<(), V> {
+        let policies = self.policies_of(&subject.change.draft)?;
+        subject.change.rollout_terms.waived = policies.requiring_stages().cloned().collect();
+        if policies.require_stages() && subject.change.restores_previous_values(self.view)? {
+            // Most entries were written only once, so almost any delete takes back the latest write.
+            let is_risky = subject.change.deletes_established_entry(self.view, self.effects.log_time)?;
+            return self.must_have_role(if is_risky { Role::Publisher } else { Role::Writer }, subject);
+        }
+        // Instances may report again by the time of a schedule.
+        if !lacks_evidence || subject.change.draft.publish_at.is_some() {
+            unless(self.refused_shortcut(&policies, Shortcut::NoRollout))?;
+        }
+        self.must_have_role(Role::Publisher, subject)
+    }
+
+    /// Whether it skips its stages. A policy that began to require them during its schedule prevents that.
+    pub(super) fn skips_stages(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
+        let policies = self.policies_of(&change.draft)?;
+        Ok(change.rollout.is_skipped
+            && policies.requiring_stages().all(|prefix| change.rollout_terms.waived.contains(prefix)))
+    }
+
+    /// A required stage with a time needs an override until its canaries have had that time.
+    pub(super) fn may_advance(&mut self, change: &ChangeRequest) -> Stepped<(), V> {
+        let Some(RolloutAttempt { plan, progress, .. }) = &change.rollout.attempt else { return Ok(()) };
+        let Some(bake) = plan.stage(progress.stage).and_then(|stage| stage.bake) else { return Ok(()) };
+        if progress.is_picked && self.effects.log_time >= progress.since.after(bake) {
+            return Ok(());
+        }
+        let policies = self.policies_of(&change.draft)?;
+        unless(self.refused_shortcut(&policies, Shortcut::EarlyAdvance))
+    }
+
+    /// A policy may have become stricter since the attempt has started.
+    pub(super) fn must_have_required_stages(&self, change: &ChangeRequest) -> Stepped<(), V> {
+        if let Some(attempt) = &change.rollout.attempt
+            && let Some(required) = self.policies_of(&change.draft)?.required_plan()
+            && let Some(weakness) = attempt.plan.weakness(&required)
+        {
+            let why = format!("a policy now requires other stages, and those of this rollout {weakness}");
+            return refuse(Denial::change_conflict(why));
+        }
+        Ok(())
+    }
+
+    /// The leader publishes nearly all changes under required stages, so their entries name the author instead.
+    pub(super) fn credit_author(&mut self, change: &ChangeRequest) -> Result<(), V::Error> {
+        if change.is_rolling() && self.policies_of(&change.draft)?.require_stages() {
+            self.author = Some(change.author.clone());
+        }
+        Ok(())
+    }
+
+    pub(super) fn revert_needs_stages(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
+        Ok(self.policies_of(&change.draft)?.require_stages() && !change.is_repairable(self.view)?)
+    }
+
+    /// Whether its publication counts as a revert, so that taking it back is not a repair.
+    pub(super) fn is_revert(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
+        let is_waived = change.rollout.is_skipped && !change.rollout_terms.waived.is_empty();
+        Ok(change.reverts.is_some() || (is_waived && change.restores_previous_values(self.view)?))
+    }
+}

@@ -1,0 +1,271 @@
+//! A plan in JSON: what somebody wants, and the steps that lead there.
+
+use serde::{Deserialize, Serialize};
+
+use super::object::{some, some_object, some_objects};
+use super::{AuditEvent, DiffChange, Entry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+#[cfg(feature = "node")]
+use crate::base::limits::TXN_OPS_MAX;
+
+/// With a pattern of its own, a member does not get the schema that all members of its name share.
+#[cfg(feature = "node")]
+const ANY: &str = "^";
+#[cfg(feature = "node")]
+pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
+
+/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert` and `check`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRequest {
+    /// The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none.
+    /// It limits a `revert` to this namespace and those below it.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    pub namespace: Option<String>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    pub file: Option<PlanFile>,
+    /// Entries to set or delete. Each key at most once.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
+    pub edits: Option<Vec<PlanEdit>>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    pub promote: Option<PlanPromotion>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    pub rollback: Option<PlanRollback>,
+    /// The operations of a transaction. The plan then has only warnings, and reads only the entries that those depend on.
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = TXN_OPS_MAX), extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
+    pub check: Option<Vec<TxnOp>>,
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    pub revert: Option<PlanRevert>,
+}
+
+/// A file, with the options of `confman import`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct PlanFile {
+    /// The name of the file, which helps to detect its format.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["app.yaml"])))]
+    pub name: Option<String>,
+    /// Its content.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["timeout: 30"])))]
+    pub text: Option<String>,
+    /// Its bytes, instead of `text`. The node detects their encoding.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    pub base64: Option<String>,
+    /// A format of `confman import --format`. Absent: it is detected.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    pub format: Option<String>,
+    /// Added to each key.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY)))]
+    pub prefix: String,
+    /// Between the names of a nested document. Absent: a dot.
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    pub separator: Option<String>,
+    /// The Spring profiles whose documents are read, in addition to the general ones.
+    pub spring_profiles: Vec<String>,
+    /// Delete the entries with the prefix that the file does not have, except secrets.
+    pub prune: bool,
+    /// With `prune`, accept a file without entries. A pulled file does not need it.
+    pub allow_empty: bool,
+    /// Patterns of the keys that become secrets. `*` stands for any text.
+    pub secret_keys: Vec<String>,
+}
+
+/// One entry to set or delete.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanEdit {
+    /// An invalid one is a problem of the plan.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["db/url"])))]
+    pub key: String,
+    /// Absent: the entry is deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
+    #[cfg_attr(feature = "node", schemars(with = "Option<super::FullNewValue>"))]
+    pub set: Option<NewValue>,
+}
+
+/// A promotion, with the options of `confman promote`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanPromotion {
+    /// The namespace to copy from.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = NAMESPACE, "examples" = ["staging"])))]
+    pub from: String,
+    /// Only these keys. Absent: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<String>,
+    /// The secrets to include. Other secrets are skipped, also those in `keys`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<String>,
+    /// Also delete the entries that `from` does not store.
+    #[serde(default)]
+    pub prune: bool,
+}
+
+/// A rollback, with the options of `confman rollback --to`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRollback {
+    /// A revision or a time.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ".", "examples" = ["5:42"])))]
+    pub to: String,
+    /// Only these keys. Absent: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<String>,
+    /// Leave secrets as they are now.
+    #[serde(default)]
+    pub keep_secrets: bool,
+}
+
+/// A revert, with the options of `confman revert`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanRevert {
+    /// The revision to take back.
+    pub revision: String,
+    /// Also take back what it did to secrets. Otherwise they are skipped.
+    #[serde(default)]
+    pub secrets: bool,
+    /// Return only `written`, for a client that makes the plan itself.
+    #[serde(default)]
+    pub events_only: bool,
+}
+
+/// What one revision did.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanEvents {
+    /// Those of its events that the key may read, in their order, without values.
+    pub events: Vec<AuditEvent>,
+    /// Whether it also wrote entries that the key may not read.
+    pub incomplete: bool,
+}
+
+/// What would change, and the transactions that do it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Plan {
+    /// In the order in which they are written: sets, then deletes.
+    pub steps: Vec<PlanStep>,
+    /// What is probably a mistake. No message quotes a value.
+    pub warnings: Vec<PlanNote>,
+    /// What cannot be written, and has no step. With a problem, a file deletes nothing, and a revert has no steps.
+    pub problems: Vec<PlanNote>,
+    /// What is left alone on purpose.
+    pub skipped: Vec<PlanNote>,
+    /// The number of entries that already have what is wanted.
+    pub unchanged: usize,
+    /// The format in which the file was read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub format: Option<String>,
+    /// To send in this order. Each fails if an entry has changed since the plan. They contain the plain text of secrets.
+    pub transactions: Vec<TxnRequest>,
+    /// The change that a reverted revision has published. There are no transactions then: revert that change.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
+    /// The response to `eventsOnly`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub written: Option<PlanEvents>,
+}
+
+/// The change of one entry. It has no value of a secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanStep {
+    pub namespace: String,
+    pub key: String,
+    /// What an application sees. An override of an inherited entry is `changed`, and so is a delete that uncovers one.
+    pub change: DiffChange,
+    /// Whether it deletes the entry that the namespace stores.
+    pub deletes: bool,
+    /// The effective entry now. With `from`, it is inherited.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<Entry>,
+    /// The effective entry after the whole plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<PlanValue>,
+    /// The descendants in which the change shows, as far as the caller may read them.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reaches: Vec<String>,
+    /// The line of the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<usize>,
+}
+
+/// An entry after a plan.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanValue {
+    /// Absent from a secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    #[serde(rename = "type")]
+    pub value_type: ValueType,
+    /// Absent if there are none.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    pub labels: Labels,
+    /// Present only in a secret.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub secret: bool,
+    /// The namespace that it is inherited from.
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = NAMESPACE, "examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
+}
+
+/// A warning, a problem, or the reason why an entry is skipped.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct PlanNote {
+    /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
+    /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
+    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`,
+    /// `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`.
+    /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`,
+    /// `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
+    pub kind: String,
+    /// A sentence for people. It repeats neither `key` nor `line`.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["the type changes from number to string"])))]
+    pub message: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["db/url"])))]
+    pub key: Option<String>,
+    /// The line of the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<usize>,
+}

@@ -1,0 +1,85 @@
+//! The warnings of operations that are sent as they are: those of `set`, `delete`, `txn` and a draft.
+//!
+//! Their plan is made from an [`Excerpt`], so its cost does not depend on the size of a namespace.
+
+use std::collections::BTreeMap;
+
+use super::state::State;
+use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, kind, note};
+use crate::base::literal;
+use crate::formats::shell_word;
+use crate::model::references::has_references;
+use crate::wire::{PlanNote, TxnOp, ValueType};
+
+/// Whether operations have the values of their secrets.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Secrets {
+    Given,
+    Masked,
+}
+
+/// The warnings of a transaction. Of several operations on one entry, the last one counts.
+pub fn check(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> Vec<PlanNote> {
+    let mut state = State::from(excerpt);
+    let mut steps = BTreeMap::new();
+    for op in ops {
+        let (namespace, key, mut new) = op.into_new_value();
+        if !state.knows(&key) {
+            continue;
+        }
+        // The entry may have become a secret since the operation was read.
+        if secrets == Secrets::Masked && state.own(&namespace, &key).is_some_and(|old| old.secret) {
+            new.iter_mut().for_each(|new| new.value.clear());
+        }
+        state.stored.entry(namespace.clone()).or_default();
+        let step = Step::new(&namespace, &key, new);
+        steps.insert((namespace, key), step);
+    }
+    let wanted = Wanted { steps: steps.into_values().collect(), ..Wanted::default() };
+    let mut plan = Plan::new(state, wanted, Pace::Atomic).with_warnings();
+
+    let mut warnings = std::mem::take(&mut plan.notes.warnings);
+    if secrets == Secrets::Masked {
+        warnings.retain(|warning| warning.kind != kind::EMPTY_SECRET);
+    }
+    // These are usual in a file, so only single operations are warned of them.
+    for warning in plan.unresolved_values() {
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
+    warnings.extend(plan.steps.iter().filter_map(reference_in_secret));
+    warnings.extend(plan.steps.iter().filter(|step| plan.effect(step).before.is_none()).filter_map(assignment));
+    for namespace in plan.namespaces().into_iter().filter(|namespace| plan.current(namespace).is_none()) {
+        let why = format!("the namespace {namespace} is new: this write creates it");
+        warnings.push(note(kind::NEW_NAMESPACE, namespace, None, why));
+    }
+    if plan.state.limited_to.is_some() {
+        warnings.push(unchecked("not all related entries could be read"));
+    }
+    warnings
+}
+
+/// Says why warnings may be missing.
+pub fn unchecked(why: &str) -> PlanNote {
+    let message = format!("could not check for all mistakes: {why}");
+    literal!(PlanNote { kind: kind::UNCHECKED.to_owned(), message, ..PlanNote::default() })
+}
+
+fn reference_in_secret(step: &Step) -> Option<PlanNote> {
+    let new = step.new.as_ref()?;
+    let why = "the secret contains ${, which begins a reference if it is read with --resolve. There, $${ stands for \
+               these two characters";
+    let is_secret_text = new.secret == Some(true) && new.value_type == ValueType::String;
+    (is_secret_text && has_references(&new.value)).then(|| step.note(kind::SECRET_REFERENCE, why))
+}
+
+/// Other tools take `NAME=VALUE`, so `confman set web PORT=8080 HOST=x` is a likely mistake.
+fn assignment(step: &Step) -> Option<PlanNote> {
+    let (name, value) = step.key.split_once('=').filter(|(name, _)| !name.is_empty())?;
+    let is_credential = credentials::evidence(name, ValueType::String, value).is_some();
+    let value = if value.is_empty() || is_credential { "VALUE" } else { value };
+    let command = format!("confman set {} {} {}", step.namespace, shell_word(name), shell_word(value));
+    let why = format!("the key contains \"=\". You probably meant `{command}`, with one command for each entry");
+    Some(step.note(kind::ASSIGNMENT, why))
+}

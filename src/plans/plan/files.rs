@@ -1,0 +1,363 @@
+//! What files want. Their meaning depends on the entries that exist: see [`formats::existing`].
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use super::nesting::Nesting;
+use super::state::State;
+use super::way_back::Check;
+use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
+use crate::base::literal;
+use crate::formats::way_back::{self, Original};
+use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
+use crate::model::key_matches;
+use crate::wire::{Entry, PlanNote};
+
+/// How to read a file, and what it may change.
+#[derive(Clone, Default)]
+pub struct FileOptions {
+    /// Helps to detect the format.
+    pub name: Option<PathBuf>,
+    pub format: Option<Source>,
+    /// The format if none can be detected, or if the namespace has the entries of that reading.
+    pub fallback: Option<Source>,
+    pub namespace: Option<String>,
+    pub prefix: String,
+    /// `None` is a dot.
+    pub separator: Option<String>,
+    pub profiles: Vec<String>,
+    /// Delete the entries with the prefix that the file lacks, except secrets.
+    pub prune: bool,
+    /// With `prune`, accept a plain file without entries.
+    pub allow_empty: bool,
+    /// Patterns of the keys that become secrets.
+    pub secret_keys: Vec<String>,
+    /// The file is kept in a repository: it sets the description and the parents, and has no value of a secret.
+    pub is_tracked: bool,
+    /// Leave the entries alone.
+    pub settings_only: bool,
+    /// Store the file as one entry with this key, after the prefix.
+    pub whole_key: Option<String>,
+    /// The number of items that a file of any length may have. `None` is the limit of the commands.
+    pub items_max: Option<usize>,
+}
+
+/// A file that could be parsed.
+pub struct File {
+    options: FileOptions,
+    /// Kept if it may have to be parsed again.
+    text: Option<String>,
+    /// The warnings about its encoding.
+    encoding: Problems,
+    /// The parts that no entry holds, like comments.
+    unstored_parts: Vec<&'static str>,
+    pub parsed: Parsed,
+}
+
+impl FileOptions {
+    fn separator(&self) -> &str {
+        self.separator.as_deref().unwrap_or(".")
+    }
+
+    fn destination<'a>(&'a self, objects: &'a [String]) -> Destination<'a> {
+        let (namespace, prefix, profiles) = (self.namespace.as_deref(), &self.prefix, &self.profiles);
+        let separator = self.separator();
+        let items_max = self.items_max.unwrap_or(formats::ITEMS_MAX);
+        Destination { namespace, prefix, separator, profiles, objects, items_max }
+    }
+
+    fn parse(&self, text: &str, format: Option<Source>, objects: &[String]) -> Result<Parsed, Unreadable> {
+        formats::read(self.name.as_deref(), text, format, &self.destination(objects))
+    }
+
+    fn makes_secret(&self, key: &str) -> bool {
+        self.secret_keys.iter().any(|pattern| key_matches(pattern, key))
+    }
+}
+
+impl File {
+    pub fn read(bytes: &[u8], options: FileOptions) -> Result<File, Unreadable> {
+        if let Some(key) = &options.whole_key {
+            let name = options.name.as_deref();
+            let parsed = formats::whole::read(name, key, bytes, options.format, &options.destination(&[]))?;
+            return Ok(File { text: None, options, encoding: Problems::default(), unstored_parts: Vec::new(), parsed });
+        }
+        let (text, encoding) = formats::decode(options.name.as_deref(), bytes, options.format)
+            .map_err(|error| Unreadable::new(format!("cannot read the file: {error}")))?;
+        let parsed = match options.parse(&text, options.format, &[]) {
+            Err(_) if options.fallback.is_some() => options.parse(&text, options.fallback, &[])?,
+            parsed => parsed?,
+        };
+        let mut file = File { text: None, options, encoding, unstored_parts: Vec::new(), parsed };
+        if file.has_way_back() {
+            file.unstored_parts = way_back::unstored_parts(&text, &file.parsed);
+        }
+        file.text = file.may_differ().then_some(text);
+        Ok(file)
+    }
+
+    /// Whether the entries that exist can change its meaning, and so its problems.
+    pub fn may_differ(&self) -> bool {
+        self.parsed.is_nested || self.has_other_format()
+    }
+
+    /// Whether an export is meant to replace it. A tracked file stays in its repository, and a prefix stays in the keys.
+    fn has_way_back(&self) -> bool {
+        let FileOptions { is_tracked, prefix, whole_key, .. } = &self.options;
+        let is_for_programs = self.parsed.source.is_some_and(way_back::is_for_programs);
+        is_for_programs && !is_tracked && prefix.is_empty() && whole_key.is_none()
+    }
+
+    fn check_of_way_back(&self) -> Option<Check> {
+        if !self.has_way_back() || self.parsed.lines.is_empty() {
+            return None;
+        }
+        Some(Check {
+            namespace: self.options.namespace.clone()?,
+            original: Original::new(&self.parsed, self.parsed.source?, self.options.separator()),
+            unstored_parts: self.unstored_parts.clone(),
+            tells_nesting: self.tells_nesting(),
+        })
+    }
+
+    /// Whether the first name of each key is its section.
+    fn has_sections(&self) -> bool {
+        self.parsed.source == Some(Source::Ini)
+            && self.options.prefix.is_empty()
+            && !self.options.separator().is_empty()
+    }
+
+    fn tells_nesting(&self) -> bool {
+        self.options.whole_key.is_none() && (self.parsed.tells_nesting() || self.has_sections())
+    }
+
+    /// Gives a line what the file cannot say, from the entry that it replaces or overrides.
+    fn fit(&self, line: &mut Line, entry: &Entry, source: Source) {
+        if self.options.whole_key.is_none() {
+            existing::fit(line, entry, source);
+        } else if entry.value_type.check_new(&line.value).is_ok() {
+            line.value_type = entry.value_type;
+        }
+    }
+
+    fn has_other_format(&self) -> bool {
+        self.parsed.settings.is_none() && self.options.fallback.is_some_and(|it| Some(it) != self.parsed.source)
+    }
+
+    /// The items that cannot be entries.
+    pub fn problems(&self) -> Vec<PlanNote> {
+        let mut all = self.notes(&self.parsed.problems, "problems");
+        all.extend((self.parsed.is_partial && self.options.prune).then(|| self.partial()));
+        let is_empty = all.is_empty() && self.parsed.lines.is_empty() && self.parsed.settings.is_none();
+        if is_empty && self.options.prune && !self.options.allow_empty {
+            all.push(literal!(PlanNote { kind: kind::EMPTY.to_owned(), ..self.note(None, "the file has no entries") }));
+        }
+        all
+    }
+
+    pub fn warnings(&self) -> Vec<PlanNote> {
+        let mut all = [self.notes(&self.encoding, "warnings"), self.notes(&self.parsed.warnings, "warnings")].concat();
+        all.sort_by_key(|note| note.line);
+        all.extend(self.parsed.is_partial.then(|| self.partial()));
+        let is_unused = |pattern: &&String| !self.parsed.lines.iter().any(|line| key_matches(pattern, &line.key));
+        let unused = self.options.secret_keys.iter().filter(|pattern| *pattern != "*").filter(is_unused);
+        all.extend(unused.map(|pattern| self.note(None, &format!("no key matches {pattern:?}, which names secrets"))));
+        all
+    }
+
+    fn partial(&self) -> PlanNote {
+        self.note(None, "the file is only a part of a longer list")
+    }
+
+    fn notes(&self, problems: &Problems, noun: &str) -> Vec<PlanNote> {
+        let (count, listed) = (problems.count(), problems.iter().len());
+        let total = (count > listed)
+            .then(|| self.note(None, &format!("the file has {count} {noun}, of which {listed} follow")));
+        total.into_iter().chain(problems.iter().map(|(line, why)| self.note(Some(line), why))).collect()
+    }
+
+    fn note(&self, line: Option<usize>, message: &str) -> PlanNote {
+        let namespace = self.options.namespace.clone();
+        literal!(PlanNote { kind: kind::FILE.to_owned(), message: message.to_owned(), namespace, key: None, line })
+    }
+
+    pub(super) fn namespaces(&self) -> BTreeSet<&str> {
+        let mut all = BTreeSet::from_iter(self.options.namespace.as_deref());
+        self.parsed.lines.iter().for_each(|line| _ = all.insert(&line.namespace));
+        all
+    }
+
+    /// The parents that it sets.
+    pub(super) fn parents(&self) -> &[String] {
+        self.parsed.settings.as_ref().filter(|_| self.options.is_tracked).map_or(&[], |settings| &settings.parents)
+    }
+
+    /// The entries that it would set even if they are secrets.
+    pub(super) fn secrets_to_set(&self) -> impl Iterator<Item = (&str, &str)> {
+        let lines = self.parsed.lines.iter().filter(|line| self.may_set_secret(&line.key));
+        lines.map(|line| (line.namespace.as_str(), line.key.as_str()))
+    }
+
+    fn may_set_secret(&self, key: &str) -> bool {
+        (!self.options.is_tracked && self.parsed.settings.is_none()) || self.options.makes_secret(key)
+    }
+
+    /// Parses it again if the namespace has it in another format, or if one of its mappings may be one entry.
+    pub(super) fn fitted(mut self, state: &State) -> File {
+        let (Some(text), Some(namespace)) = (self.text.take(), &self.options.namespace) else { return self };
+        if self.has_other_format()
+            && let Ok(plain) = self.options.parse(&text, self.options.fallback, &[])
+        {
+            let keys = BTreeSet::from_iter(self.parsed.lines.iter().map(|line| &line.key));
+            if plain.lines.iter().any(|line| !keys.contains(&line.key) && state.own(namespace, &line.key).is_some()) {
+                self.parsed = plain;
+            }
+        }
+        let separator = self.options.separator();
+        // An inherited object counts unless the namespace has its members as entries.
+        let is_divided = |key: &str| {
+            let (start, own) = (format!("{key}{separator}"), state.stored.get(namespace));
+            own.and_then(|own| own.entries.range(start.clone()..).next()).is_some_and(|(it, _)| it.starts_with(&start))
+        };
+        let all = state.family.lineage(namespace).into_iter().flat_map(|source| state.entries(source));
+        // Keys merge with the other members of an inherited object. Names that are no valid keys cannot.
+        let keys = BTreeSet::from_iter(self.parsed.lines.iter().map(|line| line.key.as_str()));
+        let is_merged =
+            |entry: &Entry| self.parsed.problems.is_empty() && existing::has_other_members(entry, &keys, separator);
+        let shown = all.filter(|entry| {
+            entry.namespace == *namespace
+                || (state.effective(namespace, &entry.key) == Some(*entry)
+                    && !is_divided(&entry.key)
+                    && !is_merged(entry))
+        });
+        let objects = existing::objects(shown);
+        if !objects.is_empty() && self.parsed.is_nested {
+            match self.options.parse(&text, self.parsed.source, &objects) {
+                Ok(parsed) => self.parsed = parsed,
+                Err(unreadable) => {
+                    self.parsed.lines.clear();
+                    self.parsed.problems.add(1, unreadable.what);
+                }
+            }
+        }
+        self
+    }
+
+    fn want_entries(&mut self, state: &State, wanted: &mut Wanted) {
+        let source = self.parsed.source.unwrap_or(Source::Entries);
+        let (lines, numbers) = (std::mem::take(&mut self.parsed.lines), std::mem::take(&mut self.parsed.numbers));
+        if self.tells_nesting()
+            && let Some(namespace) = &self.options.namespace
+        {
+            let separator = Some(self.options.separator().to_owned());
+            wanted.nesting.insert(namespace.clone(), Nesting { separator, prefix: self.options.prefix.clone() });
+        }
+        wanted.steps.reserve(lines.len());
+        for (mut line, number) in lines.into_iter().zip(numbers) {
+            let old = state.own(&line.namespace, &line.key);
+            let effective = state.effective(&line.namespace, &line.key);
+            if let Some(entry) = effective
+                && self.has_sections()
+                && self.tells_nesting()
+            {
+                existing::fit_section(&mut line, entry, self.options.separator());
+            }
+            match (old, effective) {
+                (Some(own), _) => self.fit(&mut line, own, source),
+                (_, Some(inherited)) if existing::adds_no_member(&line, inherited, source) => {
+                    wanted.notes.unchanged += 1;
+                    continue;
+                }
+                // An override does not take the labels of what it overrides.
+                (_, Some(inherited)) => self.fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
+                _ => {}
+            }
+            let (namespace, key, mut new) = line.into_parts();
+            if self.options.makes_secret(&key) {
+                new.secret = Some(true);
+            }
+            // A pulled file may have an old value that is not valid as a new one.
+            let is_new = self.parsed.settings.is_some() && !old.is_some_and(|old| is_unchanged(old, &new));
+            let problem =
+                if (old.is_some_and(|old| old.secret) || new.secret == Some(true)) && !self.may_set_secret(&key) {
+                    Some((kind::SECRET, "it is a secret. Remove its value from the file".to_owned()))
+                } else {
+                    is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
+                };
+            let step = Step { namespace, key, new: Some(new), line: Some(number), origin: None };
+            match problem {
+                Some((kind, why)) => wanted.notes.problems.push(step.note(kind, why)),
+                None => wanted.steps.push(step),
+            }
+        }
+    }
+
+    /// The entries that the file lacks.
+    fn unlisted<'s>(&self, state: &'s State) -> Vec<&'s Entry> {
+        let stored = Vec::from_iter(self.namespaces().into_iter().flat_map(|namespace| state.entries(namespace)));
+        if stored.is_empty() {
+            return stored;
+        }
+        let listed = BTreeSet::from_iter(self.parsed.lines.iter().map(|line| (&line.namespace, &line.key)));
+        let is_unlisted = |entry: &&Entry| {
+            let key = entry.key.strip_prefix(&self.options.prefix);
+            key.is_some_and(|key| !self.parsed.secrets.contains(key))
+                && !listed.contains(&(&entry.namespace, &entry.key))
+        };
+        stored.into_iter().filter(is_unlisted).collect()
+    }
+
+    /// What a pulled file has besides entries.
+    fn want_settings(&self, state: &State, wanted: &mut Wanted) {
+        let (Some(new), Some(namespace)) = (&self.parsed.settings, &self.options.namespace) else { return };
+        for name in &self.parsed.secrets {
+            let key = format!("{}{name}", self.options.prefix);
+            let why = match state.effective(namespace, &key) {
+                Some(entry) if entry.secret => continue,
+                Some(_) => "is a plain entry",
+                None => "does not exist",
+            };
+            let notes = if self.options.is_tracked { &mut wanted.notes.problems } else { &mut wanted.notes.skipped };
+            let why = format!("the secret {key} {why}. Run `confman set {namespace} {} --secret`", shell_word(&key));
+            notes.push(note(kind::SECRET, namespace, None, why));
+        }
+        if self.options.is_tracked {
+            wanted.settings.insert(namespace.clone(), new.clone());
+        } else if *new != state.namespaces.get(namespace).map(Settings::from).unwrap_or_default() {
+            let why = "the description and the parents of the file: only `confman apply` sets them";
+            wanted.notes.skipped.push(note(kind::SETTINGS, namespace, None, why));
+        }
+    }
+}
+
+pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
+    let mut wanted = Wanted::default();
+    for mut file in files {
+        let (before, options) = (wanted.notes.problems.len(), file.options.clone());
+        wanted.notes.problems.extend(file.problems());
+        wanted.notes.warnings.extend(file.warnings());
+        wanted.notes.remedies.extend(file.parsed.problems.remedies.union(&file.parsed.warnings.remedies));
+        wanted.notes.with_credentials.extend(options.namespace.clone().filter(|_| file.parsed.has_secrets));
+        wanted.notes.format = file.parsed.source.map(Source::name);
+        file.want_settings(state, &mut wanted);
+        if options.settings_only {
+            continue;
+        }
+        let (secrets, plain): (Vec<_>, Vec<_>) = file.unlisted(state).into_iter().partition(|entry| entry.secret);
+        let check = file.check_of_way_back();
+        let first_step = wanted.steps.len();
+        file.want_entries(state, &mut wanted);
+        // An item with a problem is in the file all the same.
+        if !options.prune || wanted.notes.problems.len() > before {
+            wanted.notes.unlisted += plain.len();
+        } else {
+            wanted.steps.extend(plain.into_iter().map(|entry| Step::new(&entry.namespace, &entry.key, None)));
+            let kept = |it: &Entry| note(kind::SECRET, &it.namespace, Some(&it.key), "a file does not delete a secret");
+            wanted.notes.skipped.extend(secrets.into_iter().map(kept));
+        }
+        if let Some(check) = check {
+            check.run(state, &wanted.steps[first_step..], &mut wanted.notes);
+        }
+    }
+    wanted
+}

@@ -1,0 +1,343 @@
+//! Plans: from what a cluster has and what somebody wants to steps, warnings and transactions.
+//!
+//! `import`, `apply`, `promote`, `rollback --to`, `revert`, `namespaces delete` and `POST /api/v1/plans` only say what they want.
+//! A plan is about effective namespaces, because those are what applications see. It first adds (parents, then entries)
+//! and then removes (entries, then parents), so a key that exists before and after it is never missing.
+//!
+//! Only `make.rs` and `revert/` read, through [`Source`]. Nothing here writes: `client/plans/` does.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `make.rs` | reads what a wish needs |
+//! | `state.rs`, `family.rs` | what is: entries, and parents |
+//! | `files.rs`, `wishes.rs` | what files want; what edits, promotions and rollbacks want |
+//! | `revert/` | what a revert wants |
+//! | `nesting.rs` | the label `nested.joined` of steps |
+//! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
+//! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
+//! | `check.rs`, `excerpt.rs`, `types.rs` | the warnings and the type of single writes, from few entries |
+//! | `way_back.rs` | what an imported file loses on its way back |
+//! | `route.rs` | the order of writes, and their transactions |
+//! | `limits.rs` | the checks of quotas and schemas that a dry run cannot make |
+
+#[cfg(feature = "node")]
+mod check;
+mod credentials;
+mod effects;
+#[cfg(feature = "node")]
+mod excerpt;
+mod family;
+#[cfg(feature = "node")]
+mod files;
+mod limits;
+mod make;
+mod nesting;
+mod references;
+mod replaced_keys;
+mod revert;
+mod route;
+mod state;
+#[cfg(any(test, feature = "testing"))]
+pub mod testing;
+mod types;
+mod warnings;
+#[cfg(feature = "node")]
+mod way_back;
+mod wishes;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+#[cfg(feature = "node")]
+pub use self::check::{Secrets, check, unchecked};
+pub use self::effects::{Effect, Seen};
+#[cfg(feature = "node")]
+pub use self::excerpt::Excerpt;
+use self::family::Family;
+pub use self::family::is_within;
+#[cfg(feature = "node")]
+pub use self::files::{File, FileOptions};
+pub use self::make::{Listed, Source, Unplanned, Wish, make};
+pub use self::revert::{Events, Revert, writes_entry};
+pub use self::route::{Pace, Route, Write};
+use self::state::State;
+pub use self::types::Typing;
+pub use self::warnings::overrides_own_secret;
+use crate::base::literal;
+use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
+
+/// The values of [`PlanNote::kind`].
+pub mod kind {
+    pub const FILE: &str = "file";
+    pub const EMPTY: &str = "empty";
+    pub const INVALID: &str = "invalid";
+    pub const MISSING: &str = "missing";
+    pub const SECRET: &str = "secret";
+    pub const SETTINGS: &str = "settings";
+    pub const PROMOTE_NEVER: &str = "promote-never";
+    pub const TYPE_CHANGE: &str = "type-change";
+    pub const VARIABLE_CLASH: &str = "variable-clash";
+    pub const BROKEN_REFERENCE: &str = "broken-reference";
+    pub const EMPTY_SECRET: &str = "empty-secret";
+    pub const PLACEHOLDER: &str = "placeholder";
+    pub const SOPS: &str = "sops";
+    pub const OVERRIDES_SECRET: &str = "overrides-secret";
+    pub const CREDENTIAL: &str = "credential";
+    pub const OLD_VALUES: &str = "old-values";
+    pub const UNKNOWN_PARENT: &str = "unknown-parent";
+    pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
+    pub const ROUND_TRIP: &str = "round-trip";
+    pub const LAYOUT: &str = "layout";
+    pub const REPLACED_KEYS: &str = "replaced-keys";
+    pub const NEW_NAMESPACE: &str = "new-namespace";
+    pub const ASSIGNMENT: &str = "assignment";
+    pub const SECRET_REFERENCE: &str = "secret-reference";
+    pub const DISARMS_REVERT: &str = "disarms-revert";
+    pub const UNCHECKED: &str = "unchecked";
+    pub const NO_ENTRIES: &str = "no-entries";
+    pub const CHANGED: &str = "changed";
+    pub const ERASED: &str = "erased";
+    pub const FORBIDDEN: &str = "forbidden";
+    pub const IRREVERSIBLE: &str = "irreversible";
+    pub const OUTSIDE: &str = "outside";
+
+    /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value would be wrong.
+    pub const DENIABLE: &[&str] = &[
+        FILE,
+        TYPE_CHANGE,
+        VARIABLE_CLASH,
+        BROKEN_REFERENCE,
+        EMPTY_SECRET,
+        PLACEHOLDER,
+        SOPS,
+        OVERRIDES_SECRET,
+        CREDENTIAL,
+        ROUND_TRIP,
+        NO_ENTRIES,
+    ];
+    /// The warnings that refuse nothing.
+    const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE, DISARMS_REVERT];
+    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, REPLACED_KEYS, UNCHECKED];
+
+    /// All kinds of warnings.
+    pub fn warnings() -> Vec<&'static str> {
+        [DENIABLE, ADVISORY, INFORMATIVE].concat()
+    }
+
+    /// Whether a warning only informs. No correction of a plan avoids it.
+    pub fn only_informs(kind: &str) -> bool {
+        INFORMATIVE.contains(&kind)
+    }
+}
+
+/// See the module.
+pub struct Plan {
+    state: State,
+    /// The parents afterwards.
+    family: Family,
+    /// Sets, then deletes.
+    pub steps: Vec<Step>,
+    /// The indexes of the steps of each namespace, in the order of their keys.
+    by_key: BTreeMap<String, Vec<usize>>,
+    /// The heirs that each changed namespace has afterwards.
+    heirs: BTreeMap<String, Vec<String>>,
+    /// The settings that change, or that create their namespace.
+    pub settings: BTreeMap<String, Settings>,
+    pub notes: Notes,
+    pace: Pace,
+}
+
+/// The change of an entry that a namespace stores.
+#[derive(Clone, Debug)]
+pub struct Step {
+    pub namespace: String,
+    pub key: String,
+    /// `None` deletes the entry.
+    pub new: Option<NewValue>,
+    /// The line of its file.
+    pub line: Option<usize>,
+    /// The entry that it copies, without its value.
+    pub origin: Option<Box<Entry>>,
+}
+
+/// What a person must know besides the steps.
+#[derive(Debug, Default)]
+pub struct Notes {
+    pub warnings: Vec<PlanNote>,
+    pub problems: Vec<PlanNote>,
+    pub skipped: Vec<PlanNote>,
+    /// The number of entries that already have what is wanted.
+    pub unchanged: usize,
+    /// The number of entries that files lack, and that are kept.
+    pub unlisted: usize,
+    /// The namespaces whose files have Kubernetes Secrets.
+    pub with_credentials: BTreeSet<String>,
+    /// The first event of each revision that it reverts.
+    pub reverted: Vec<AuditEvent>,
+    /// The change request to revert. The steps then only show what that does, and must not be written.
+    pub change: Option<String>,
+    /// The format of the last file.
+    pub format: Option<&'static str>,
+    /// The options that would help with the files.
+    #[cfg(feature = "node")]
+    pub remedies: BTreeSet<crate::formats::Remedy>,
+    /// How a program gets the last file back.
+    #[cfg(feature = "node")]
+    pub way_back: Option<way_back::WayBack>,
+}
+
+/// What a wish wants, before it is compared with what is.
+#[derive(Default)]
+struct Wanted {
+    steps: Vec<Step>,
+    settings: BTreeMap<String, Settings>,
+    /// The namespace that is deleted after the plan, and then inherits nothing.
+    removed: Option<String>,
+    /// The namespaces in which the wish decides how keys are nested.
+    nesting: BTreeMap<String, nesting::Nesting>,
+    notes: Notes,
+}
+
+impl Step {
+    fn new(namespace: &str, key: &str, new: Option<NewValue>) -> Step {
+        Step { namespace: namespace.to_owned(), key: key.to_owned(), new, line: None, origin: None }
+    }
+
+    fn note(&self, kind: &str, message: impl Into<String>) -> PlanNote {
+        literal!(PlanNote { line: self.line, ..note(kind, &self.namespace, Some(&self.key), message) })
+    }
+}
+
+fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
+    let (namespace, key) = (Some(namespace.to_owned()), key.map(str::to_owned));
+    literal!(PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None })
+}
+
+/// Whether it is known that a write would not change the entry. A masked secret equals nothing.
+pub fn is_unchanged(old: &Entry, new: &NewValue) -> bool {
+    let has_labels = new.labels.as_ref().is_none_or(|labels| labels.iter().eq(old.labels.iter().flatten()));
+    let is_comparable = !old.masked && new.secret.is_none_or(|secret| secret == old.secret);
+    is_comparable && has_labels && old.value_type == new.value_type && old.value == new.value
+}
+
+impl Plan {
+    /// Keeps what changes something. The warnings follow when the heirs are read.
+    fn new(state: State, wanted: Wanted, pace: Pace) -> Plan {
+        let Wanted { steps: wanted, mut settings, removed, mut notes, .. } = nesting::labelled(&state, wanted);
+        let (mut steps, mut deletes) = (Vec::with_capacity(wanted.len()), Vec::new());
+        for mut step in wanted {
+            let old = state.own(&step.namespace, &step.key);
+            let is_secret = old.is_some_and(|old| old.secret);
+            match &mut step.new {
+                None if old.is_some() => deletes.push(step),
+                Some(new) if is_secret && new.secret == Some(false) => {
+                    notes.problems.push(step.note(kind::SECRET, "a secret cannot become plain. Delete it first"));
+                }
+                Some(new) if !old.is_some_and(|old| is_unchanged(old, new)) => {
+                    // With the member, the first node encrypts the value.
+                    new.secret = new.secret.or(is_secret.then_some(true));
+                    // Without this one, the request is also valid before an upgrade is finished.
+                    new.labels.take_if(|labels| labels.is_empty() && old.is_none_or(|old| old.labels.is_none()));
+                    steps.push(step);
+                }
+                _ => notes.unchanged += 1,
+            }
+        }
+        if pace == Pace::Atomic {
+            nesting::order(&mut steps);
+        }
+        steps.append(&mut deletes);
+
+        let mut by_key = BTreeMap::<String, Vec<usize>>::new();
+        for (n, step) in steps.iter().enumerate() {
+            match by_key.get_mut(&step.namespace) {
+                Some(indexes) => indexes.push(n),
+                None => _ = by_key.insert(step.namespace.clone(), vec![n]),
+            }
+        }
+        by_key.values_mut().for_each(|indexes| indexes.sort_by_key(|n| &steps[*n].key));
+        settings.retain(|namespace, new| match state.namespaces.get(namespace) {
+            Some(old) => Settings::from(old) != *new,
+            // A namespace is created with its first entry.
+            None => *new != Settings::default() || !by_key.contains_key(namespace),
+        });
+        let mut family = state.family.clone();
+        settings.iter().for_each(|(namespace, new)| family.set(namespace, new.parents.clone()));
+        removed.iter().for_each(|namespace| family.set(namespace, Vec::new()));
+        let heirs_of = |namespace| family.heirs(namespace).into_iter().map(str::to_owned).collect();
+        let heirs = by_key.keys().chain(settings.keys()).chain(&removed).map(|it| (it.clone(), heirs_of(it))).collect();
+        let mut plan = Plan { state, family, steps, by_key, heirs, settings, notes, pace };
+        plan.notes.problems.extend(plan.refused_parents());
+        plan
+    }
+
+    /// The new parents that the cluster would refuse.
+    fn refused_parents(&self) -> Vec<PlanNote> {
+        let problem = |(namespace, new): (&String, &Settings)| {
+            let old = self.state.family.parents(namespace);
+            let added = Vec::from_iter(new.parents.iter().filter(|parent| !old.contains(parent)));
+            let why = match added.iter().find(|parent| self.current(parent).is_none() && !self.changes(parent)) {
+                Some(parent) => format!("the parent {parent} does not exist, or your key may not read it"),
+                None if added.is_empty() => return None,
+                None => self.family.conflict(namespace)?,
+            };
+            Some(note(kind::INVALID, namespace, None, why))
+        };
+        self.settings.iter().filter_map(problem).collect()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.steps.is_empty() && self.settings.is_empty()
+    }
+
+    pub fn is_revert(&self) -> bool {
+        !self.notes.reverted.is_empty()
+    }
+
+    fn changes(&self, namespace: &str) -> bool {
+        self.by_key.contains_key(namespace) || self.settings.contains_key(namespace)
+    }
+
+    /// The namespaces whose entries or settings change, in byte order.
+    pub fn namespaces(&self) -> Vec<&str> {
+        let mut all = Vec::from_iter(self.by_key.keys().chain(self.settings.keys()).map(String::as_str));
+        all.sort_unstable();
+        all.dedup();
+        all
+    }
+
+    /// The steps of a namespace, in the order of their keys.
+    pub fn steps_of(&self, namespace: &str) -> impl Iterator<Item = &Step> {
+        self.by_key.get(namespace).into_iter().flatten().map(|n| &self.steps[*n])
+    }
+
+    pub fn step(&self, namespace: &str, key: &str) -> Option<&Step> {
+        let indexes = self.by_key.get(namespace)?;
+        let at = indexes.binary_search_by_key(&key, |n| &self.steps[*n].key).ok()?;
+        Some(&self.steps[indexes[at]])
+    }
+
+    /// The entry that a step replaces or deletes.
+    pub fn replaced(&self, step: &Step) -> Option<&Entry> {
+        self.state.own(&step.namespace, &step.key)
+    }
+
+    /// A namespace before the plan. `None` if it does not exist.
+    pub fn current(&self, namespace: &str) -> Option<&Namespace> {
+        self.state.namespaces.get(namespace)
+    }
+
+    /// Whether a namespace inherits from another one before the plan.
+    pub fn inherits_now(&self, namespace: &str, ancestor: &str) -> bool {
+        self.state.family.lineage(namespace).contains(&ancestor)
+    }
+
+    /// The namespaces that exist before the plan, and that the caller may read.
+    pub fn existing(&self) -> impl Iterator<Item = &str> {
+        self.state.namespaces.keys().map(String::as_str)
+    }
+
+    /// The revision at which the entries of a namespace were read.
+    pub fn revision(&self, namespace: &str) -> &str {
+        self.state.revision(namespace)
+    }
+}

@@ -1,0 +1,192 @@
+//! What is probably a mistake. No warning quotes a value.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Effect, Plan, Step, credentials, kind, note, types};
+use crate::base::literal;
+use crate::wire::{PlanNote, Variables};
+
+impl Plan {
+    pub(super) fn with_warnings(mut self) -> Plan {
+        let mut found = Vec::new();
+        for step in &self.steps {
+            found.extend(type_change(&self.effect(step)));
+            found.extend(self.of_value(step));
+        }
+        for namespace in self.settings.keys() {
+            found.extend(self.effects_of_parents(namespace).iter().filter_map(type_change));
+        }
+        let mut affected = Vec::from_iter(self.affected().into_iter().filter(|it| self.state.stored.contains_key(*it)));
+        // A warning names the first namespace that has its cause, so an heir comes last.
+        affected.sort_by_key(|namespace| !self.changes(namespace));
+        let overrides = self.overridden_secrets(&affected);
+        // One warning says enough.
+        let named = BTreeSet::from_iter(overrides.iter().map(|it| (&it.namespace, &it.key)));
+        found.retain(|it| it.kind != kind::CREDENTIAL || !named.contains(&(&it.namespace, &it.key)));
+        found.extend(overrides);
+        found.extend(self.types_of_heirs(&affected));
+        for namespace in &self.notes.with_credentials {
+            if self.steps_of(namespace).any(|step| step.new.as_ref().is_some_and(|new| new.secret != Some(true))) {
+                found.push(note(
+                    kind::CREDENTIAL,
+                    namespace,
+                    None,
+                    "the file has Kubernetes Secrets, and entries of it stay plain",
+                ));
+            }
+        }
+        found.extend(self.variable_clashes(&affected));
+        found.extend(self.broken_references(&affected));
+        found.extend(self.by_key.keys().flat_map(|namespace| self.replaced_keys(namespace)));
+        found.extend(self.unknown_parents());
+        if !self.state.is_listed {
+            let message =
+                "a Raft group does not respond, so the plan cannot show which namespaces it reaches".to_owned();
+            found.push(literal!(PlanNote { kind: kind::UNKNOWN_HEIRS.to_owned(), message, ..PlanNote::default() }));
+        }
+        self.notes.warnings.append(&mut found);
+        // Most files have this note, so it comes after what needs attention.
+        self.notes.warnings.sort_by_key(|note| note.kind == kind::LAYOUT);
+        self
+    }
+
+    fn of_value(&self, step: &Step) -> Vec<PlanNote> {
+        let Some(new) = &step.new else { return Vec::new() };
+        let is_secret = new.secret == Some(true);
+        let doubt = if credentials::is_sops(&new.value) {
+            Some(step.note(kind::SOPS, "the value is still encrypted with sops. Decrypt the file first"))
+        } else if !is_secret {
+            let evidence = credentials::evidence(&step.key, new.value_type, &new.value);
+            evidence.map(|why| {
+                step.note(kind::CREDENTIAL, format!("it looks like a credential ({why}), and is not a secret"))
+            })
+        } else if self.notes.change.is_some() {
+            // The plan has not read this secret.
+            None
+        } else if credentials::is_empty(new.value_type, &new.value) {
+            Some(step.note(kind::EMPTY_SECRET, "the secret gets an empty value"))
+        } else {
+            let is_placeholder = credentials::is_placeholder(&new.value);
+            is_placeholder.then(|| step.note(kind::PLACEHOLDER, "the secret gets what looks like a placeholder"))
+        };
+        let old_values = (is_secret && self.replaced(step).is_some_and(|old| !old.secret)).then(|| {
+            let why = "it was not a secret before. Its old values remain readable in the history, the audit log and \
+                       backups: change the password";
+            step.note(kind::OLD_VALUES, why)
+        });
+        doubt.into_iter().chain(old_values).collect()
+    }
+
+    /// The types that change only for an heir, because it has the key from another parent before or afterwards.
+    fn types_of_heirs(&self, affected: &[&str]) -> Vec<PlanNote> {
+        let mut found = BTreeMap::new();
+        for heir in affected {
+            let lineage = self.family.lineage(heir);
+            if lineage.iter().all(|namespace| self.family.parents(namespace).len() < 2) {
+                continue;
+            }
+            for step in lineage[1..].iter().flat_map(|source| self.steps_of(source)) {
+                let (key, own) = (&step.key, self.effect(step));
+                let effect =
+                    Effect { namespace: heir, before: self.before(heir, key), after: self.after(heir, key), ..own };
+                let shows = effect.before.iter().chain(&effect.after).any(|seen| seen.source == step.namespace);
+                if let Some(PlanNote { message, .. }) =
+                    type_change(&effect).filter(|_| shows && type_change(&own).is_none())
+                {
+                    found
+                        .entry((&step.namespace, key))
+                        .or_insert(step.note(kind::TYPE_CHANGE, format!("{message} for {heir}")));
+                }
+            }
+        }
+        found.into_values().collect()
+    }
+
+    /// The plain entries that take the place of a secret which a namespace inherits.
+    fn overridden_secrets(&self, affected: &[&str]) -> Vec<PlanNote> {
+        let secrets_of = |source: &str| self.state.entries(source).filter(|it| it.secret).map(|it| it.key.as_str());
+        let (mut secrets, mut found) = (BTreeMap::<&str, Vec<&str>>::new(), BTreeMap::new());
+        for namespace in affected {
+            for source in self.state.family.lineage(namespace).into_iter().skip(1) {
+                for key in secrets.entry(source).or_insert_with(|| secrets_of(source).collect()).iter() {
+                    let (Some(old), Some(new)) = (self.before(namespace, key), self.after(namespace, key)) else {
+                        continue;
+                    };
+                    let step = self.step(new.source, key);
+                    let is_uncovered = step.is_none() && self.step(old.source, key).is_some();
+                    if old.is_secret() && old.source != *namespace && !new.is_secret() && !is_uncovered {
+                        let why = overriding(namespace) + old.source;
+                        let warning = note(kind::OVERRIDES_SECRET, new.source, Some(key), why);
+                        found
+                            .entry((new.source, *key))
+                            .or_insert(literal!(PlanNote { line: step.and_then(|it| it.line), ..warning }));
+                    }
+                }
+            }
+        }
+        found.into_values().collect()
+    }
+
+    /// `confman run` starts nothing if two keys are one variable.
+    fn variable_clashes(&self, affected: &[&str]) -> Vec<PlanNote> {
+        if self.settings.is_empty() && self.steps.iter().all(|step| self.replaced(step).is_some()) {
+            return Vec::new();
+        }
+        let sources = BTreeSet::from_iter(affected.iter().flat_map(|namespace| self.family.lineage(namespace)));
+        let named = |key| Some((Variables::name(key).ok()?, key));
+        let mut all = Vec::from_iter(sources.into_iter().flat_map(|source| self.keys(source)).filter_map(named));
+        all.sort_unstable();
+        all.dedup();
+        let mut found = BTreeMap::new();
+        for rivals in all.chunk_by(|one, other| one.0 == other.0).filter(|rivals| rivals.len() > 1) {
+            for namespace in affected {
+                let keys =
+                    Vec::from_iter(rivals.iter().map(|it| it.1).filter(|key| self.after(namespace, key).is_some()));
+                let Some(key) = keys.iter().rfind(|key| self.before(namespace, key).is_none()) else { continue };
+                let Some(other) = keys.iter().find(|other| *other != key) else { continue };
+                let source = self.after(namespace, key).map_or(*namespace, |seen| seen.source);
+                let why = format!(
+                    "it and the key {other} would both be the variable {}, so `confman run` would fail in {namespace}",
+                    rivals[0].0
+                );
+                let line = self.step(source, key).and_then(|step| step.line);
+                found
+                    .entry((source, *key))
+                    .or_insert(literal!(PlanNote { line, ..note(kind::VARIABLE_CLASH, source, Some(key), why) }));
+            }
+        }
+        found.into_values().collect()
+    }
+
+    /// The namespaces in which a delete may uncover an entry that the caller cannot see.
+    fn unknown_parents(&self) -> Vec<PlanNote> {
+        let is_hidden = |source: &&str| self.state.stored.get(*source).is_some_and(|stored| stored.is_hidden);
+        let warn = |namespace: &String| {
+            self.steps_of(namespace).find(|step| step.new.is_none())?;
+            let parent = self.family.lineage(namespace).into_iter().find(is_hidden)?;
+            let why = format!("your key may not read {parent}, so the plan cannot show what its deletes uncover there");
+            Some(note(kind::UNKNOWN_PARENT, namespace, None, why))
+        };
+        self.by_key.keys().filter_map(warn).collect()
+    }
+}
+
+/// The message of [`kind::OVERRIDES_SECRET`], up to the namespace of the secret.
+fn overriding(heir: &str) -> String {
+    format!("a plain value overrides the secret that {heir} inherits from ")
+}
+
+/// Whether it warns of a secret that the written namespace inherits, and not only one of its descendants.
+pub fn overrides_own_secret(warning: &PlanNote) -> bool {
+    warning.namespace.as_ref().is_some_and(|written| warning.message.starts_with(&overriding(written)))
+}
+
+fn type_change(effect: &Effect<'_>) -> Option<PlanNote> {
+    let (old, new) = (effect.before?.value_type, effect.after?.value_type);
+    let was_null = effect.before?.value.is_some_and(|value| types::is_null(old, value));
+    (old != new && !was_null).then(|| {
+        let why = format!("the type changes from {} to {}", old.as_str(), new.as_str());
+        let line = effect.step.and_then(|step| step.line);
+        literal!(PlanNote { line, ..note(kind::TYPE_CHANGE, effect.namespace, Some(effect.key), why) })
+    })
+}

@@ -1,0 +1,340 @@
+//! The REST API. Each endpoint is declared next to its handler.
+//!
+//! A request passes these steps:
+//!
+//! 1. `response::answer` assigns the request id and makes the path canonical. It also completes the response with the
+//!    standard headers and the bodies of errors, and writes the log line.
+//! 2. The router of axum matches the path.
+//! 3. `request::admit` checks authentication, grants, `Accept` and the query parameters.
+//! 4. For a read, `request::read` finds the Raft group and waits until that is new enough. `request::relay` sends it to
+//!    another node if this one has no replica.
+//! 5. The handler in `rest` converts between wire types and domain types, and leaves the rest to `api/`. It
+//!    reads with a `Reader`, and writes with a `Submission`.
+//!
+//! For the protocols of other products, `protocol` takes the place of steps 3 and 4.
+
+mod console;
+mod consul;
+mod endpoint;
+mod openapi;
+mod protocol;
+mod request;
+mod response;
+mod rest;
+mod routes;
+mod spring;
+mod starting;
+mod swagger;
+#[cfg(test)]
+mod tests;
+
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::Request;
+use axum::response::Response;
+use rand::RngExt;
+use tokio::sync::Semaphore;
+use tower::Service;
+
+use self::request::rate::Rates;
+use self::request::{auth, relay};
+use self::response::answer;
+use self::response::cache::Cache;
+use self::rest::metrics;
+use crate::api::{ApiHandle, Caller, Client, Journal, Locator, Reader, Services};
+use crate::base::RequestId;
+use crate::config::{ApiKey, FollowerWrites, Interfaces, IssuerConfig, MonitoringConfig, OidcConfig};
+use crate::host::{BoxFuture, Host, Rng};
+use crate::metrics::Metrics;
+use crate::oidc::IdentityProvider;
+
+pub use request::auth::KeyRing;
+pub use starting::{Entrance, Progress};
+
+/// The shared state of all handlers. Cheap to clone.
+#[derive(Clone)]
+pub struct HttpState(
+    Arc<Inner>,
+    /// The replica for this request, unless it is that of group 0.
+    Option<ApiHandle>,
+);
+
+/// The settings of the REST interface that do not concern connections.
+pub struct Options {
+    pub follower_writes: FollowerWrites,
+    /// The maximum number of requests per second of each principal. 0 means no maximum.
+    pub per_second_max: u32,
+    pub monitoring: MonitoringConfig,
+    /// Whose tokens clients can use instead of API keys.
+    pub identity_provider: Option<IdentityProvider>,
+}
+
+impl Default for Options {
+    fn default() -> Options {
+        Options {
+            follower_writes: FollowerWrites::Auto,
+            per_second_max: 0,
+            monitoring: MonitoringConfig::default(),
+            identity_provider: None,
+        }
+    }
+}
+
+struct Inner {
+    services: Arc<Services>,
+    host: Host,
+    keys: KeyRing,
+    options: Options,
+    interfaces: OnceLock<Interfaces>,
+    journal: OnceLock<Journal>,
+    /// The identity providers besides that of `options`.
+    issuers: OnceLock<Vec<IdentityProvider>>,
+    rates: Rates,
+    cache: Cache,
+    spring_watches: consul::SpringWatches,
+    metrics: Metrics,
+    requests: Arc<metrics::Requests>,
+    request_ids: Mutex<Rng>,
+    secrets: Mutex<Rng>,
+    new_key_waits: Semaphore,
+    plans: Semaphore,
+    checks: Arc<Semaphore>,
+}
+
+impl HttpState {
+    /// Serves `metrics`, and adds those of HTTP to them.
+    pub(crate) fn serving(
+        host: &Host,
+        services: Arc<Services>,
+        keys: Vec<ApiKey>,
+        options: Options,
+        metrics: Metrics,
+    ) -> HttpState {
+        let requests = Arc::new(metrics::Requests::new());
+        let measured = requests.clone();
+        metrics.register(move |report| measured.report(report));
+        let request_ids = Mutex::new(host.entropy.fork("request-id"));
+        let secrets = Mutex::new(host.entropy.fork("api-key"));
+        let keys = KeyRing::new(keys);
+        let state = HttpState(
+            Arc::new(Inner {
+                services,
+                host: host.clone(),
+                keys,
+                rates: Rates::new(options.per_second_max),
+                cache: Cache::new(host),
+                spring_watches: consul::SpringWatches::default(),
+                options,
+                interfaces: OnceLock::new(),
+                journal: OnceLock::new(),
+                issuers: OnceLock::new(),
+                metrics,
+                requests,
+                request_ids,
+                secrets,
+                plans: Semaphore::new(rest::plans::PLANS_MAX.get()),
+                checks: Arc::new(Semaphore::new(rest::checks::CHECKS_MAX.get())),
+                new_key_waits: Semaphore::new(auth::NEW_KEY_WAITS_MAX.get()),
+            }),
+            None,
+        );
+        state.publish_key_set();
+        state
+    }
+
+    /// Has an effect only before the first request.
+    pub fn set_interfaces(&self, interfaces: Interfaces) {
+        self.0.interfaces.get_or_init(|| interfaces);
+    }
+
+    fn interfaces(&self) -> &Interfaces {
+        self.0.interfaces.get_or_init(Interfaces::default)
+    }
+
+    /// Has an effect only before the first request.
+    pub(crate) fn set_journal(&self, journal: Journal) {
+        self.0.journal.get_or_init(|| journal);
+    }
+
+    fn journal(&self) -> &Journal {
+        self.0.journal.get_or_init(Journal::default)
+    }
+
+    /// Replaces the API keys of the configuration file.
+    pub fn reload_keys(&self, keys: Vec<ApiKey>) {
+        self.0.keys.replace(keys);
+        self.publish_key_set();
+    }
+
+    /// Replaces the grants of tokens.
+    pub fn reload_token_grants(&self, config: &OidcConfig) {
+        if let Some(provider) = self.identity_provider() {
+            provider.reload(config);
+            self.publish_key_set();
+        }
+    }
+
+    /// Has an effect only once.
+    pub(crate) fn set_issuers(&self, issuers: Vec<IdentityProvider>) {
+        self.0.issuers.get_or_init(|| issuers);
+        self.publish_key_set();
+    }
+
+    /// Replaces the grants of the tokens of all issuers.
+    pub(crate) fn reload_issuers(&self, issuers: &[IssuerConfig]) {
+        self.issuers().for_each(|provider| provider.reload_from(issuers));
+        self.publish_key_set();
+    }
+
+    fn publish_key_set(&self) {
+        let of_tokens = self.issuers().fold(0, |all, provider| all ^ provider.digest());
+        self.main().publish_key_set(self.0.keys.digest() ^ of_tokens);
+    }
+
+    fn issuers(&self) -> impl Iterator<Item = &IdentityProvider> {
+        self.0.options.identity_provider.iter().chain(self.0.issuers.get().into_iter().flatten())
+    }
+
+    /// The provider of `[auth.oidc]`.
+    fn identity_provider(&self) -> Option<&IdentityProvider> {
+        self.issuers().find(|provider| provider.is_main())
+    }
+
+    fn api(&self) -> &ApiHandle {
+        self.1.as_ref().unwrap_or(self.main())
+    }
+
+    /// The replica of group 0.
+    fn main(&self) -> &ApiHandle {
+        self.0.services.main()
+    }
+
+    fn groups(&self) -> &Locator {
+        &self.0.services.groups
+    }
+
+    fn services(&self) -> &Services {
+        &self.0.services
+    }
+
+    /// An eventual reader. A handler of the REST API gets its reader from the call.
+    fn reader<'a>(&'a self, caller: &'a Caller, context: &'a answer::Context) -> Reader<'a> {
+        Reader::new(self.services(), Client::Own(caller, self), &context.disclosed)
+    }
+
+    fn on_replica(&self, replica: ApiHandle) -> HttpState {
+        HttpState(self.0.clone(), Some(replica))
+    }
+
+    fn plans(&self) -> &Semaphore {
+        &self.0.plans
+    }
+
+    fn checks(&self) -> &Arc<Semaphore> {
+        &self.0.checks
+    }
+
+    fn rates(&self) -> &Rates {
+        &self.0.rates
+    }
+
+    fn spring_watches(&self) -> &consul::SpringWatches {
+        &self.0.spring_watches
+    }
+
+    fn cache(&self) -> &Cache {
+        &self.0.cache
+    }
+
+    fn host(&self) -> &Host {
+        &self.0.host
+    }
+
+    fn keys(&self) -> &KeyRing {
+        &self.0.keys
+    }
+
+    fn follower_writes(&self) -> FollowerWrites {
+        self.0.options.follower_writes
+    }
+
+    fn metrics(&self) -> &Metrics {
+        &self.0.metrics
+    }
+
+    fn metrics_open(&self) -> bool {
+        self.0.options.monitoring.metrics_open
+    }
+
+    fn slow_request(&self) -> Duration {
+        self.0.options.monitoring.slow_request
+    }
+
+    fn requests(&self) -> &metrics::Requests {
+        &self.0.requests
+    }
+
+    fn random_secret(&self) -> [u8; 32] {
+        self.0.secrets.lock().expect("no holder of this lock can panic").random()
+    }
+
+    fn new_request_id(&self) -> RequestId {
+        let mut rng = self.0.request_ids.lock().expect("no holder of this lock can panic");
+        RequestId::from_random(rng.random())
+    }
+}
+
+/// The REST API of a node. Cheap to clone.
+///
+/// It is a service around the router instead of one with layers: each layer of the framework costs as much as a tenth
+/// of a read.
+#[derive(Clone)]
+pub struct RestApi {
+    state: HttpState,
+    endpoints: Router,
+}
+
+impl RestApi {
+    pub fn new(state: HttpState) -> RestApi {
+        let endpoints = routes::table(state.clone());
+        RestApi { state, endpoints }
+    }
+
+    fn answer(&self, request: Request) -> BoxFuture<'static, Result<Response, Infallible>> {
+        let RestApi { state, endpoints } = self.clone();
+        Box::pin(async move { Ok(answer::answer(&state, &endpoints, request).await) })
+    }
+
+    /// Also executes the reads that other nodes relay to the replicas of this one.
+    pub fn with_relay(self) -> RestApi {
+        let rest = self.clone();
+        self.state
+            .services()
+            .relays
+            .set_relay(Box::new(move |replica, request| Box::pin(relay::serve(rest.clone(), replica, request))));
+        self
+    }
+}
+
+impl Service<Request> for RestApi {
+    type Response = Response;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request) -> Self::Future {
+        self.answer(request)
+    }
+}
+
+/// The REST API as a router.
+pub fn router(state: HttpState) -> Router {
+    Router::new().fallback_service(RestApi::new(state))
+}

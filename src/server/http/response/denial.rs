@@ -1,0 +1,104 @@
+//! The problems for commands that a policy, a change request, inheritance or a secret refuses.
+
+use serde_json::{Value, json};
+
+use super::problem::Problem;
+use crate::api::Caller;
+use crate::http::request::auth::Authorize;
+use crate::model::{CHANGE_BYTES_MAX, Denial, Missing, Namespace, Shortcut, Violation};
+use crate::wire::{self, Slug};
+
+pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
+    let refuse = |slug, why: String| Problem::new(slug, format!("nothing was written: {why}"));
+    match denial {
+        Denial::Forbidden(grant) => caller.forbidden(&Missing(grant)),
+        Denial::ChangeRequired { prefix, .. } => {
+            let advice = format!(
+                ". Propose a change with POST /api/v1/changes. In an emergency, or to change parents, an admin of {prefix} \
+                 can add ?override=REASON"
+            );
+            refuse(Slug::ChangeRequired, format!("the policy of {prefix} requires approvals"))
+                .rest_advice(&advice)
+                .member("policy", prefix.to_string())
+        }
+        Denial::RolloutRequired { prefix, shortcut } => rollout_required(&prefix, shortcut),
+        Denial::Violations(ref found)
+            if let [one] = &found[..]
+                && one.message == Violation::REQUIRED =>
+        {
+            let why = format!(
+                "the policy of {} requires the key {}, and a namespace would lose it. Change that policy first",
+                one.policy, one.key
+            );
+            refuse(Slug::SchemaViolation, why).member("violations", json!([wire::Violation::from(one.clone())]))
+        }
+        Denial::Violations(found) => violations(found, "Correct the values"),
+        Denial::ChangeConflict { why } => refuse(Slug::ChangeConflict, why),
+        Denial::TooMany { what, max } => refuse(Slug::QuotaExceeded, format!("the limit of {max} {what} is reached")),
+        Denial::TooLarge => refuse(
+            Slug::PayloadTooLarge,
+            format!(
+                "the old and new values of a change have at most {CHANGE_BYTES_MAX} bytes together. Propose several"
+            ),
+        ),
+        Denial::OldDigest => {
+            refuse(Slug::PreconditionFailed, "the change has another digest now. Review it again".to_owned())
+        }
+        Denial::OwnChange => {
+            refuse(Slug::Forbidden, "you have written or edited this change. Ask another publisher".to_owned())
+        }
+        Denial::ApprovalMissing { has, needs } => refuse(
+            Slug::ApprovalMissing,
+            format!("the change has {has} of the {needs} approvals that it needs. Ask a publisher to approve it"),
+        ),
+        Denial::Stale(moved) => {
+            let first = moved.first().map(|(namespace, key)| format!("{namespace}/-/{key}")).unwrap_or_default();
+            let others = if moved.len() > 1 { format!(" and {} more", moved.len() - 1) } else { String::new() };
+            let why = format!(
+                "somebody has changed {first}{others} in the meantime. Propose a new change, or edit this one if it is a draft"
+            );
+            refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
+        }
+        Denial::Inheritance(why) => refuse(Slug::InheritanceConflict, why),
+        Denial::Secret(why) => refuse(Slug::SecretConflict, why),
+        Denial::SecretTooLarge(why) => refuse(Slug::PayloadTooLarge, why),
+        Denial::Locked(master_key) => crate::http::rest::secrets::locked(&master_key),
+        Denial::Conflict(state) => {
+            let why = format!("the state of the change is {}, which does not allow this step", state.as_str());
+            refuse(Slug::ChangeConflict, why).member("state", state.as_str())
+        }
+    }
+}
+
+fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
+    let emergency = format!("In an emergency, an admin of {prefix} can add ?override=REASON");
+    let (why, advice) = match shortcut {
+        Shortcut::DirectWrite => {
+            ("", format!("Propose a change with POST /api/v1/changes, and publish it. {emergency}"))
+        }
+        Shortcut::Parents => {
+            (", and a change of parents has none", format!("An admin of {prefix} can add ?override=REASON"))
+        }
+        Shortcut::OwnPlan => (", so a change cannot name its own", "Omit the member rollout".to_owned()),
+        Shortcut::NoRollout => (
+            ". This change is not a repair, and an instance may be a canary or has failed as one",
+            format!("Publish it without noRollout. {emergency}"),
+        ),
+        Shortcut::EarlyAdvance => (", and the time of this stage has not passed", emergency),
+    };
+    let detail = format!("nothing was written: the policy of {prefix} requires stages{why}");
+    let mut problem = Problem::new(Slug::ChangeRequired, detail);
+    problem.is_rollout_required = true;
+    problem.rest_advice(&format!(". {advice}")).member("policy", prefix.to_string())
+}
+
+pub(crate) fn violations(found: Vec<Violation>, advice: &str) -> Problem {
+    let first = found.first().map_or(String::new(), |Violation { namespace, key, pointer, message, .. }| {
+        format!("{namespace}/-/{key}{}{pointer}: {message}", if pointer.is_empty() { "" } else { " at " })
+    });
+    let others =
+        if found.len() > 1 { format!(", and {} more in `violations`", found.len() - 1) } else { String::new() };
+    let all = json!(Vec::from_iter(found.into_iter().map(wire::Violation::from)));
+    let detail = format!("nothing was written: a schema refuses {first}{others}. {advice}");
+    Problem::new(Slug::SchemaViolation, detail).member("violations", all)
+}

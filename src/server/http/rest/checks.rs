@@ -1,0 +1,110 @@
+//! The [warnings](plan::check()) of a transaction, for its author and for its reviewers.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::api::{Excerpt, ExcerptKeys, ReadError, Reader};
+use crate::base::limits::limits;
+use crate::base::literal;
+use crate::host::Work;
+use crate::http::HttpState;
+use crate::http::response::problem::Problem;
+use crate::model::{Key, Namespace};
+use crate::plan::{self, Secrets};
+use crate::wire::{ChangeDiff, ChangeRequest, NewValue, PlanNote, TxnOp};
+
+limits! {
+    /// The number of checks that a node computes at the same time. They do not wait for plans, which take far longer.
+    pub(crate) CHECKS_MAX: usize = 4;
+    /// How long the read of a draft waits for its warnings.
+    DRAFT_WAIT: Duration = Duration::from_secs(1);
+}
+
+/// The warnings of these operations, with the grants of the reader.
+pub(super) async fn warnings(
+    state: &HttpState,
+    reader: &Reader<'_>,
+    ops: Vec<TxnOp>,
+    secrets: Secrets,
+) -> Result<Vec<PlanNote>, Problem> {
+    let bytes = ops.iter().filter_map(TxnOp::value).map(|(value, _)| value.len()).sum();
+    let Subject { ops, namespaces, keys } = state.host().compute(bytes, move || Subject::parse(ops)).await?;
+    let excerpt = reader.excerpt(namespaces, keys).await?;
+    let turn = state.checks().clone().acquire_owned().await;
+    let check = move || {
+        let _turn = turn;
+        plan::check(ops, masked(excerpt), secrets)
+    };
+    Ok(state.host().offload(Work::Compute, check).await)
+}
+
+/// The warnings of a draft. They are computed from what the response shows, so they tell nothing about a secret.
+/// `disarmed` reads those about unconfirmed change requests.
+pub(super) async fn of_draft(
+    state: &HttpState,
+    reader: &Reader<'_>,
+    draft: &ChangeRequest,
+    disarmed: impl Future<Output = Result<Vec<String>, ReadError>> + Send,
+) -> Vec<PlanNote> {
+    let ops = draft.diff.iter().map(operation).collect();
+    let host = state.host();
+    let deadline = host.clock.now().after(DRAFT_WAIT.get());
+    let read = async {
+        let note = |message| {
+            literal!(PlanNote { kind: plan::kind::DISARMS_REVERT.to_owned(), message, ..PlanNote::default() })
+        };
+        let mut all = warnings(state, reader, ops, Secrets::Masked).await?;
+        all.extend(disarmed.await?.into_iter().map(note));
+        Ok::<_, Problem>(all)
+    };
+    match host.until(deadline, read).await {
+        Some(Ok(warnings)) => warnings,
+        Some(Err(_)) => vec![plan::unchecked("the node cannot read the entries")],
+        None => vec![plan::unchecked("the node did not read the entries in time")],
+    }
+}
+
+fn operation(item: &ChangeDiff) -> TxnOp {
+    let namespace = item.namespace.clone();
+    let key = item.key.clone();
+    let Some(new) = item.proposed.clone() else { return TxnOp::Delete { namespace, key } };
+    let value = new.value.unwrap_or_default();
+    TxnOp::set(namespace, key, NewValue { value, value_type: new.value_type, labels: new.labels, secret: new.secret })
+}
+
+/// Operations, and what must be read for them.
+struct Subject {
+    ops: Vec<TxnOp>,
+    namespaces: BTreeSet<Namespace>,
+    keys: ExcerptKeys,
+}
+
+impl Subject {
+    fn parse(ops: Vec<TxnOp>) -> Result<Subject, Problem> {
+        let mut namespaces = BTreeSet::new();
+        let mut keys = ExcerptKeys::default();
+        for op in &ops {
+            let (namespace, key) = op.name();
+            namespaces.insert(Namespace::parse(namespace).map_err(|error| Problem::invalid(error.to_string()))?);
+            let key = Key::parse(key).map_err(|error| Problem::invalid(error.to_string()))?;
+            match op.value() {
+                None => keys.delete(key),
+                Some(_) if matches!(op, TxnOp::SetSecret { secret: true, .. }) => keys.set_secret(key),
+                Some((text, _)) => keys.set(key, text),
+            }
+        }
+        Ok(Subject { ops, namespaces, keys })
+    }
+}
+
+fn masked(excerpt: Excerpt) -> plan::Excerpt {
+    let mut entries = Vec::new();
+    for (namespace, shown) in excerpt.entries {
+        entries.extend(shown.into_iter().map(|entry| Reader::masked(entry, &namespace)));
+    }
+    plan::Excerpt {
+        namespaces: excerpt.namespaces.into_iter().map(Into::into).collect(),
+        entries,
+        limited_to: (!excerpt.is_complete).then(|| excerpt.keys.iter().map(Key::to_string).collect()),
+    }
+}

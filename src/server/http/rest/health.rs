@@ -1,0 +1,61 @@
+//! Health checks for load balancers and supervisors.
+
+use axum::http::StatusCode;
+use axum::response::Response;
+
+use crate::api::{ReadError, Readiness};
+use crate::base::GroupId;
+use crate::http::HttpState;
+use crate::http::endpoint::{Access, Endpoint, answer, json, local};
+use crate::http::request::admit::Call;
+use crate::http::response::problem::{Problem, no_leader};
+use crate::http::response::{shape, stale};
+use crate::wire::{Health, Ready, Slug};
+
+pub(crate) const HEALTH: &str = "/health";
+pub(crate) const READY: &str = "/health/ready";
+
+pub(crate) static ENDPOINTS: &[Endpoint] = &[
+    Endpoint {
+        id: "getHealth",
+        summary: "Check whether the process can serve",
+        description: "This says nothing about the cluster.",
+        answers: &[answer(200, "It can.", &[json::<Health>()])],
+        ..local("GET", HEALTH, Access::Open, |s, c| Box::pin(health(s, c)))
+    },
+    Endpoint {
+        id: "getReady",
+        summary: "Check whether this node can be sent requests",
+        description: "It can once it has caught up after its start, knows a leader, and is current or is catching up. \
+                      A new cluster first settles its format level and creates its secrets.",
+        answers: &[answer(200, "It can.", &[json::<Ready>()])],
+        problems: &[Slug::NoLeader, Slug::VersionNotReached, Slug::NotAMember],
+        ..local("GET", READY, Access::Open, |s, c| Box::pin(ready(s, c)))
+    },
+];
+
+/// Reports that the process can serve. This says nothing about the cluster.
+pub(crate) async fn health(_: HttpState, _: Call) -> Result<Response, Problem> {
+    Ok(shape::json(StatusCode::OK, None, &Health { status: "healthy".to_owned() }))
+}
+
+/// Reports whether clients can use this node.
+pub(crate) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem> {
+    match state.services().status.ready() {
+        Readiness::Ready { leader_url } => {
+            Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader: leader_url }))
+        }
+        Readiness::Damaged => Err(ReadError::Damaged("the state is damaged".to_owned()).into()),
+        Readiness::NotCaughtUp => {
+            let detail = if state.api().is_initialized() {
+                "this node has just started and is still catching up: use another node"
+            } else {
+                "this node is still catching up, or the cluster is new and needs a response from each member: try again"
+            };
+            Err(Problem::new(Slug::VersionNotReached, detail).retry_later())
+        }
+        Readiness::NotAMember { detail } => Err(Problem::new(Slug::NotAMember, detail).retry_later()),
+        Readiness::NoLeader if state.services().contacts.is_stalled(GroupId::MAIN) => Err(stale::stalled()),
+        Readiness::NoLeader => Err(no_leader("this node is running, but cannot accept or forward writes")),
+    }
+}

@@ -1,0 +1,107 @@
+//! Starts what the leader of any group does by itself.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rand::RngExt;
+
+use super::{deliveries, retention, timers, upgrade};
+use crate::api::{
+    ApiHandle, Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError,
+    hand_over_if_handicapped,
+};
+use crate::apply::{ApplyHandle, model_view};
+use crate::base::limits::limits;
+use crate::base::{GroupId, Level, RequestId};
+use crate::config::NodeConfig;
+use crate::host::{Host, Work};
+use crate::keys::StateView;
+use crate::model::{Applied, Op, OpenChange, Record, Resource, View, Write};
+use crate::raft::{RaftHandle, RaftRole};
+
+limits! {
+    /// How often a leader looks for new timers and hooks.
+    pub(super) CHECK_INTERVAL: Duration = Duration::from_millis(500);
+}
+
+/// A replica, and the groups of its node.
+#[derive(Clone)]
+pub(super) struct Duties {
+    pub host: Host,
+    pub api: ApiHandle,
+    pub raft: RaftHandle,
+    pub apply: ApplyHandle,
+    pub services: Arc<Services>,
+    /// The state of group 0.
+    pub main: ApplyHandle,
+}
+
+impl Duties {
+    pub fn start(self, config: &NodeConfig) {
+        let Duties { host, api, raft, apply, .. } = &self;
+        let (finish_after, limits) = (config.upgrade.finish_after, HistoryLimits::of(&config.history));
+        api.publish_formats(Formats { newest: config.storage.newest, finish_after });
+        match apply.group() {
+            GroupId::MAIN => {
+                host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after))
+            }
+            _ => host.spawn("upgrades", upgrade::follow(self.clone())),
+        };
+        api.publish_history(limits);
+        host.spawn(
+            "retention",
+            retention::Trimmer::new(host.clone(), limits, raft.clone(), apply.clone(), api.clone()).run(),
+        );
+        host.spawn("timers", timers::run(self.clone()));
+        host.spawn("rollouts", self.services.rollouts.clone().drive(self.clone(), CHECK_INTERVAL.get()));
+        host.spawn("handover", hand_over_if_handicapped(api.clone(), self.services.main().clone()));
+        host.spawn("hooks", deliveries::run(self.clone()));
+    }
+
+    pub fn leads(&self) -> bool {
+        let status = self.raft.status();
+        status.role == RaftRole::Leader && status.caught_up
+    }
+
+    /// The first resources of a kind. `None` if the store cannot be read, which Apply reports.
+    pub async fn records<R: Resource>(&self, of: &ApplyHandle, limit: usize) -> Option<Vec<Record>> {
+        let (view, kind) = (of.view(), R::KIND.byte);
+        if view.level() < Level::REVIEWS {
+            return Some(Vec::new());
+        }
+        let read = move |view: &StateView| model_view(view).resources(kind, limit).ok();
+        match view.read_in_memory(read) {
+            Some(found) => found,
+            None => self.host.offload(Work::Read, move || read(&view)).await,
+        }
+    }
+
+    /// A write of the node itself.
+    pub async fn write(&self, to: &ApiHandle, op: Op) -> Result<Applied, WriteError> {
+        let request_id = RequestId::from_random(self.host.entropy.fork("duties").random());
+        let (operation, actor) = (Write::from(op), "confman".to_owned());
+        to.write(LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None }).await
+    }
+}
+
+impl Leader for Duties {
+    fn replica(&self) -> &ApiHandle {
+        &self.api
+    }
+
+    fn leadership(&self) -> Option<u64> {
+        self.leads().then(|| self.raft.status().leader_changes)
+    }
+
+    async fn open_changes(&self) -> Vec<Record> {
+        self.records::<OpenChange>(&self.apply, usize::MAX).await.unwrap_or_default()
+    }
+
+    async fn void_revoked_approvals(&self, change: &str) -> Result<(), WriteError> {
+        self.services.approvals.void_revoked_approvals(self.apply.group(), change).await
+    }
+
+    async fn propose(&self, op: Op) -> Result<Applied, WriteError> {
+        self.write(&self.api, op).await
+    }
+}

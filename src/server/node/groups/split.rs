@@ -1,0 +1,72 @@
+//! The leader of group 0 advances the split in the registry, and adjusts the groups to the members of the cluster.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::Context;
+use crate::api::{LeaderRequest, Readied};
+use crate::base::limits::limits;
+use crate::model::{GroupOp, Phase};
+use crate::raft::RaftRole;
+
+limits! {
+    /// How often the voters are asked how far they are.
+    POLL_INTERVAL: Duration = Duration::from_millis(50);
+    /// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far,
+    /// and at least this. Until they are ready too, the new group survives fewer failures.
+    STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
+    /// Each pause between two parts of a sweep is as long as the part, and at least this.
+    SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);
+}
+
+pub(super) async fn run(context: Arc<Context>) {
+    let (Context { host, services, .. }, mut split_since, mut majority_since) = (&*context, None, None);
+    loop {
+        let (pause, status, registry) = (context.next_check(), services.main().members(), services.groups.registry());
+        let (leads, main) = (status.role == RaftRole::Leader && status.caught_up, status.settled_members());
+        if let Some(main) = main.clone().filter(|main| leads && *main != registry.main) {
+            context.change_registry(context.request(GroupOp::Follow { main })).await;
+        }
+        let Some(split) = registry.split.as_ref().filter(|_| leads) else {
+            (split_since, majority_since) = (None, None);
+            pause.await;
+            continue;
+        };
+        let (group, began) = (split.group, host.clock.now());
+        let step = match (&split.phase, main) {
+            (Phase::Preparing, None) => None,
+            (Phase::Preparing, Some(main)) => {
+                Some((main.voters.clone(), Readied::Prepared, GroupOp::Switch { group, main }))
+            }
+            (Phase::Switched(_), _) => {
+                Some((registry.groups[&group].members.voters.clone(), Readied::Made, GroupOp::Born { group }))
+            }
+            (Phase::Sweeping { .. }, _) => {
+                split_since = None;
+                context.change_registry(context.request(GroupOp::Sweep)).await;
+                host.sleep(host.clock.now().since(began).max(SWEEP_PAUSE_MIN.get())).await;
+                continue;
+            }
+        };
+        if let Some((voters, needed, op)) = step {
+            let answers = join_all(voters.iter().map(|voter| services.transport.readied(*voter, group))).await;
+            let ready = answers.iter().filter(|answer| **answer >= Some(needed)).count();
+            majority_since = (ready > voters.len() / 2).then(|| majority_since.unwrap_or(began));
+            let first = *split_since.get_or_insert(began);
+            let is_due = |since| {
+                ready == answers.iter().flatten().count()
+                    || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN.get())
+            };
+            if majority_since.is_some_and(is_due) {
+                let (what, actor, request_id) = (op.to_string(), split.actor.clone(), split.request_id.clone());
+                if context.change_registry(LeaderRequest { actor, request_id, ..context.request(op) }).await {
+                    crate::info!(ready, voters = voters.len(), step = what, "a split has advanced");
+                    majority_since = None;
+                }
+            }
+        }
+        host.sleep(POLL_INTERVAL.get()).await;
+    }
+}

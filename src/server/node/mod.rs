@@ -1,0 +1,422 @@
+//! Starts a node: creates all actors from a host and a configuration, and connects them.
+//!
+//! | file | content |
+//! |---|---|
+//! | `mod` | the order in which a node starts |
+//! | `storage` | opens store, log and snapshots, and checks that they match |
+//! | `replica` | starts the actors of a replica, in any group |
+//! | `restore` | creates a new cluster from a backup |
+//! | `salvage` | makes a backup from the data directories of stopped nodes |
+//! | `identity` | the cluster and the node that a data directory belongs to |
+//! | `served` | what a node had served when it was stopped cleanly |
+//! | `event_file` | the format of the events that a node keeps for bug reports |
+//! | `small_file` | files that are replaced as a whole |
+//! | `guard` | decides which nodes may connect |
+//! | `addresses` | members whose addresses change |
+//! | `startup` | responds to clients while the node starts |
+//! | `service` | passes requests of other nodes to the right actor |
+//! | `backup` | creates backups for the API actor |
+//! | `bootstrap` | forms new clusters |
+//! | `checks` | reports slow disks and stores, and bad links |
+//! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
+//! | `duties` | starts what the leader of any group does by itself: the next five |
+//! | `timers` | publishes and reverts change requests at their times |
+//! | `deliveries` | sends audit events to hooks |
+//! | `shredder` | removes erased values from the files |
+//! | `upgrade` | enables the formats of a new version |
+//! | `retention` | decides how much history is kept |
+
+mod addresses;
+mod backup;
+mod bootstrap;
+mod checks;
+mod deliveries;
+mod duties;
+#[doc(hidden)]
+pub mod event_file;
+mod groups;
+mod guard;
+#[doc(hidden)]
+pub mod identity;
+mod reclaimer;
+mod replica;
+#[doc(hidden)]
+pub mod restore;
+#[cfg(test)]
+mod restore_tests;
+mod retention;
+#[doc(hidden)]
+pub mod salvage;
+mod served;
+mod service;
+mod shredder;
+mod small_file;
+mod startup;
+mod storage;
+#[cfg(test)]
+pub(crate) mod tests;
+mod timers;
+mod upgrade;
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{join, join_all};
+use openraft::AsyncRuntime;
+use tokio::sync::OnceCell;
+use tracing::Instrument;
+
+use self::replica::{Replica, Surroundings};
+use self::served::Stopped;
+use crate::api::Services;
+use crate::apply::ApplyHandle;
+use crate::audit::AuditHandle;
+use crate::base::limits::limits;
+use crate::base::{GroupId, StorageId};
+use crate::config::{ApiKey, IssuerConfig, NodeConfig, OidcConfig};
+use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
+use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
+use crate::oidc::IdentityProvider;
+use crate::peer::{self, PeerHandle};
+use crate::raft::{Member, RaftHandle};
+
+#[doc(hidden)]
+pub use groups::ReplicaRecord;
+pub use identity::IdentityError;
+pub(crate) use served::Served;
+
+#[doc(hidden)]
+pub use crate::api::Journal;
+pub use crate::metrics::Trouble;
+pub use startup::Startup;
+
+/// The type of the released field [`Node::api`]. The node itself does not read that field.
+#[doc(hidden)]
+pub use crate::released::ApiHandle;
+
+// The types of hidden modules that a program needs to embed a node.
+#[doc(inline)]
+pub use crate::{
+    apply::ApplyError,
+    http::Entrance,
+    log::LogError,
+    metrics::{Metrics, Report},
+    node::restore::RestoreError,
+    secrets::{InvalidKeyFile, MasterKey, MasterKeys},
+};
+
+limits! {
+    /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
+    /// writes in the meantime, and a membership change can take much longer.
+    FINISH_TIMEOUT: Duration = Duration::from_secs(1);
+    /// How long a stopping leader waits for another node to become the leader.
+    TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
+    /// How long a node that stops waits for its store. A disk that hangs must not prevent the stop.
+    PERSIST_TIMEOUT: Duration = Duration::from_secs(5);
+}
+
+/// A running node.
+#[derive(Clone)]
+pub struct Node {
+    pub storage: StorageId,
+    #[doc(hidden)]
+    pub api: ApiHandle,
+    #[doc(hidden)]
+    pub raft: RaftHandle,
+    #[doc(hidden)]
+    pub apply: ApplyHandle,
+    #[doc(hidden)]
+    pub audit: AuditHandle,
+    #[doc(hidden)]
+    pub peers: PeerHandle,
+    /// The REST API.
+    pub router: axum::Router,
+    pub(crate) services: Arc<Services>,
+    http: HttpState,
+    host: Host,
+    replicas: groups::Replicas,
+    stopped: Arc<OnceCell<()>>,
+}
+
+/// A node that cannot start. Every message says what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    #[error(transparent)]
+    Log(#[from] LogError),
+    #[error(transparent)]
+    State(#[from] ApplyError),
+    #[error(transparent)]
+    Restore(#[from] RestoreError),
+    #[error("{0}")]
+    Raft(String),
+    #[error("the files of a group: {0}")]
+    Io(#[from] std::io::Error),
+}
+
+impl Node {
+    /// Starts a node from the data of its host: recovers the store, the log and the snapshot, checks that they match,
+    /// replays the committed entries, and then connects to its peers.
+    pub async fn start<R: AsyncRuntime>(host: Host, config: NodeConfig) -> Result<Node, StartError> {
+        let startup = Startup::new(&host, config.storage.reserve_bytes);
+        Node::start_with::<R>(host, config, &startup).await
+    }
+
+    /// Like [`Node::start`], and reports the progress to `startup`.
+    pub async fn start_with<R: AsyncRuntime>(
+        host: Host,
+        config: NodeConfig,
+        startup: &Startup,
+    ) -> Result<Node, StartError> {
+        let group = GroupId::MAIN;
+        let span = crate::info_span!("node", node = config.node.0, group = group.0);
+        let plain = host.clone();
+        let host = Host { spawn: Arc::new(InSpan { spawn: host.spawn.clone(), span: span.clone() }), ..host };
+        Node::start_on::<R>(host, plain, config, group, startup).instrument(span).await
+    }
+
+    /// `plain` is the host without the span of this group.
+    async fn start_on<R: AsyncRuntime>(
+        host: Host,
+        plain: Host,
+        config: NodeConfig,
+        group: GroupId,
+        startup: &Startup,
+    ) -> Result<Node, StartError> {
+        startup.begin(&config);
+        let metrics = startup.metrics();
+        let storage = identity::open(&host, &config.cluster, config.node).await?;
+        let (peer, url) = (config.peer.address.clone(), config.http.url.clone());
+        let first_member = restore::FirstMember { node: config.node, member: Member { peer, url, storage } };
+        let stores = storage::open::<R>(&host, group, &config.storage, Some((&first_member, startup))).await?;
+        let served = Served::take(&host).await?;
+
+        let own = peer::Addresses { peer: config.peer.address.clone(), url: config.http.url.clone() };
+        let member = Member { peer: own.peer.clone(), url: own.url.clone(), storage };
+        let (address_book, wakeups) = addresses::AddressBook::new(host.clock.clone(), own);
+        let service = service::Service::new(member, stores.wal.clone(), address_book.clone());
+        let (wal, configured) = (stores.wal.clone(), config.members.clone());
+        let (state, newest) = (stores.apply.views(), config.storage.newest);
+        let versions = Box::new(move || peer::Versions::new(state().level(), newest));
+        let guard = Arc::new(guard::Guard::new(&host, config.node, wal, configured, address_book.clone(), versions));
+        let identity = peer::Identity { cluster: config.cluster.clone(), node: config.node, storage };
+        let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), guard.clone(), service.clone());
+        // From here on, no part of the node goes by the wall clock of this machine alone.
+        let host = Host { clock: peers.clock().clone(), ..host };
+        let plain = Host { clock: peers.clock().clone(), ..plain };
+
+        stores.wal.register(metrics);
+        peers.register(metrics);
+
+        let upto = stores.wal.committed().map(|committed| committed.index);
+        startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
+        let journal = &startup.journal;
+        let surroundings =
+            Surroundings { config: &config, peers: &peers, journal, traces: startup.traces(), joining: None };
+        let Replica { api, services, raft, server, audit, reclaiming, .. } =
+            Replica::start::<R>(&host, stores.clone(), surroundings).await?;
+        served.resume(&host, &raft, &stores.apply);
+        if let Some(receivers) = &startup.receivers {
+            services.hooks.set_console_page(startup.interfaces.console_page(&config.http.url));
+            services.hooks.set_receivers(receivers.clone());
+        }
+        services.main().vault().set_master_keys(startup.master_keys.clone());
+        services.rollouts.start(startup.interfaces.rollouts);
+        guard.follow(&raft);
+        host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
+        service.bind_raft(server);
+        services.register(metrics);
+        checks::Checks::new(&host, &peers, &raft, &service.replicas).start(metrics);
+        service.bind_api(services.clone());
+        host.spawn("state-comparison", api.clone().watch_states());
+        host.spawn("health", services.clone().watch_health());
+        let replicas = service.replicas.clone();
+        let context = groups::Context {
+            host: plain,
+            config: config.clone(),
+            services: services.clone(),
+            main: stores.apply.clone(),
+            peers: peers.clone(),
+            replicas: replicas.clone(),
+            traces: startup.traces(),
+            journal: journal.clone(),
+            served,
+            reclaiming,
+        };
+        // They share a task: a cluster of one group runs nothing for the others.
+        host.spawn(
+            "key-expiry",
+            join(api.clone().expire_api_keys(), groups::run::<R>(context, raft.clone())).map(drop),
+        );
+        let forming = bootstrap::form_cluster(
+            host.clone(),
+            (config.node, storage),
+            config.members.clone(),
+            stores.wal.clone(),
+            peers.clone(),
+            raft.clone(),
+        );
+        host.spawn("bootstrap", forming);
+        let (members, to) = (config.members.clone(), peers.clone());
+        host.spawn(
+            "membership-check",
+            bootstrap::check_membership(host.clone(), config.node, members, to, raft.clone()),
+        );
+        let updater = addresses::AddressUpdater {
+            host: host.clone(),
+            node: config.node,
+            configured: config.members.clone(),
+            peers: peers.clone(),
+            raft: raft.clone(),
+            address_book,
+            wakeups,
+        };
+        host.spawn("addresses", updater.run());
+        let initializing =
+            bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
+        host.spawn("initialization", initializing);
+        let options = HttpOptions {
+            follower_writes: config.requests.follower_writes,
+            per_second_max: config.requests.per_second_max,
+            monitoring: config.monitoring,
+            identity_provider: startup
+                .to_identity_provider()
+                .zip(config.oidc)
+                .map(|(to, config)| IdentityProvider::new(&host, to, config)),
+        };
+        let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
+        http.set_journal(journal.clone());
+        http.set_interfaces(startup.interfaces.clone());
+        let issuers = startup.issuers();
+        if !issuers.is_empty() {
+            let providers = issuers.into_iter().map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer));
+            http.set_issuers(providers.map(|provider| provider.reporting_to(metrics)).collect());
+        }
+        let router = http::router(http.clone());
+        startup.done(RestApi::new(http.clone()).with_relay());
+        let stopped = Arc::default();
+        Ok(Node {
+            storage,
+            api: ApiHandle::of(services.clone()),
+            services,
+            raft,
+            apply: stores.apply,
+            audit,
+            peers,
+            router,
+            http,
+            host,
+            replicas,
+            stopped,
+        })
+    }
+
+    /// All features of the node, for the simulator.
+    #[doc(hidden)]
+    pub fn services(&self) -> &Services {
+        &self.services
+    }
+
+    /// The Apply actor of a group, if this node has a replica of it.
+    #[doc(hidden)]
+    pub fn apply_of(&self, group: GroupId) -> Option<ApplyHandle> {
+        match group {
+            GroupId::MAIN => Some(self.apply.clone()),
+            _ => Some(self.replicas.get(group)?.storage.apply.clone()),
+        }
+    }
+
+    /// Replaces the API keys.
+    pub fn reload_keys(&self, keys: Vec<ApiKey>) {
+        self.http.reload_keys(keys);
+    }
+
+    /// Replaces the master keys.
+    pub fn reload_master_keys(&self, keys: MasterKeys) {
+        self.services.main().vault().set_master_keys(keys);
+    }
+
+    /// Replaces the grants of tokens.
+    pub fn reload_token_grants(&self, config: &OidcConfig) {
+        self.http.reload_token_grants(config);
+    }
+
+    /// Replaces the grants of the tokens of all issuers.
+    #[doc(hidden)]
+    pub fn reload_issuers(&self, issuers: &[IssuerConfig]) {
+        self.http.reload_issuers(issuers);
+    }
+
+    /// Ends all watches. They would never end by themselves.
+    pub fn end_watches(&self) {
+        self.services.end_watches();
+    }
+
+    /// Accepts no new writes, waits for those in progress, and transfers the leadership if this node has it. Then
+    /// ends all reads, and writes the state to disk, so that the next start is quick and can serve without a leader.
+    /// Further calls wait for the first one.
+    pub async fn stop(&self) {
+        self.stopped.get_or_init(|| self.stop_replicas()).await;
+    }
+
+    async fn stop_replicas(&self) {
+        self.end_watches();
+        let (host, others) = (&self.host, self.replicas.all());
+        let mut all = Vec::from_iter(others.iter().map(|other| (&other.api, &other.raft, &other.storage.apply)));
+        all.push((self.services.main(), &self.raft, &self.apply));
+        let mut transfers = Vec::new();
+        for (api, raft, _) in &all {
+            transfers.push(finish_and_transfer(host, api.stop(), raft.transfer_leadership(TRANSFER_TIMEOUT.get())));
+        }
+        join_all(transfers).await;
+        let mut persisted = Vec::new();
+        for (_, raft, apply) in all {
+            // The node may also have shown the state of another replica.
+            let is_complete = raft.close() && apply.status().applied >= self.services.groups.seen(apply.group());
+            persisted.push(persist(host, raft, apply, is_complete));
+        }
+        let record = async { Served(join_all(persisted).await.into_iter().flatten().collect()).write(host).await };
+        if let Some(Err(error)) = host.until(host.clock.now().after(PERSIST_TIMEOUT.get()), record).await {
+            crate::warn!(%error, "cannot record the stop: after the next start, reads wait for a leader");
+        }
+    }
+}
+
+/// Writes the state of a closed replica to disk. Returns its record if it has all that the node has served.
+async fn persist(host: &Host, raft: &RaftHandle, apply: &ApplyHandle, is_complete: bool) -> Option<(GroupId, Stopped)> {
+    let stopped = Stopped::of(host, raft, apply);
+    if let Err(error) = apply.persist(host).await {
+        crate::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
+    }
+    is_complete.then(|| (apply.group(), stopped.with_log(raft)))
+}
+
+/// Runs `transfer` when `finish` has ended, or after [`FINISH_TIMEOUT`]. Returns when both have ended, so that each
+/// request in flight gets its response.
+async fn finish_and_transfer(
+    host: &Host,
+    finish: impl Future<Output = ()> + Send,
+    transfer: impl Future<Output = ()> + Send,
+) {
+    let mut finish = pin!(finish);
+    let finished = host.until(host.clock.now().after(FINISH_TIMEOUT.get()), finish.as_mut()).await;
+    transfer.await;
+    if finished.is_none() {
+        finish.await;
+    }
+}
+
+/// Starts tasks within a span, so that every log line contains the node and the group.
+struct InSpan {
+    spawn: Arc<dyn Spawn>,
+    span: tracing::Span,
+}
+
+impl Spawn for InSpan {
+    fn spawn(&self, name: &'static str, task: BoxFuture<'static, ()>) -> TaskHandle {
+        self.spawn.spawn(name, Box::pin(task.instrument(self.span.clone())))
+    }
+}

@@ -1,0 +1,178 @@
+use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use crate::api::Journal;
+use crate::apply::ApplyHandle;
+use crate::base::LogIndex;
+use crate::config::Interfaces;
+use crate::config::{IssuerConfig, NodeConfig};
+use crate::host::{Host, Receivers, Traces, Transport};
+use crate::http::{Entrance, RestApi};
+use crate::metrics::Metrics;
+use crate::secrets::MasterKeys;
+
+/// A node that is starting. It accepts requests from the beginning, and responds with its progress.
+///
+/// It also carries all that a node gets besides its [`Host`] and its [`NodeConfig`]. Each new trait of the host gets a
+/// `with_` method here, and new settings arrive in [`Interfaces`].
+#[derive(Clone)]
+pub struct Startup {
+    stage: Arc<Mutex<Stage>>,
+    entrance: Entrance,
+    metrics: Metrics,
+    is_done: Arc<AtomicBool>,
+    traces: Option<Arc<dyn Traces>>,
+    to_identity_provider: Option<Arc<dyn Transport>>,
+    issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
+    pub(super) receivers: Option<Arc<dyn Receivers>>,
+    pub(super) master_keys: MasterKeys,
+    pub(super) interfaces: Interfaces,
+    pub(super) journal: Journal,
+}
+
+/// The stages of a start.
+#[derive(Clone)]
+pub(super) enum Stage {
+    Store,
+    Snapshot,
+    Log,
+    Replay { apply: ApplyHandle, upto: Option<LogIndex> },
+}
+
+impl fmt::Display for Stage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Stage::Store => f.write_str("opening its store"),
+            Stage::Snapshot => f.write_str("verifying its snapshot"),
+            Stage::Log => f.write_str("reading its log"),
+            Stage::Replay { apply, upto } => {
+                let (applied, upto) = (apply.status().applied.map_or(0, |at| at.index.0), upto.map_or(0, |at| at.0));
+                write!(f, "applied log entry {applied} of {upto}")
+            }
+        }
+    }
+}
+
+impl Startup {
+    /// `reserve_bytes` is the free disk space that a node needs.
+    pub fn new(host: &Host, reserve_bytes: u64) -> Startup {
+        let stage = Arc::new(Mutex::new(Stage::Store));
+        let (said, files) = (stage.clone(), host.files.clone());
+        let progress = move || {
+            let (stage, free) = (lock(&said).to_string(), files.free_bytes());
+            let text = async move {
+                match free.await {
+                    Ok(free) if free < reserve_bytes => format!("{stage}. The disk has only {free} bytes free"),
+                    _ => stage,
+                }
+            };
+            Box::pin(text) as crate::host::BoxFuture<'static, String>
+        };
+        let (metrics, is_done) = (Metrics::default(), Arc::new(AtomicBool::new(false)));
+        let done = is_done.clone();
+        metrics.register(move |report| {
+            let is_starting = u8::from(!done.load(Ordering::Relaxed));
+            report.gauge("confman_starting", "1 while this node starts.", is_starting.into())
+        });
+        let entrance = Entrance::new(host, Arc::new(progress));
+        Startup {
+            stage,
+            entrance,
+            metrics,
+            is_done,
+            traces: None,
+            to_identity_provider: None,
+            issuers: Vec::new(),
+            receivers: None,
+            master_keys: MasterKeys::default(),
+            interfaces: Interfaces::default(),
+            journal: Journal::default(),
+        }
+    }
+
+    /// The node exports its traces to this, if its configuration says so.
+    pub fn with_traces(self, traces: Arc<dyn Traces>) -> Startup {
+        let counted = traces.clone();
+        self.metrics.register(move |report| {
+            let help = "Spans that were dropped, because the collector is down or too slow.";
+            report.counter("confman_trace_spans_dropped", help, counted.dropped() as f64)
+        });
+        Startup { traces: Some(traces), ..self }
+    }
+
+    pub(super) fn traces(&self) -> Option<Arc<dyn Traces>> {
+        self.traces.clone()
+    }
+
+    /// The node connects to the identity providers of its configuration and of its interfaces with this.
+    pub fn with_identity_provider(self, transport: Arc<dyn Transport>) -> Startup {
+        Startup { to_identity_provider: Some(transport), ..self }
+    }
+
+    /// All identity providers, each with its connection. Use it instead of [`Startup::with_identity_provider`].
+    #[doc(hidden)]
+    pub fn with_issuers(self, issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>) -> Startup {
+        Startup { issuers, ..self }
+    }
+
+    /// Without this call, these settings have their defaults.
+    pub fn with_interfaces(self, interfaces: Interfaces) -> Startup {
+        Startup { interfaces, ..self }
+    }
+
+    pub(super) fn to_identity_provider(&self) -> Option<Arc<dyn Transport>> {
+        self.to_identity_provider.clone()
+    }
+
+    /// The identity providers with their connections, except one that the node takes from its configuration.
+    pub(super) fn issuers(&self) -> Vec<(IssuerConfig, Arc<dyn Transport>)> {
+        let Some(transport) = &self.to_identity_provider else { return self.issuers.clone() };
+        let others = self.interfaces.issuers.iter().filter(|issuer| !issuer.is_main());
+        others.map(|issuer| (issuer.clone(), transport.clone())).collect()
+    }
+
+    /// The node calls the receivers of hooks with this. Without it, hooks are off.
+    pub fn with_receivers(self, receivers: Arc<dyn Receivers>) -> Startup {
+        Startup { receivers: Some(receivers), ..self }
+    }
+
+    /// Without them, the node can neither read nor write secrets.
+    pub fn with_master_keys(self, master_keys: MasterKeys) -> Startup {
+        Startup { master_keys, ..self }
+    }
+
+    /// Without this call, a bug report has no settings, no warnings, and only the events since the start.
+    #[doc(hidden)]
+    pub fn with_journal(self, journal: Journal) -> Startup {
+        Startup { journal, ..self }
+    }
+
+    /// The metrics of the node. They can be read as soon as it begins to start.
+    pub fn metrics(&self) -> &Metrics {
+        &self.metrics
+    }
+
+    pub(super) fn begin(&self, config: &NodeConfig) {
+        let keys = (!config.monitoring.metrics_open).then(|| config.api_keys.clone());
+        self.entrance.serve_metrics(self.metrics.clone(), keys);
+    }
+
+    /// Serves clients: first the progress, then the API of the node.
+    pub fn service(&self) -> Entrance {
+        self.entrance.clone()
+    }
+
+    pub(super) fn enter(&self, stage: Stage) {
+        *lock(&self.stage) = stage;
+    }
+
+    pub(super) fn done(&self, node: RestApi) {
+        self.is_done.store(true, Ordering::Relaxed);
+        self.entrance.open(node);
+    }
+}
+
+fn lock(stage: &Mutex<Stage>) -> std::sync::MutexGuard<'_, Stage> {
+    stage.lock().expect("nothing panics while it holds this lock")
+}

@@ -1,0 +1,64 @@
+//! Enables the formats of a new version in a running cluster, when all members can read them.
+
+use std::time::Duration;
+
+use rand::RngExt;
+
+use super::duties::Duties;
+use crate::api::{ApiHandle, Upgrade};
+use crate::base::limits::limits;
+use crate::base::{RequestId, WallTime};
+use crate::host::Host;
+use crate::model::Command;
+use crate::raft::{RaftHandle, RaftRole};
+
+limits! {
+    /// How often the leader checks whether an upgrade can be finished.
+    CHECK_INTERVAL_MAX: Duration = Duration::from_secs(10);
+    CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
+    PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+}
+
+/// Finishes upgrades while this node is the leader. Runs until the node ends.
+pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_after: Duration) {
+    let mut rng = host.entropy.fork("upgrade");
+    let pause = (finish_after / 10).clamp(CHECK_INTERVAL_MIN.get(), CHECK_INTERVAL_MAX.get());
+    loop {
+        host.sleep(pause).await;
+        if raft.status().role != RaftRole::Leader {
+            continue;
+        }
+        let upgrade = api.upgrade().await;
+        if upgrade.waits.is_none() {
+            // This version knows no newer level.
+            return;
+        }
+        if upgrade.is_due() {
+            let command = Command {
+                stamp: WallTime(0),
+                actor: "confman".to_owned(),
+                request_id: RequestId::from_random(rng.random()),
+                write: upgrade.raise_level().into(),
+            };
+            match raft.propose_command(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
+                Ok(_) => crate::info!(level = %upgrade.newest, "the upgrade is finished: new formats are in use"),
+                Err(error) => crate::debug!(%error, "cannot finish the upgrade yet"),
+            }
+        }
+    }
+}
+
+/// Gives another group the level of group 0, while this node leads it.
+pub(super) async fn follow(duties: Duties) {
+    loop {
+        let own = duties.api.upgrade_of(&[]);
+        if own.waits.is_none() {
+            return;
+        }
+        let next = Upgrade { newest: duties.services.main().level(), ..own };
+        if duties.leads() && next.newest > next.level {
+            drop(duties.write(&duties.api, next.raise_level()).await);
+        }
+        duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
+    }
+}

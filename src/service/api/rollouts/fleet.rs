@@ -1,0 +1,203 @@
+//! Collects the reports of all nodes, and reads what their instances should run.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+
+use super::Rollouts;
+use super::canaries::{Candidate, Eligibility, RolloutView};
+use super::collected::{CollectedReports, DetailedReports, NodeReports};
+use super::failing::{self, Failure, Suspects};
+use super::pages::{self, InstancePage, Listing};
+use super::refill::is_recovering;
+use super::report::InstanceKey;
+use super::status::{CanaryTarget, Target, Targets};
+use super::store::ReportQuery;
+use crate::api::replica::write::forward;
+use crate::api::{ReadError, Wanted};
+use crate::base::{Level, LogId, NodeId};
+use crate::host::Work;
+use crate::model::{Fate, Namespace};
+
+impl Rollouts {
+    /// The revision that was read, and a page of the instances of a namespace.
+    pub(in crate::api) async fn list_instances(
+        &self,
+        namespace: &Namespace,
+        wanted: &Wanted,
+        after: Option<InstanceKey>,
+        limit: usize,
+    ) -> Result<(LogId, InstancePage), ReadError> {
+        // One more instance shows whether there is a next page.
+        let query = ReportQuery { namespaces: [namespace.clone()].into(), after, limit: limit + 1 };
+        let collected = self.collect(query).await;
+        let position = self.position(namespace, wanted).await?;
+        let targets = self.targets(&collected).await?;
+        let listing = Listing { collected: &collected, targets: &targets, limit };
+        Ok((position.revision, listing.instances()))
+    }
+
+    /// A page of the canaries of a change request, in the namespaces that the client may read.
+    pub(in crate::api) async fn list_canaries(
+        &self,
+        home: &Namespace,
+        id: &str,
+        may_read: impl Fn(&Namespace) -> bool,
+        after: Option<InstanceKey>,
+        limit: usize,
+    ) -> Result<InstancePage, ReadError> {
+        let now = self.host().clock.wall();
+        let Some(rollout) = self.fetch_rollout(home, id, &Wanted::default()).await? else {
+            return Ok(InstancePage::default());
+        };
+        let mut readable = rollout.namespaces();
+        readable.retain(may_read);
+        let collected = self.collect(ReportQuery::all(readable.clone())).await;
+        let eligibility = self.eligibility(&rollout, &collected).await?;
+        let is_listed = |key: &InstanceKey| readable.contains(&key.namespace) && Some(key) > after.as_ref();
+        let listing = Listing { collected: &collected, targets: &eligibility.targets, limit };
+        let mut page = listing.canaries(&rollout, rollout.canaries().filter(|canary| is_listed(&canary.key)), now);
+        if !rollout.reached.is_empty() {
+            page.reporting = Some(pages::summarize(&rollout, &eligibility.candidates(&rollout, &collected)));
+        }
+        Ok(page)
+    }
+
+    /// Whether a change request has stages, and no instance could be a canary of the first one.
+    pub(in crate::api) async fn lacks_instances(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
+        if self.level() < Level::TEAMS {
+            return Ok(false);
+        }
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
+        let Some(first) = rollout.plan.as_ref().and_then(|plan| plan.stages.first()) else { return Ok(false) };
+        // All instances may report to a node that misses one request.
+        for _ in 0..2 {
+            let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
+            let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
+            if candidates.iter().any(|candidate| candidate.processes.have_labels(&first.labels)) {
+                return Ok(false);
+            }
+            if collected.unreachable.is_empty() {
+                break;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Whether it is certain that no instance could vouch for a change request, whichever labels its stages name.
+    pub(in crate::api) async fn lacks_evidence(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
+        let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
+        let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
+        let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
+        // The last attempt may be the reason why no instance reports.
+        let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
+        let is_down =
+            collected.instances.iter().any(|(key, processes)| rollout.admits(key) && is_recovering(processes));
+        Ok(collected.unreachable.is_empty() && !has_failed && !is_down && candidates.iter().all(was_unaffected))
+    }
+
+    /// Asks all members where instances may fail. That spares them from sending the reports of healthy namespaces.
+    pub(in crate::api) async fn suspects(&self) -> Suspects {
+        let mut suspects = Suspects::default();
+        if self.level() < Level::EVIDENCE {
+            suspects.namespaces = self.own_suspects().await;
+            suspects.is_of_one_node = self.level() >= Level::TEAMS;
+            return suspects;
+        }
+        let members = self.members();
+        let found = join_all(members.iter().map(|node| self.fetch_suspects(*node))).await;
+        for (node, namespaces) in members.into_iter().zip(found) {
+            if let Some(namespaces) = namespaces {
+                suspects.namespaces.extend(namespaces);
+            } else {
+                suspects.unreachable.insert(node);
+            }
+        }
+        suspects
+    }
+
+    pub(super) async fn own_suspects(&self) -> BTreeSet<Namespace> {
+        let rollouts = self.clone();
+        self.host().offload(Work::Compute, move || rollouts.table().reports().suspects()).await
+    }
+
+    /// The failing instances of these namespaces. It skips the `unreachable` nodes, and adds those that do not respond.
+    pub(in crate::api) async fn failures(
+        &self,
+        namespaces: BTreeSet<Namespace>,
+        unreachable: &mut BTreeSet<NodeId>,
+    ) -> Result<Vec<Failure>, ReadError> {
+        let nodes = self.members().into_iter().filter(|node| !unreachable.contains(node)).collect();
+        let now = self.host().clock.wall();
+        let reports = self.collect_from(nodes, ReportQuery::all(namespaces)).await;
+        unreachable.extend(&reports.unreachable);
+        Ok(failing::failures(&reports, &self.targets(&reports).await?, now))
+    }
+
+    /// The [`NodeReports`] of this node, encoded for the node that collects them.
+    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery, level: Level) -> Bytes {
+        let rollouts = self.clone();
+        let now = self.host().clock.now();
+        let encode = move || {
+            let table = rollouts.table();
+            let uptime = table.start.get().map_or(Duration::ZERO, |start| now.since(start.at));
+            let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
+            if level < Level::EVIDENCE {
+                forward::encode(&reports)
+            } else {
+                forward::encode(&DetailedReports::from(reports))
+            }
+        };
+        self.host().offload(Work::Compute, encode).await
+    }
+
+    /// Asks all members for their reports.
+    pub(super) async fn collect(&self, query: ReportQuery) -> CollectedReports {
+        self.collect_from(self.members(), query).await
+    }
+
+    async fn collect_from(&self, nodes: Vec<NodeId>, query: ReportQuery) -> CollectedReports {
+        let responses = join_all(nodes.iter().map(|node| self.fetch_reports(*node, &query))).await;
+        let bytes = responses.iter().flatten().map(|response| size_of_val(&response.reports[..])).sum();
+        let by_node = nodes.into_iter().zip(responses).collect();
+        self.host().compute(bytes, move || CollectedReports::merge(by_node, query.limit)).await
+    }
+
+    pub(super) async fn eligibility(
+        &self,
+        rollout: &RolloutView,
+        collected: &CollectedReports,
+    ) -> Result<Eligibility, ReadError> {
+        let targets = self.targets(collected).await?;
+        let mut selections = BTreeSet::new();
+        for (_, processes) in collected.instances.iter().filter(|(key, _)| rollout.admits(key)) {
+            selections.extend(processes.reports().filter(|report| report.is_fresh()).map(|report| &report.followed));
+        }
+        let affected = self.fetch_affected(rollout, selections.into_iter().cloned().collect()).await?;
+        Ok(Eligibility { targets, affected })
+    }
+
+    /// The targets are read after the reports, so that a process that is ahead of this node hardly ever looks outdated.
+    async fn targets(&self, collected: &CollectedReports) -> Result<Targets, ReadError> {
+        let mut targets = Targets::default();
+        for followed in Targets::needed_for(collected) {
+            let mut position = self.position(&followed.namespace, &Wanted::default()).await?;
+            let mut for_canaries = None;
+            if position.stamp.canaries.is_some() {
+                let offer = self.offer(followed, &mut position).await?;
+                if let Some(overlay) = &offer.overlay {
+                    let version = followed.version(&position.stamp, Some(overlay.rollout), self.cluster_key());
+                    for_canaries = Some(CanaryTarget { offer, version });
+                }
+            }
+            let published_version = followed.version(&position.stamp, None, self.cluster_key());
+            targets.by_selection.insert(followed.clone(), Target { published_version, for_canaries });
+        }
+        Ok(targets)
+    }
+}

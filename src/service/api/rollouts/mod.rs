@@ -1,0 +1,166 @@
+//! Running applications and rollouts: what instances report, which entries each one gets, and when a stage passes
+//! (ADR 006). The replicated state of a rollout is in `model/rollout.rs`.
+//!
+//! These files decide. They do no I/O, and get the time as an argument:
+//!
+//! | file | content |
+//! |---|---|
+//! | `report` | what a process says about itself |
+//! | `history` | what a node remembers of its earlier reports |
+//! | `store` | which reports a node keeps |
+//! | `collected` | merges the reports of all nodes |
+//! | `status` | whether an instance runs what it should |
+//! | `failing` | which instances fail on published values, and since when |
+//! | `canaries` | which instances are canaries, or can be |
+//! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
+//! | `turnover` | how the processes of an instance end and are replaced |
+//! | `health` | what one canary proves |
+//! | `cohort` | the canaries of a namespace, beside its other instances |
+//! | `traffic`, `windows` | count their requests, and judge the failures |
+//! | `tally` | counts the canaries, and words the notice of an abort |
+//! | `timing` | the waits and the deadline of a stage |
+//! | `stage` | whether a stage waits, passes or fails |
+//! | `offer` | which entries an instance gets, and their version |
+//! | `delivery` | an offer as one reader may see it |
+//! | `pages` | the lists of instances and of canaries |
+//!
+//! These files act:
+//!
+//! | file | content |
+//! |---|---|
+//! | `cluster` | requests to groups and to other nodes |
+//! | `requests`, `serve` | their types, and how a replica responds to them |
+//! | `poll` | the long poll of a process |
+//! | `waits`, `memo` | the waits and the work that many polls share |
+//! | `fleet` | collects reports, and reads what their instances should run |
+//! | `driver` | the task of a leader, which turns decisions into log entries |
+//!
+//! Nothing here checks grants. Protocols call the `Reader`, which does.
+
+mod canaries;
+mod cluster;
+mod cohort;
+mod collected;
+mod delivery;
+mod driver;
+mod failing;
+mod fleet;
+mod health;
+mod history;
+mod memo;
+mod offer;
+mod pages;
+mod pick;
+mod poll;
+mod refill;
+mod report;
+pub(super) mod requests;
+mod serve;
+mod stage;
+mod status;
+mod store;
+mod tally;
+#[cfg(test)]
+mod tests;
+mod timing;
+mod traffic;
+mod turnover;
+mod waits;
+mod windows;
+
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, OnceLock};
+
+pub(crate) use self::cluster::Rollouts;
+#[cfg(test)]
+pub(super) use self::collected::{DetailedReports, NodeReports};
+pub(super) use self::delivery::PollError;
+pub use self::delivery::Unreadable;
+use self::delivery::{Body, Digests};
+pub use self::driver::Leader;
+pub(super) use self::failing::{Onset, Suspects, Symptom};
+pub use self::history::History;
+pub use self::history::Requests;
+use self::memo::Memo;
+pub use self::offer::Followed;
+use self::offer::Offer;
+pub use self::pages::InstancePage;
+pub use self::poll::News;
+pub use self::poll::Poll;
+pub use self::poll::Polled;
+pub(super) use self::poll::Recipient;
+pub use self::report::Details;
+pub use self::report::End;
+pub use self::report::InstanceKey;
+pub use self::report::Rejected;
+pub use self::report::Report;
+pub use self::report::Running;
+pub(super) use self::store::ReportQuery;
+use self::store::ReportStore;
+use self::waits::Waits;
+use crate::base::Monotonic;
+use crate::config::RolloutWaits;
+use crate::metrics;
+
+/// What a node keeps in memory about instances and rollouts.
+#[derive(Default)]
+pub(super) struct RolloutTable {
+    reports: Mutex<ReportStore>,
+    waits: Waits,
+    offers: Memo<Offer>,
+    bodies: Memo<Body>,
+    /// The digests of the tags that clients may have. They stay until their space is needed.
+    digests: Memo<Digests>,
+    start: OnceLock<Start>,
+    aborted: AtomicU64,
+}
+
+/// When a node began to take reports, and with which settings.
+struct Start {
+    at: Monotonic,
+    waits: RolloutWaits,
+}
+
+impl Rollouts {
+    /// Records that the node takes reports from now on. Only the first call has an effect.
+    pub fn start(&self, waits: RolloutWaits) {
+        self.table().start.get_or_init(|| Start { at: self.host().clock.now(), waits });
+    }
+}
+
+impl RolloutTable {
+    fn reports(&self) -> MutexGuard<'_, ReportStore> {
+        self.reports.lock().expect("no holder of this lock can panic")
+    }
+
+    /// Drops what is too old. The node calls this about every second.
+    pub fn expire(&self, now: Monotonic) {
+        self.reports().expire(now);
+        self.offers.expire(now);
+        self.bodies.expire(now);
+    }
+
+    pub fn waiting_polls(&self) -> usize {
+        self.waits.polls()
+    }
+
+    /// Fails all polls that wait, now or later, because the node stops.
+    pub fn end_waits(&self) {
+        self.waits.end();
+    }
+
+    /// Writes the metrics of instances and rollouts.
+    pub fn report(&self, report: &mut metrics::Report<'_>, now: Monotonic) -> fmt::Result {
+        let counts = self.reports().counts(now);
+        report.gauges(
+            "confman_instance_processes",
+            "Processes that have reported to this node within 30 seconds.",
+            counts.by_status.into_iter().map(|(status, count)| ([("status", status.as_str())], count as f64)),
+        )?;
+        let dropped = counts.dropped as f64;
+        report.counter("confman_instance_reports_dropped", "Reports beyond the limits of this node.", dropped)?;
+        let aborted = self.aborted.load(Ordering::Relaxed) as f64;
+        report.counter("confman_rollouts_aborted", "Rollouts that this node has aborted as a leader.", aborted)
+    }
+}

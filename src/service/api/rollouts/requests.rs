@@ -1,0 +1,118 @@
+//! The requests about instances and rollouts that nodes send to each other.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::canaries::RolloutView;
+use super::offer::{Followed, Offer, Position};
+use super::serve;
+use super::store::ReportQuery;
+use crate::api::ReadError;
+use crate::api::groups::rpc::{Encoded, NodeRpc, NodeRpcKind, Rpc, RpcKind, Served, Serving};
+use crate::api::groups::streams::Piece;
+use crate::model::{CanaryRecords, Namespace};
+
+/// Requests the current stamp of a namespace.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetPosition {
+    pub namespace: Namespace,
+}
+
+impl Rpc for GetPosition {
+    const KIND: RpcKind = RpcKind::Position;
+    type Response = Position;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&serve::position(on.replica, self.namespace).await?))
+    }
+}
+
+/// Requests the entries of a selection, with the overlay of a rolling change.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetOffer {
+    pub followed: Followed,
+}
+
+impl Rpc for GetOffer {
+    const KIND: RpcKind = RpcKind::Offer;
+    type Response = Offer;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let offer = serve::offer(on.replica, self.followed).await?;
+        Ok(on.groups.host().compute(offer.bytes(), move || Encoded::new(&offer)).await)
+    }
+}
+
+/// Requests the rollout of a change request.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetRollout {
+    pub id: String,
+}
+
+impl Rpc for GetRollout {
+    const KIND: RpcKind = RpcKind::Rollout;
+    type Response = Option<RolloutView>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&serve::rollout(on.replica, self.id).await?))
+    }
+}
+
+/// Requests the same with the records of its canaries.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetRecordedRollout {
+    pub id: String,
+}
+
+impl Rpc for GetRecordedRollout {
+    const KIND: RpcKind = RpcKind::RecordedRollout;
+    type Response = Option<(CanaryRecords, RolloutView)>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let rollout = serve::rollout(on.replica, self.id).await?;
+        Ok(Encoded::new(&rollout.map(|mut rollout| (std::mem::take(&mut rollout.records), rollout))))
+    }
+}
+
+/// Requests the selections whose entries a change request would change.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct FindAffected {
+    pub id: String,
+    pub selections: BTreeSet<Followed>,
+}
+
+impl Rpc for FindAffected {
+    const KIND: RpcKind = RpcKind::Affected;
+    type Response = BTreeSet<Followed>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&serve::affected(on.replica, self.id, self.selections).await?))
+    }
+}
+
+/// The pieces make up the encoded reports of one node.
+impl NodeRpc for ReportQuery {
+    const KIND: NodeRpcKind = NodeRpcKind::Reports;
+    type Response = Result<Piece, ReadError>;
+}
+
+/// Requests the namespaces in which a node has the report of a rejection or a crash. The pieces make up their set.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetSuspects;
+
+impl NodeRpc for GetSuspects {
+    const KIND: NodeRpcKind = NodeRpcKind::Suspects;
+    type Response = Result<Piece, ReadError>;
+}
+
+/// Requests the same as `DetailedReports`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetDetailedReports {
+    pub query: ReportQuery,
+}
+
+impl NodeRpc for GetDetailedReports {
+    const KIND: NodeRpcKind = NodeRpcKind::DetailedReports;
+    type Response = Result<Piece, ReadError>;
+}

@@ -1,0 +1,250 @@
+//! What is wrong now, and what has changed, in all that a client may read.
+//!
+//! | file | content |
+//! |---|---|
+//! | here | asks the groups and the nodes, and names those that do not respond |
+//! | `page` | the rows of one group, and their merge |
+//! | `scope`, `walk` | which events a request sees, and how it finds them |
+//! | `row` | the summary of a revision |
+//! | `changes` | aborted rollouts and failed timers |
+//! | `suspects`, `cause` | the revision after which instances began to fail |
+//!
+//! Unlike the audit log, a page waits for no common log time. So it needs no leader.
+
+mod cause;
+mod changes;
+mod page;
+mod row;
+mod scope;
+mod suspects;
+mod walk;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::{join, join_all};
+use serde::de::DeserializeOwned;
+
+use self::cause::Cause;
+pub(super) use self::cause::CauseQuery;
+use self::changes::ChangeProblem;
+pub(super) use self::page::RecentQuery;
+use self::walk::Place;
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::rpc::Rpc;
+use crate::api::replica::read::cursor::{Cursor, Position, Query};
+use crate::api::rollouts::{Rollouts, Suspects};
+use crate::api::{PageRequest, ReadError, Wanted};
+use crate::base::limits::limits;
+use crate::base::{GroupId, Level, NodeId, VersionVector, WallTime, literal};
+use crate::model::{Grant, Grants, Namespace, Role};
+use crate::wire::{Pagination, RecentList, RecentProblem};
+
+limits! {
+    /// How long a page waits for a further group. It is enough to ask a second node after a silent one.
+    GROUP_WAIT: Duration = Duration::from_secs(3);
+}
+
+pub struct RecentFilter {
+    /// It includes the namespaces below it.
+    pub namespace: Option<Namespace>,
+    pub since: Option<WallTime>,
+}
+
+impl RecentFilter {
+    /// The part of the grants that it selects. `None` if that is empty.
+    pub(super) fn select(&self, grants: &Grants) -> Option<Grants> {
+        let asked = Grant { prefix: self.namespace.clone(), role: Role::Reader };
+        let mut selected = Vec::new();
+        for grant in grants.iter().map(|grant| Grant { role: Role::Reader, ..grant.clone() }) {
+            if grant.includes(&asked) {
+                selected.push(asked.clone());
+            } else if asked.includes(&grant) {
+                selected.push(grant);
+            }
+        }
+        Grants::try_from(selected).ok()
+    }
+}
+
+pub struct RecentPage {
+    /// The revisions that were read.
+    pub revisions: VersionVector,
+    pub list: RecentList,
+}
+
+/// What a page lacks.
+#[derive(Default)]
+struct Gaps {
+    groups: BTreeMap<GroupId, ReadError>,
+    nodes: BTreeSet<NodeId>,
+    has_only_own_reports: bool,
+}
+
+pub struct Recent {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+    rollouts: Rollouts,
+}
+
+impl Recent {
+    pub(super) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>, rollouts: &Rollouts) -> Recent {
+        Recent { groups: groups.clone(), gateway: gateway.clone(), rollouts: rollouts.clone() }
+    }
+
+    /// `selected` is the result of [`RecentFilter::select`].
+    pub(super) async fn page(
+        &self,
+        grants: Arc<Grants>,
+        selected: Grants,
+        filter: &RecentFilter,
+        page: PageRequest<'_>,
+        wanted: &Wanted,
+    ) -> Result<RecentPage, ReadError> {
+        let signed = Query::Recent { namespace: filter.namespace.as_ref(), since: filter.since }.encode();
+        let mut query = RecentQuery { grants, selected, since: filter.since, before: None, limit: page.limit };
+        let mut wanted = wanted.clone();
+        match self.groups.main().open_cursor(page.cursor, &signed)?.map(|cursor| cursor.position) {
+            None => {}
+            Some(Position::BeforeRevision { time, revision, read }) => {
+                query.before = Some(Place { time, revision });
+                // A replica that lags would leave rows out.
+                wanted.versions.extend(read);
+            }
+            Some(_) => return Err(ReadError::InvalidCursor),
+        }
+        self.groups.between_splits(|| self.read(&query, &signed, &wanted)).await
+    }
+
+    async fn read(&self, query: &RecentQuery, signed: &[u8], wanted: &Wanted) -> Result<RecentPage, ReadError> {
+        let groups = self.groups.listed_groups("", &query.selected);
+        let responses = join_all(groups.iter().map(|group| self.ask(*group, wanted, query.clone())));
+        let suspects =
+            async { if query.before.is_none() { self.rollouts.suspects().await } else { Suspects::default() } };
+        let (responses, suspects) = join(responses, suspects).await;
+        let mut gaps = Gaps::default();
+        let mut shares = Vec::new();
+        for (group, response) in groups.into_iter().zip(responses) {
+            match response {
+                Ok(share) => shares.push(share),
+                Err(error) if group == GroupId::MAIN || matches!(error, ReadError::UnknownVersion(_)) => {
+                    return Err(error);
+                }
+                Err(error) => drop(gaps.groups.insert(group, error)),
+            }
+        }
+        let mut problems = self.problems_of_instances(query, suspects, &mut gaps).await;
+        problems.extend(shares.iter().flat_map(|share| &share.problems).map(ChangeProblem::show));
+
+        let revisions = VersionVector::from_iter(shares.iter().filter_map(|share| share.applied));
+        let merged = page::merge(shares, query.limit);
+        let read = Vec::from_iter(revisions.iter());
+        let next = merged.end.map(|Place { time, revision }| Position::BeforeRevision { time, revision, read });
+        let next_cursor =
+            Cursor::of_next_page(&self.groups.main().view()?, revisions.get(GroupId::MAIN), next, signed)?;
+        let pagination = Pagination { limit: query.limit, has_more: next_cursor.is_some(), next_cursor };
+        let revision = (!revisions.is_empty()).then(|| revisions.to_string());
+        let list =
+            literal!(RecentList { problems, items: merged.items, missing: gaps.sentences(), revision, pagination });
+        Ok(RecentPage { revisions, list })
+    }
+
+    async fn problems_of_instances(
+        &self,
+        query: &RecentQuery,
+        suspects: Suspects,
+        gaps: &mut Gaps,
+    ) -> Vec<RecentProblem> {
+        gaps.nodes = suspects.unreachable;
+        gaps.has_only_own_reports = suspects.is_of_one_node;
+        let mut by_group = BTreeMap::<GroupId, BTreeSet<Namespace>>::new();
+        for namespace in suspects.namespaces {
+            let group = self.groups.group_of(&namespace);
+            if query.selected.allow(Role::Reader, &namespace) && !gaps.groups.contains_key(&group) {
+                by_group.entry(group).or_default().insert(namespace);
+            }
+        }
+        let mut problems = Vec::new();
+        for (group, namespaces) in by_group {
+            match self.failures_in(group, namespaces, &query.grants, &mut gaps.nodes).await {
+                Ok(found) => problems.extend(found),
+                Err(error) => drop(gaps.groups.insert(group, error)),
+            }
+        }
+        problems
+    }
+
+    async fn failures_in(
+        &self,
+        group: GroupId,
+        namespaces: BTreeSet<Namespace>,
+        grants: &Arc<Grants>,
+        unreachable: &mut BTreeSet<NodeId>,
+    ) -> Result<Vec<RecentProblem>, ReadError> {
+        let failures = self.rollouts.failures(namespaces, unreachable).await?;
+        let symptoms = failures.iter().map(|failure| failure.symptom.clone()).collect();
+        let causes = self.ask(group, &Wanted::default(), CauseQuery { grants: grants.clone(), symptoms }).await?;
+        let mut problems = Vec::new();
+        for (failure, cause) in failures.into_iter().zip(causes) {
+            let mut message = failure.message;
+            let after = match cause {
+                Cause::Unknown => None,
+                Cause::Revision { row, others } => {
+                    message.push_str(&cause::doubt(&others));
+                    Some(row.show(None))
+                }
+                Cause::Mended => continue,
+            };
+            let namespace = failure.symptom.followed.namespace.to_string();
+            problems.push(literal!(RecentProblem {
+                kind: failure.kind.to_owned(),
+                namespace,
+                message,
+                change: None,
+                after
+            }));
+        }
+        Ok(problems)
+    }
+
+    async fn ask<R: Rpc<Response: DeserializeOwned>>(
+        &self,
+        group: GroupId,
+        wanted: &Wanted,
+        request: R,
+    ) -> Result<R::Response, ReadError> {
+        if self.groups.local(group).is_none() && self.groups.main().level() < Level::EVIDENCE {
+            return Err(ReadError::UpgradeInProgress);
+        }
+        let response = self.gateway.ask(group, wanted, request);
+        if group == GroupId::MAIN {
+            return response.await;
+        }
+        let host = self.groups.host();
+        let deadline = host.clock.now().after(GROUP_WAIT.get());
+        host.until(deadline, response).await.unwrap_or(Err(ReadError::GroupUnavailable(group)))
+    }
+}
+
+impl Gaps {
+    fn sentences(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for (group, error) in &self.groups {
+            let why = match error {
+                ReadError::GroupUnavailable(_) => "does not respond".to_owned(),
+                ReadError::UpgradeInProgress => format!("is on other nodes, and {error}"),
+                _ => format!("cannot be read, because {error}"),
+            };
+            all.push(format!("group {group} {why}: its changes and problems are missing"));
+        }
+        for node in &self.nodes {
+            all.push(format!("node {node} does not respond: the reports of its instances are missing"));
+        }
+        if self.has_only_own_reports {
+            all.push(format!("{}: instances that report to other nodes may be missing", ReadError::UpgradeInProgress));
+        }
+        all
+    }
+}

@@ -1,0 +1,290 @@
+//! Decodes the requests of other nodes, and passes each to its feature. The types of their responses are declared with
+//! [`Rpc`] and [`NodeRpc`].
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+
+use super::hooks::{EffectiveHookLag, HookLag};
+use super::recent::{CauseQuery, RecentQuery};
+use super::search::SearchQuery;
+use super::secrets::ListMasterKeys;
+use super::services::Services;
+use super::warnings::WarningsQuery;
+use crate::api::groups::audit::{AuditQuery, AuditValues, VerifyChain};
+use crate::api::groups::backup::{Section, SectionAt};
+use crate::api::groups::changes::{AwaitIndex, ChangesAfter};
+use crate::api::groups::excerpts::ExcerptQuery;
+use crate::api::groups::gateway::{Head, LastChange, RemoteWrite};
+use crate::api::groups::inherited::{AncestorsEver, InheritedBy};
+use crate::api::groups::lists::{NamespaceQuery, QuotaQuery};
+use crate::api::groups::read::LineageQuery;
+use crate::api::groups::relay::Relay;
+use crate::api::groups::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
+use crate::api::groups::state::GetState;
+use crate::api::groups::streams::{DiscardStream, KeepStream, NextPiece};
+use crate::api::groups::transport::{GetReadied, Loopback};
+use crate::api::groups::tree::{BranchQuery, IndexedBranchQuery};
+use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
+use crate::api::replica::read::effective::InheritedQuery;
+use crate::api::replica::write::forward;
+use crate::api::rollouts::ReportQuery;
+use crate::api::rollouts::requests::{
+    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout, GetSuspects,
+};
+use crate::api::{EntryQuery, ResourceQuery, Written};
+use crate::base::{GroupId, Level};
+use crate::host::BoxFuture;
+
+/// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
+macro_rules! requests {
+    ($(#[$attribute:meta])* enum $name:ident { $($variant:ident($request:ty),)* }) => {
+        $(#[$attribute])*
+        #[derive(Serialize, Deserialize)]
+        pub(in crate::api) enum $name {
+            $($variant($request),)*
+        }
+
+        const _: () = {
+            let tags = [$(<$request>::KIND as usize),*];
+            let mut position = 0;
+            while position < tags.len() {
+                assert!(tags[position] == position, "the variants must have the order of their kinds");
+                position += 1;
+            }
+        };
+    };
+}
+
+requests! {
+    /// The body of a [`FrameKind::Group`](crate::peer::FrameKind).
+    enum GroupRequest {
+        Ask(Ask<Box<Question>>),
+        More(NextPiece),
+        Keep(KeepStream),
+        Discard(DiscardStream),
+        Readied(GetReadied),
+        State(GetState),
+        MasterKeys(ListMasterKeys),
+        Reports(ReportQuery),
+        DetailedReports(GetDetailedReports),
+        Suspects(GetSuspects),
+    }
+}
+
+requests! {
+    /// A request to a replica.
+    enum Question {
+        Head(Head),
+        Advanced(AwaitIndex),
+        LastChange(LastChange),
+        Write(RemoteWrite),
+        Relay(Relay),
+        Changes(ChangesAfter),
+        Namespaces(NamespaceQuery),
+        Quotas(QuotaQuery),
+        Audit(AuditQuery),
+        Values(AuditValues),
+        Verify(VerifyChain),
+        Backup(Section),
+        BackupAt(SectionAt),
+        Resources(ResourceQuery),
+        Violations(CheckEntries),
+        Lag(HookLag),
+        Entries(EntryQuery),
+        Checks(Heirs),
+        Lineage(LineageQuery),
+        Inherited(InheritedQuery),
+        Search(SearchQuery),
+        Branch(BranchQuery),
+        AncestorsEver(AncestorsEver),
+        InheritedBy(InheritedBy),
+        EffectiveLag(EffectiveHookLag),
+        Lacking(LackingKeys),
+        Warnings(Written),
+        Position(GetPosition),
+        Offer(GetOffer),
+        Rollout(GetRollout),
+        Affected(FindAffected),
+        RecordedRollout(GetRecordedRollout),
+        Excerpt(ExcerptQuery),
+        IndexedBranch(IndexedBranchQuery),
+        WriteWarnings(WarningsQuery),
+        Recent(RecentQuery),
+        Causes(CauseQuery),
+    }
+}
+
+impl Question {
+    fn bind<'a>(&'a self, services: &'a Services) -> Box<dyn AnyRpc + 'a> {
+        match self {
+            Question::Head(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Advanced(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::LastChange(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Write(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Relay(request) => Box::new(BoundRpc { request, state: &*services.relays }),
+            Question::Changes(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Namespaces(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Quotas(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Audit(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Values(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Verify(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Backup(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::BackupAt(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Resources(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Violations(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Lag(request) => Box::new(BoundRpc { request, state: &*services.hooks }),
+            Question::Entries(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Checks(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Lineage(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Inherited(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Search(request) => Box::new(BoundRpc { request, state: &*services.search }),
+            Question::Branch(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::AncestorsEver(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::InheritedBy(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::EffectiveLag(request) => Box::new(BoundRpc { request, state: &*services.hooks }),
+            Question::Lacking(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Warnings(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Position(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Offer(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Excerpt(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::IndexedBranch(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::WriteWarnings(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Recent(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Causes(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
+        }
+    }
+}
+
+impl Services {
+    /// Serves a request of another node.
+    pub async fn handle(&self, group: GroupId, body: Bytes) -> Result<Bytes, String> {
+        let streams = &self.transport.streams;
+        let host = self.groups.host();
+        Ok(match host.compute(body.len(), move || forward::decode(&body)).await? {
+            GroupRequest::Ask(request) => {
+                let bound = request.question.bind(self);
+                request.respond(&self.gateway.reply(group, &*bound, request.requirements).await)
+            }
+            GroupRequest::More(request) => request.respond(&streams.more(host, request.id).await),
+            GroupRequest::Keep(request) => {
+                streams.keep(host, request.id);
+                request.respond(&())
+            }
+            GroupRequest::Discard(request) => {
+                streams.discard(request.id);
+                request.respond(&())
+            }
+            GroupRequest::Readied(request) => request.respond(&self.transfers.own_readied(group)),
+            GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
+            GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
+            GroupRequest::Suspects(request) => request.respond(&self.rollouts.send_suspects().await),
+            GroupRequest::Reports(request) => {
+                request.respond(&self.rollouts.send_reports(request.clone(), Level::TEAMS).await)
+            }
+            GroupRequest::DetailedReports(request) => {
+                request.respond(&self.rollouts.send_reports(request.query.clone(), Level::EVIDENCE).await)
+            }
+        })
+    }
+
+    /// Serves such a request on a node that has no actors yet. A gateway must learn that its write was not executed.
+    pub fn handle_while_starting(body: &[u8]) -> Result<Bytes, String> {
+        match forward::decode(body)? {
+            GroupRequest::Ask(request) => Ok(request.respond(&None)),
+            _ => Err("this node is starting: try again".to_owned()),
+        }
+    }
+}
+
+impl Loopback for Services {
+    fn serve(self: Arc<Self>, group: GroupId, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>> {
+        Box::pin(async move { self.handle(group, body).await })
+    }
+}
+
+#[cfg(test)]
+mod pinned {
+    use super::*;
+    use crate::api::ReadError;
+    use crate::api::groups::relay::Relays;
+    use crate::api::rollouts::{DetailedReports, NodeReports};
+    use crate::api::service::hooks::Hooks;
+    use crate::api::service::search::Search;
+    use crate::base::pins::Pins;
+
+    #[test]
+    fn requests_to_nodes() {
+        Pins::verify("node-requests", |pins| {
+            pins.check::<GroupRequest>("Request");
+            pins.check::<<Ask<Box<Question>> as NodeRpc>::Response>("Response.Ask");
+            pins.check::<<NextPiece as NodeRpc>::Response>("Response.More");
+            pins.check::<<KeepStream as NodeRpc>::Response>("Response.Keep");
+            pins.check::<<DiscardStream as NodeRpc>::Response>("Response.Discard");
+            pins.check::<<GetReadied as NodeRpc>::Response>("Response.Readied");
+            pins.check::<<GetState as NodeRpc>::Response>("Response.State");
+            pins.check::<<ListMasterKeys as NodeRpc>::Response>("Response.MasterKeys");
+            pins.check::<<ReportQuery as NodeRpc>::Response>("Response.Reports");
+            pins.check::<NodeReports>("Reports");
+            pins.check::<<GetDetailedReports as NodeRpc>::Response>("Response.DetailedReports");
+            pins.check::<DetailedReports>("DetailedReports");
+            pins.check::<<GetSuspects as NodeRpc>::Response>("Response.Suspects");
+            pins.check_value::<ReadError>("ReadError");
+            for request in pins.variants_of("GroupRequest") {
+                pins.require(&format!("Response.{request}"));
+            }
+        });
+    }
+
+    #[test]
+    fn requests_to_replicas() {
+        Pins::verify("replica-requests", |pins| {
+            pins.check::<Question>("Request");
+            pins.check::<<Head as Rpc>::Response>("Response.Head");
+            pins.check::<<AwaitIndex as Rpc>::Response>("Response.Advanced");
+            pins.check::<<LastChange as Rpc>::Response>("Response.LastChange");
+            pins.check::<<RemoteWrite as Rpc>::Response>("Response.Write");
+            pins.check::<<Relay as Rpc<Relays>>::Response>("Response.Relay");
+            pins.check::<<ChangesAfter as Rpc>::Response>("Response.Changes");
+            pins.check::<<NamespaceQuery as Rpc>::Response>("Response.Namespaces");
+            pins.check::<<QuotaQuery as Rpc>::Response>("Response.Quotas");
+            pins.check::<<AuditQuery as Rpc>::Response>("Response.Audit");
+            pins.check::<<AuditValues as Rpc>::Response>("Response.Values");
+            pins.check::<<VerifyChain as Rpc>::Response>("Response.Verify");
+            pins.check::<<ResourceQuery as Rpc>::Response>("Response.Resources");
+            pins.check::<<CheckEntries as Rpc>::Response>("Response.Violations");
+            pins.check::<<HookLag as Rpc<Hooks>>::Response>("Response.Lag");
+            pins.check::<<EntryQuery as Rpc>::Response>("Response.Entries");
+            pins.check::<<Heirs as Rpc>::Response>("Response.Checks");
+            pins.check::<<LineageQuery as Rpc>::Response>("Response.Lineage");
+            pins.check::<<InheritedQuery as Rpc>::Response>("Response.Inherited");
+            pins.check::<<SearchQuery as Rpc<Search>>::Response>("Response.Search");
+            pins.check::<<BranchQuery as Rpc>::Response>("Response.Branch");
+            pins.check::<<AncestorsEver as Rpc>::Response>("Response.AncestorsEver");
+            pins.check::<<InheritedBy as Rpc>::Response>("Response.InheritedBy");
+            pins.check::<<EffectiveHookLag as Rpc<Hooks>>::Response>("Response.EffectiveLag");
+            pins.check::<<LackingKeys as Rpc>::Response>("Response.Lacking");
+            pins.check::<<Written as Rpc>::Response>("Response.Warnings");
+            pins.check::<<GetPosition as Rpc>::Response>("Response.Position");
+            pins.check::<<GetOffer as Rpc>::Response>("Response.Offer");
+            pins.check::<<GetRollout as Rpc>::Response>("Response.Rollout");
+            pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
+            pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
+            pins.check::<<ExcerptQuery as Rpc>::Response>("Response.Excerpt");
+            pins.check::<<IndexedBranchQuery as Rpc>::Response>("Response.IndexedBranch");
+            pins.check::<<WarningsQuery as Rpc>::Response>("Response.WriteWarnings");
+            pins.check::<<RecentQuery as Rpc>::Response>("Response.Recent");
+            pins.check::<<CauseQuery as Rpc>::Response>("Response.Causes");
+            for request in pins.variants_of("Question") {
+                // The response to a request for a backup is a snapshot file. `tests/released` has those.
+                if !matches!(request, "Backup" | "BackupAt") {
+                    pins.require(&format!("Response.{request}"));
+                }
+            }
+        });
+    }
+}

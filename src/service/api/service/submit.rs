@@ -1,0 +1,175 @@
+//! The way of a client's write, whatever its protocol: grants, idempotency key, session, secrets, and then its group.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::secrets::Secrets;
+use crate::api::groups::erasure::erase;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::write::Writes;
+use crate::api::rollouts::Rollouts;
+use crate::api::{LeaderRequest, Vault, WriteError};
+use crate::base::{Level, LogId, SessionToken};
+use crate::model::{
+    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing,
+    Namespace, Once, Op, Qualifier, Step, Write,
+};
+use crate::secrets::DataKeys;
+
+/// A write that the grants of its client allow.
+#[derive(Clone, Debug)]
+pub struct Submission {
+    op: Op,
+    credential: Option<Credential>,
+    /// See [`Checked::source`].
+    pub checked_at: Option<LogId>,
+    pub condition: Condition,
+    /// Ignored in a dry run.
+    pub idempotency_key: Option<IdempotencyKey>,
+    /// Why the write cannot wait for approvals or stages.
+    pub override_reason: Option<String>,
+    pub is_dry_run: bool,
+    /// The entries that must become secrets (true), or must not be (false). The others remain what they are.
+    pub secrecy: BTreeMap<(Namespace, Key), bool>,
+    /// The write gets a later log time than all that this session has seen.
+    pub session: SessionToken,
+}
+
+/// Why a submission has no result.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SubmitError {
+    /// Nothing was written.
+    #[error("the time of the session is too far ahead of this cluster")]
+    SessionAhead,
+    /// Nothing was written, because a secret cannot be encrypted.
+    #[error("a secret cannot be encrypted")]
+    Denied(Denial),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl Submission {
+    /// Apply checks `credential` again, because a key may be revoked in the meantime.
+    pub fn checked(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
+        grants.require_for(&op)?;
+        let (condition, session, secrecy) = Default::default();
+        Ok(Submission {
+            op,
+            credential,
+            checked_at: None,
+            condition,
+            idempotency_key: None,
+            override_reason: None,
+            is_dry_run: false,
+            secrecy,
+            session,
+        })
+    }
+
+    pub fn op(&self) -> &Op {
+        &self.op
+    }
+
+    /// Whether a repeat returns the result of the first attempt.
+    pub fn is_once(&self) -> bool {
+        self.idempotency_key.is_some() && !self.is_dry_run
+    }
+
+    fn into_write(self, vault: &Vault, keys: Option<&DataKeys>) -> Result<Write, Denial> {
+        let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, secrecy, .. } = self;
+        let once = idempotency_key.filter(|_| !is_dry_run).map(|key| {
+            let plain = Fingerprint::of_request(&op, &condition);
+            let fingerprint = override_reason.as_ref().map_or(plain, |reason| plain.overriding(reason));
+            Box::new(Once { key, fingerprint })
+        });
+        let plain = secrecy.iter().filter(|(_, is_secret)| !**is_secret).map(|(name, _)| name.clone()).collect();
+        let checked = self.checked_at.map(|at| Checked { source: Some(at), ..Checked::default() });
+        let clearance = Clearance { checked, override_reason, is_dry_run, plain, ..Clearance::default() };
+        let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
+        let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance };
+        if let Some(keys) = keys {
+            vault.seal_write(keys, &mut write, |name| secrecy.get(name) == Some(&true))?;
+        }
+        Ok(write)
+    }
+}
+
+/// Executes the writes of clients.
+pub struct Submissions {
+    groups: Arc<Locator>,
+    writes: Arc<Writes>,
+    rollouts: Rollouts,
+    secrets: Arc<Secrets>,
+}
+
+impl Submissions {
+    pub(in crate::api) fn new(
+        groups: &Arc<Locator>,
+        writes: &Arc<Writes>,
+        rollouts: &Rollouts,
+        secrets: &Arc<Secrets>,
+    ) -> Arc<Submissions> {
+        Arc::new(Submissions {
+            groups: groups.clone(),
+            writes: writes.clone(),
+            rollouts: rollouts.clone(),
+            secrets: secrets.clone(),
+        })
+    }
+
+    /// Executes the write of a client. A refusal by the state, like a failed condition, is an outcome.
+    pub async fn submit(&self, request: LeaderRequest<Submission>) -> Result<Applied, SubmitError> {
+        let submission = &request.operation;
+        if !submission.session.versions.is_empty() && !Box::pin(self.writes.order_after(&submission.session)).await? {
+            return Err(SubmitError::SessionAhead);
+        }
+        let has_secrets = submission.secrecy.values().any(|is_secret| *is_secret);
+        let keys = if has_secrets { Some(Box::pin(self.secrets.data_keys(&request.request_id)).await?) } else { None };
+        // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
+        let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
+        let vault = self.groups.main().vault().clone();
+        let prepare = move || {
+            let LeaderRequest { operation, actor, request_id, on_follower, trace } = request;
+            Ok(LeaderRequest {
+                operation: operation.into_write(&vault, keys.as_deref())?,
+                actor,
+                request_id,
+                on_follower,
+                trace,
+            })
+        };
+        Ok(self.write(self.groups.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?).await?)
+    }
+
+    /// Executes a write that is already prepared, in any group.
+    pub async fn write(&self, mut request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+        self.writes.require_level(&request.operation).await?;
+        if let Op::Erase { namespace, key } = &request.operation.op
+            && !request.operation.is_dry_run()
+        {
+            let namespace = namespace.clone();
+            let key = key.clone();
+            return Box::pin(erase(&self.writes, request, namespace, key)).await;
+        }
+        // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
+        if let Op::Review(review) = &mut request.operation.op
+            && review.qualifier.is_none()
+            && matches!(review.step, Step::Publish(_))
+            && Box::pin(self.rollouts.lacks_instances(&review.home, &review.id))
+                .await
+                .map_err(|_| WriteError::NoLeader)?
+        {
+            review.qualifier = Some(Qualifier::NoInstances);
+        }
+        // A failed look at the instances must not hold up a publishing that needs no exemption.
+        if request.operation.override_reason().is_none()
+            && let Op::Review(review) = &mut request.operation.op
+            && review.qualifier == Some(Qualifier::NoRollout)
+            && self.groups.main().level() >= Level::EVIDENCE
+            && Box::pin(self.rollouts.lacks_evidence(&review.home, &review.id)).await.unwrap_or(false)
+        {
+            review.qualifier = Some(Qualifier::NoEvidence);
+        }
+        self.writes.route(request).await
+    }
+}

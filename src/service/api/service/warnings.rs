@@ -1,0 +1,262 @@
+//! What the author of a write should know, although it has passed. It is found afterwards, so it can refuse nothing.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::api::groups::gateway::Gateway;
+use crate::api::groups::locator::Locator;
+use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
+use crate::api::replica::prepare::schemas::Subject;
+use crate::api::replica::unconfirmed::EntryWrite;
+use crate::api::{ApiHandle, ReadError, Wanted};
+use crate::apply::model_view;
+use crate::base::limits::limits;
+use crate::base::{GroupId, Level, LogIndex};
+use crate::host::StoreError;
+use crate::keys::StateView;
+use crate::model::{
+    Applied, ChangeRequest, ChangeState, Entry, Grants, HeirRules, Inheritance, Key, Namespace, Op, Outcome, Policies,
+    Policy, Role, Rule, View, Violation, key_matches,
+};
+
+limits! {
+    /// How long the response to a write waits for its warnings.
+    WARNINGS_WAIT: Duration = Duration::from_secs(1);
+    /// The number of descendants whose policies are searched for stages after a write.
+    DESCENDANTS_SEARCHED_MAX: usize = 64;
+}
+
+/// The end of the warning for a direct write under a policy with stages.
+const SKIPPED_STAGES: &str = "has stages, and this direct write has skipped them. Propose a change to use them";
+
+/// What the warnings need of a write, which is gone when its outcome is known.
+pub struct WriteSummary {
+    /// Empty for a step of a change request: its outcome has the entries.
+    entries: Vec<EntryWrite>,
+    is_dry_run: bool,
+    rights: Arc<Grants>,
+}
+
+impl WriteSummary {
+    /// `None` if the operation neither writes nor proposes entries.
+    pub fn of(op: &Op, is_dry_run: bool, rights: &Arc<Grants>) -> Option<WriteSummary> {
+        let entries = match op {
+            Op::Set { namespace, key, .. } | Op::Delete { namespace, key } | Op::Rollback { namespace, key, .. } => {
+                vec![EntryWrite { namespace: namespace.clone(), key: key.clone(), is_delete: false }]
+            }
+            Op::Txn(txn) => txn.ops().iter().map(EntryWrite::from).collect(),
+            _ if op.written_change().is_some() || op.draft().is_some() => Vec::new(),
+            _ => return None,
+        };
+        Some(WriteSummary { entries, is_dry_run, rights: rights.clone() })
+    }
+
+    /// `None` if the write was refused, or had no effect.
+    fn query(self, Applied { revision, outcome }: &Applied) -> Option<WarningsQuery> {
+        let mut entries = self.entries;
+        let mut is_written = !self.is_dry_run;
+        match outcome {
+            Outcome::Set { .. } | Outcome::Txn { .. } => {}
+            // Only its outcome says whether a rollback deletes.
+            Outcome::Deleted => entries.iter_mut().for_each(|entry| entry.is_delete = true),
+            Outcome::Reviewed { change: shown, .. } => {
+                entries = entries_of(&shown.change);
+                is_written &= !shown.change.state.is_pending();
+                // A dry run of a revert would be warned of its own change request.
+                if !is_written && shown.change.state == ChangeState::Reverted {
+                    return None;
+                }
+            }
+            _ => return None,
+        }
+        Some(WarningsQuery { entries, written_at: is_written.then_some(revision.index), rights: self.rights })
+    }
+}
+
+/// The entries that the last step of a change request has written, or that its publishing would write.
+fn entries_of(change: &ChangeRequest) -> Vec<EntryWrite> {
+    match change.state {
+        ChangeState::Reverted => change.undoing().iter().map(EntryWrite::from).collect(),
+        // It cannot be published while a change request of the same entry is unconfirmed.
+        state if state.is_pending() && change.draft.confirm_within.is_some() => Vec::new(),
+        _ => change.draft.txn.ops().iter().map(EntryWrite::from).collect(),
+    }
+}
+
+/// Requests the warnings of a write. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct WarningsQuery {
+    entries: Vec<EntryWrite>,
+    /// `None` for a dry run or a draft, which are warned only of the reverts that they would disarm.
+    written_at: Option<LogIndex>,
+    rights: Arc<Grants>,
+}
+
+impl WarningsQuery {
+    async fn run(self, groups: &Locator, replica: &ApiHandle) -> Result<Vec<String>, ReadError> {
+        // These come first, because a header has room for only a few warnings.
+        let mut warnings = replica.disarmed_reverts(&self.entries, self.written_at).await?;
+        if self.written_at.is_some() {
+            warnings.extend(warnings_in(groups, replica, self.into()).await.unwrap_or_default());
+        }
+        Ok(warnings)
+    }
+}
+
+impl From<WarningsQuery> for Written {
+    fn from(query: WarningsQuery) -> Written {
+        let mut keys = BTreeMap::<Namespace, Vec<Key>>::new();
+        for entry in query.entries {
+            keys.entry(entry.namespace).or_default().push(entry.key);
+        }
+        Written { keys, rights: query.rights }
+    }
+}
+
+/// The entries of a write, as format level 4 requests their warnings. It is sent between nodes.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Written {
+    keys: BTreeMap<Namespace, Vec<Key>>,
+    /// A schema could be used to guess other secrets.
+    rights: Arc<Grants>,
+}
+
+impl Written {
+    /// The warnings that need no schema, and the values for the advisory schemas of descendants.
+    fn read(&self, view: &StateView) -> Result<(Vec<String>, Subject), StoreError> {
+        let (mut warnings, mut subject) = (Vec::new(), Subject::default());
+        let has_policies = view.may_have::<Policy>();
+        for (namespace, keys) in &self.keys {
+            let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
+            ancestors.namespaces.remove(0);
+            let advisory = if has_policies { HeirRules::of(&state, namespace)?.advisory } else { BTreeMap::new() };
+            for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
+                let inherited = view.read_effective_entry(&ancestors, key)?;
+                let Some(Entry { content, .. }) = view.read_entry(namespace, key)? else {
+                    let policy = advisory.get(&Rule::Required(key.clone())).filter(|_| inherited.is_none());
+                    warnings.extend(
+                        policy.map(|it| unbound(Violation::required(namespace.clone(), key.clone(), it.clone()))),
+                    );
+                    continue;
+                };
+                if let Some(secret) = inherited.filter(|it| it.content.is_sealed && !content.is_sealed) {
+                    warnings.push(plain_over_secret(namespace, &secret));
+                }
+                let matching = advisory.iter().filter_map(|(rule, prefix)| match rule {
+                    Rule::Schema { pattern, .. } if key_matches(pattern, key.as_str()) => {
+                        Some((prefix.clone(), pattern.clone()))
+                    }
+                    _ => None,
+                });
+                if !content.is_sealed || self.rights.allow(Role::Secrets, namespace) {
+                    subject.add(&state, (namespace.clone(), key.clone(), content), matching.collect())?;
+                }
+            }
+        }
+        if has_policies && view.level() >= Level::EVIDENCE {
+            let staged = self.optional_stages(&model_view(view))?;
+            warnings.extend(staged.map(|prefix| format!("the policy of {prefix} {SKIPPED_STAGES}")));
+        }
+        Ok((warnings, subject))
+    }
+
+    /// The prefix of a policy with stages that it does not require, above these namespaces or their descendants.
+    fn optional_stages<V: View>(&self, state: &V) -> Result<Option<Namespace>, V::Error> {
+        let mut reached = Vec::from_iter(self.keys.keys().cloned());
+        let reached_max = reached.len() + DESCENDANTS_SEARCHED_MAX.get();
+        let mut next = 0;
+        while let Some(parent) = reached.get(next) {
+            reached.extend(Inheritance::children_of(state, parent, reached_max - reached.len())?);
+            next += 1;
+        }
+        let mut policies = Policies::above(state, &reached)?.0.into_iter();
+        Ok(policies.find(|(_, (_, policy))| policy.has_stages() && !policy.requires_stages()).map(|(prefix, _)| prefix))
+    }
+}
+
+pub fn plain_over_secret(heir: &Namespace, Entry { namespace, key, .. }: &Entry) -> String {
+    format!("{heir}/-/{key} is plain, and overrides a secret of {namespace}: all readers of {heir} can see it")
+}
+
+fn unbound(Violation { namespace, key, policy, message, .. }: Violation) -> String {
+    format!("{policy} inherits {namespace}/-/{key}, and its policy refuses this: {message}")
+}
+
+/// Finds the warnings of a write.
+pub struct Warnings {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+}
+
+impl Warnings {
+    pub(in crate::api) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>) -> Arc<Warnings> {
+        Arc::new(Warnings { groups: groups.clone(), gateway: gateway.clone() })
+    }
+
+    /// Empty also if they cannot be read in time.
+    pub async fn warnings(&self, write: WriteSummary, applied: &Applied) -> Vec<String> {
+        let Some(query) = write.query(applied) else { return Vec::new() };
+        let host = self.groups.host();
+        let read = self.ask(applied.revision.group(), query);
+        let found = host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await;
+        let mut warnings = found.and_then(Result::ok).unwrap_or_default();
+        // The request to a replica does not say whether the write was direct.
+        if matches!(applied.outcome, Outcome::Reviewed { .. }) {
+            warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));
+        }
+        warnings
+    }
+
+    /// The warnings of the reverts that the publishing of a draft would disarm.
+    pub fn warnings_of_draft<'a>(
+        &'a self,
+        draft: &ChangeRequest,
+        rights: &Arc<Grants>,
+    ) -> impl Future<Output = Result<Vec<String>, ReadError>> + use<'a> {
+        let (namespace, _) = draft.draft.txn.ops()[0].name();
+        let query = WarningsQuery { entries: entries_of(draft), written_at: None, rights: rights.clone() };
+        self.ask(self.groups.group_of(namespace), query)
+    }
+
+    async fn ask(&self, group: GroupId, query: WarningsQuery) -> Result<Vec<String>, ReadError> {
+        if let Some(replica) = self.groups.local(group) {
+            return query.run(&self.groups, &replica).await;
+        }
+        let level = self.groups.main().level();
+        if level >= Level::EVIDENCE {
+            Box::pin(self.gateway.ask(group, &Wanted::default(), query)).await
+        } else if level >= Level::TEAMS && query.written_at.is_some() {
+            Box::pin(self.gateway.ask(group, &Wanted::default(), Written::from(query))).await
+        } else {
+            Ok(Vec::new())
+        }
+    }
+}
+
+async fn warnings_in(groups: &Locator, replica: &ApiHandle, written: Written) -> Result<Vec<String>, ReadError> {
+    let (mut warnings, subject) = replica.look(&replica.view()?, move |view| Ok(written.read(view)?)).await?;
+    let violations = replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await;
+    warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
+    Ok(warnings)
+}
+
+impl Rpc for Written {
+    const KIND: RpcKind = RpcKind::Warnings;
+    type Response = Vec<String>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&warnings_in(on.groups, on.replica, self).await?))
+    }
+}
+
+impl Rpc for WarningsQuery {
+    const KIND: RpcKind = RpcKind::WriteWarnings;
+    type Response = Vec<String>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::new(&self.run(on.groups, on.replica).await?))
+    }
+}

@@ -1,0 +1,74 @@
+//! Work on the files of the store, beside the Apply actor.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use super::{ApplyHandle, Msg};
+use crate::apply::published::lock;
+use crate::base::limits::limits;
+use crate::host::{Host, Store, StoreError, Work};
+use crate::keys::everything;
+
+limits! {
+    /// How often the published view is replaced while the store waits for the end of old views.
+    REPUBLISH_INTERVAL: Duration = Duration::from_millis(100);
+    /// The size of one step of [`ApplyHandle::measure`].
+    MEASURED_ROWS: usize = 2048;
+    MEASURED_BYTES: usize = 1 << 20;
+    /// A snapshot stores two lengths with each row.
+    ROW_HEAD_BYTES: usize = 8;
+}
+
+impl ApplyHandle {
+    /// Writes the state to disk. Otherwise the next start may have to apply the last log entries again, or to install a
+    /// snapshot if the log no longer has them.
+    pub async fn persist(&self, host: &Host) -> Result<(), StoreError> {
+        let store = lock(&self.published).store.clone();
+        // A closed store is opened again after a failure. Its last entries are still in the log.
+        let Some(store) = store else { return Ok(()) };
+        host.offload(Work::Read, move || store.store.persist()).await
+    }
+
+    /// See [`Store::shred`].
+    #[doc(hidden)]
+    pub async fn shred(&self, host: &Host) -> Result<bool, StoreError> {
+        self.compact(host, |store| store.shred()).await
+    }
+
+    /// See [`Store::reclaim`].
+    #[doc(hidden)]
+    pub async fn reclaim(&self, host: &Host, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
+        self.compact(host, move |store| store.reclaim(state_bytes, spare_bytes)).await
+    }
+
+    async fn compact(
+        &self,
+        host: &Host,
+        work: impl FnOnce(&dyn Store) -> Result<bool, StoreError> + Send + 'static,
+    ) -> Result<bool, StoreError> {
+        let Some(store) = lock(&self.published).store.clone() else { return Ok(false) };
+        let mut work = pin!(host.offload(Work::Read, move || work(&*store.store)));
+        loop {
+            match host.until(host.clock.now().after(REPUBLISH_INTERVAL.get()), work.as_mut()).await {
+                Some(done) => return done,
+                // A busy actor publishes anyway.
+                None => drop(self.inbox.try_send(Msg::Republish)),
+            }
+        }
+    }
+
+    /// The approximate size of a snapshot of the state, in bytes. Reads all rows.
+    #[doc(hidden)]
+    pub async fn measure(&self, host: &Host) -> Result<u64, StoreError> {
+        let (mut rest, mut bytes) = (everything(), 0);
+        loop {
+            let (view, range) = (self.view().stored(), rest.clone());
+            let scan = move || view.scan_bytes(&range, MEASURED_ROWS.get(), MEASURED_BYTES.get());
+            let rows = host.offload(Work::Read, scan).await?;
+            let Some((last, _)) = rows.last() else { return Ok(bytes) };
+            rest.start = [&last[..], &[0]].concat().into();
+            bytes +=
+                rows.iter().map(|(key, value)| (ROW_HEAD_BYTES.get() + key.len() + value.len()) as u64).sum::<u64>();
+        }
+    }
+}

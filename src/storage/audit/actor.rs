@@ -1,0 +1,243 @@
+use std::sync::{Arc, Mutex};
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::{Semaphore, mpsc, oneshot};
+
+use super::verifier::{self, Verification};
+use crate::base::limits::limits;
+use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
+use crate::base::{GroupId, LogId, json_bytes};
+use crate::host::{Direction, Host, StoreError, Work};
+use crate::keys::{StateView, Views};
+use crate::model::{Action, ApiKeyName, AuditEvent, Digest, Entry, EventId, Grants, KeyState, Namespace, Role};
+
+limits! {
+    /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry
+    /// later.
+    INBOX_MAX: usize = 64;
+    /// The number of events that are read at once while a page is built.
+    STEP_EVENTS: usize = 64;
+    /// The number of events that a page skips before it ends early, because they are not for its reader.
+    HIDDEN_EVENTS_MAX: usize = 20_000;
+    /// The maximum number of concurrent verifications. Each one reads the whole audit log.
+    VERIFICATIONS_MAX: usize = 1;
+}
+
+/// A handle to the Audit actor. Cheap to clone.
+#[derive(Clone)]
+pub struct AuditHandle {
+    inbox: mpsc::Sender<Msg>,
+    status: Arc<Mutex<AuditStatus>>,
+    host: Host,
+    views: Views,
+    verifications: Arc<Semaphore>,
+}
+
+/// The progress of the background verification.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct AuditStatus {
+    /// The last event that was verified since this node started.
+    pub verified_up_to: Option<EventId>,
+    /// The number of verified events.
+    pub events: u64,
+}
+
+/// An event with its values, if they are still kept.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuditRecord {
+    pub event: AuditEvent,
+    pub old_value: Option<String>,
+    pub new_value: Option<String>,
+}
+
+/// A page of the audit log, newest events first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuditPage {
+    pub records: Vec<AuditRecord>,
+    /// If there may be older events, they are before this one, which is not necessarily in the page.
+    pub next: Option<EventId>,
+    /// The last log entry in the view that this page was read from.
+    pub applied: Option<LogId>,
+}
+
+/// Why a query failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum AuditError {
+    /// Too many queries are waiting, or another verification is in progress. Retry later.
+    #[error("too many audit queries are waiting, try again later")]
+    Overloaded,
+    /// The node is stopping.
+    #[error("the node is stopping")]
+    Stopped,
+    /// The state could not be read.
+    #[error("{0}")]
+    State(#[from] StoreError),
+}
+
+impl AuditHandle {
+    /// Starts the actor and the background verification, which stops the node if the chain is broken.
+    pub fn start(host: &Host, group: GroupId, views: Views) -> AuditHandle {
+        let (sender, inbox) = mpsc::channel(INBOX_MAX.get());
+        let status = Arc::new(Mutex::new(AuditStatus::default()));
+        host.spawn("audit", Actor { host: host.clone(), inbox, views: views.clone() }.run());
+        host.spawn("audit-verify", verifier::run(host.clone(), group, views.clone(), Arc::downgrade(&status)));
+        let verifications = Arc::new(Semaphore::new(VERIFICATIONS_MAX.get()));
+        AuditHandle { inbox: sender, status, host: host.clone(), views, verifications }
+    }
+
+    /// How far the chain has been verified.
+    pub fn status(&self) -> AuditStatus {
+        *self.status.lock().expect("no panic under this lock")
+    }
+
+    /// The events of one namespace, or of all that `grants` allow to read, before `before`: newest first, at most
+    /// `limit`, and fewer if their values fill a page, or if there are too many other events between them.
+    pub async fn events(
+        &self,
+        namespace: Option<Namespace>,
+        grants: Arc<Grants>,
+        before: Option<EventId>,
+        limit: usize,
+    ) -> Result<AuditPage, AuditError> {
+        let (reply, answer) = oneshot::channel();
+        self.inbox.try_send(Msg { namespace, grants, before, limit, reply }).map_err(|error| match error {
+            mpsc::error::TrySendError::Full(_) => AuditError::Overloaded,
+            mpsc::error::TrySendError::Closed(_) => AuditError::Stopped,
+        })?;
+        answer.await.map_err(|_| AuditError::Stopped)?
+    }
+
+    /// Verifies the whole chain as it is now, however long that takes. This runs in the caller's task, and ends with
+    /// it. It is refused while another verification is in progress.
+    pub async fn verify(&self) -> Result<Verification, AuditError> {
+        let _turn = self.verifications.try_acquire().map_err(|_| AuditError::Overloaded)?;
+        Ok(verifier::verify_all(&self.host, &self.views).await?)
+    }
+}
+
+/// A query.
+struct Msg {
+    namespace: Option<Namespace>,
+    grants: Arc<Grants>,
+    before: Option<EventId>,
+    limit: usize,
+    reply: oneshot::Sender<Result<AuditPage, AuditError>>,
+}
+
+struct Actor {
+    host: Host,
+    inbox: mpsc::Receiver<Msg>,
+    views: Views,
+}
+
+impl Actor {
+    async fn run(mut self) {
+        while let Some(query) = self.inbox.recv().await {
+            // Skips the query if its caller is gone.
+            if !query.reply.is_closed() {
+                let Msg { namespace, grants, before, limit, reply } = query;
+                let view = (self.views)();
+                let page =
+                    self.host.offload(Work::Read, move || page(&view, namespace.as_ref(), &grants, before, limit));
+                drop(reply.send(page.await));
+            }
+        }
+    }
+}
+
+fn page(
+    view: &StateView,
+    namespace: Option<&Namespace>,
+    grants: &Grants,
+    mut before: Option<EventId>,
+    limit: usize,
+) -> Result<AuditPage, AuditError> {
+    let (mut records, mut bytes, mut hidden) = (Vec::new(), 0, 0);
+    let view = &view.reading_ahead(Direction::Backward);
+    let page = |records, next| Ok(AuditPage { records, next, applied: view.applied() });
+    loop {
+        // One more than needed, which shows whether there are more.
+        let events =
+            view.audit_before(namespace, before, (limit + 1 - records.len()).max(hidden).min(STEP_EVENTS.get()))?;
+        let Some(last) = events.last() else {
+            return page(records, None);
+        };
+        let last = last.id;
+        for event in events {
+            if grants.require(Role::Reader, event.namespace.as_ref()).is_err() {
+                hidden += 1;
+                before = Some(event.id);
+                continue;
+            }
+            if records.len() == limit {
+                return page(records, before);
+            }
+            let id = event.id;
+            let record = with_values(view, event)?;
+            bytes += record.bytes();
+            if bytes > PAGE_ITEMS_BYTES.get() && !records.is_empty() {
+                return page(records, before);
+            }
+            records.push(record);
+            before = Some(id);
+        }
+        if hidden >= HIDDEN_EVENTS_MAX.get() {
+            return page(records, Some(last));
+        }
+    }
+}
+
+impl AuditRecord {
+    /// The maximum length of the record as JSON.
+    pub fn bytes(&self) -> usize {
+        let value = |value: &Option<String>| value.as_deref().map_or(0, json_bytes);
+        let key = self.event.key.as_ref().map_or(0, |key| key.as_str().len());
+        let namespace = self.event.namespace.as_ref().map_or(0, |namespace| namespace.as_str().len());
+        let names = key + namespace + json_bytes(&self.event.actor);
+        let request_id = json_bytes(self.event.request_id.as_str());
+        let notes =
+            self.event.notes.iter().map(|it| value(&it.change) + value(&it.override_reason) + value(&it.detail));
+        AUDIT_EVENT_JSON_BYTES
+            + notes.sum::<usize>()
+            + names
+            + request_id
+            + value(&self.old_value)
+            + value(&self.new_value)
+    }
+}
+
+/// Adds the values to an event of an entry or of an API key, if they are still kept.
+pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, StoreError> {
+    let (Some(key), Some(namespace)) = (&event.key, &event.namespace) else {
+        return Ok(with_api_key(view, event));
+    };
+    if !matches!(event.action, Action::ConfigSet | Action::ConfigDelete) {
+        return Ok(with_api_key(view, event));
+    }
+    let value_at = |revision: Option<LogId>| -> Result<Option<String>, StoreError> {
+        let Some(revision) = revision else { return Ok(None) };
+        let state = view.read_key_state_at(namespace, key, revision.index)?;
+        // If this state was trimmed, an older one may be found, which does not belong to this event.
+        let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
+        Ok(state.and_then(|Entry { content, .. }| match content.is_sealed {
+            true => content.unveiled().map(str::to_owned),
+            false => Some(content.value),
+        }))
+    };
+    // In the order in which a page reads ahead.
+    let (new_value, old_value) =
+        (value_at(event.new_digest.map(|_| event.id.revision))?, value_at(event.old_revision)?);
+    Ok(AuditRecord { event, old_value, new_value })
+}
+
+/// Adds what an API key may do, if the event is of one that still exists. All other events have no values.
+fn with_api_key(view: &StateView, event: AuditEvent) -> AuditRecord {
+    let is_of_api_key = matches!(event.action, Action::ApiKeyCreate | Action::ApiKeyRotate | Action::ApiKeyRevoke);
+    let name = event.key.as_ref().filter(|_| is_of_api_key).and_then(|key| ApiKeyName::parse(key.as_str()).ok());
+    let key = name.and_then(|name| view.api_keys().get(&name));
+    // A later key may have the same name.
+    let described =
+        |digest: Option<Digest>| key.filter(|key| digest == Some(Digest::of_api_key(key))).map(|key| key.describe());
+    let (old_value, new_value) = (described(event.old_digest), described(event.new_digest));
+    AuditRecord { event, old_value, new_value }
+}

@@ -1,0 +1,92 @@
+//! Which audit events of other namespaces have changed what a namespace inherits.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice::from_ref;
+
+use super::{StateView, Steps, namespace_history, namespaces};
+use crate::base::LogIndex;
+use crate::host::StoreError;
+use crate::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, lineage};
+
+/// For each ancestor of some namespaces, those of them that may have inherited from it within the history.
+pub type HeirsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;
+
+impl StateView {
+    /// A namespace, and all that may have been its ancestors within the history.
+    #[doc(hidden)]
+    pub fn ancestors_ever(&self, heir: &Namespace) -> Result<Vec<Namespace>, StoreError> {
+        lineage(from_ref(heir), |namespace| {
+            let mut states = Vec::from_iter(self.namespace(namespace)?);
+            let mut steps = Steps::new(namespace_history::range(self.group, namespace));
+            while !steps.is_done() {
+                for (_, row) in steps.next(self.raw(), usize::MAX)? {
+                    let record = namespace_history::decode(namespace.clone(), &row).map_err(|e| self.unreadable(e));
+                    states.extend(NamespaceRecord::live(record?));
+                }
+            }
+            Ok(Vec::from_iter(BTreeSet::from_iter(states.into_iter().flat_map(|state| state.parents))))
+        })
+    }
+
+    /// A namespace and those below it, including deleted ones that the history has.
+    #[doc(hidden)]
+    pub fn namespaces_within(&self, top: &Namespace) -> Result<Vec<Namespace>, StoreError> {
+        let (mut steps, mut all) =
+            (Steps::new(namespaces::range(self.group, &format!("{top}/"), None)), vec![top.clone()]);
+        while !steps.is_done() {
+            for (row_key, _) in steps.next(self.raw(), usize::MAX)? {
+                all.push(namespaces::decode_key(self.group, &row_key).map_err(|e| self.unreadable(e))?);
+            }
+        }
+        Ok(all)
+    }
+
+    #[doc(hidden)]
+    pub fn heirs_by_ancestor(&self, heirs: &[Namespace]) -> Result<HeirsByAncestor, StoreError> {
+        let mut heirs_of = HeirsByAncestor::new();
+        for heir in heirs {
+            for ancestor in self.ancestors_ever(heir)?.into_iter().skip(1) {
+                heirs_of.entry(ancestor).or_default().push(heir.clone());
+            }
+        }
+        Ok(heirs_of)
+    }
+
+    /// For each event, whether one of the heirs has inherited it.
+    #[doc(hidden)]
+    pub fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
+        let heirs_of = self.heirs_by_ancestor(heirs)?;
+        events.iter().map(|event| self.is_inherited(&heirs_of, event)).collect()
+    }
+
+    /// Whether one of the heirs has inherited the event. Below the floor, the state at the floor decides.
+    #[doc(hidden)]
+    pub fn is_inherited(&self, heirs_of: &HeirsByAncestor, event: &AuditEvent) -> Result<bool, StoreError> {
+        let floor = self.floor().unwrap_or_default().index;
+        let source = event.namespace.as_ref().filter(|_| event.is_inheritable());
+        let at = event.id.revision.index;
+        for heir in source.and_then(|source| heirs_of.get(source)).into_iter().flatten() {
+            // An event has the old value too, which the heir must have seen.
+            let before = LogIndex(at.0.saturating_sub(1));
+            if self.shows(heir, event, at.max(floor))? && self.shows(heir, event, before.max(floor))? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether the namespace of an event is an ancestor, and no nearer one has its key.
+    fn shows(&self, heir: &Namespace, event: &AuditEvent, at: LogIndex) -> Result<bool, StoreError> {
+        for namespace in self.lineage(heir, Some(at))?.into_iter().flat_map(|lineage| lineage.namespaces) {
+            if Some(&namespace) == event.namespace.as_ref() {
+                return Ok(true);
+            }
+            if let Some(key) = &event.key
+                && let Some(KeyState::Live(_)) = self.read_key_state_at(&namespace, key, at)?
+            {
+                break;
+            }
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,14 @@
+//! What one replica stores: its log, its rows, and the actors that apply, watch and audit them.
+
+pub mod apply;
+pub mod audit;
+pub mod keys;
+pub mod log;
+pub mod released;
+pub mod watch;
+
+use confman_core::{base, host, metrics, model, wire};
+use confman_core::{debug, error, info, warn};
+
+#[cfg(test)]
+confman_core::lower_limits_before_tests!();
