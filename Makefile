@@ -32,7 +32,8 @@ SIM_swarm = target/sim/swarm/examples/sim
 SIM = $(SIM_$(PROFILE))
 
 # With any test among its targets, cargo selects the features of all tests. So `make test` reuses all of this build.
-DEV_BUILD = $(if $(RUSTFLAGS),RUSTFLAGS="$$RUSTFLAGS --cfg madsim" )cargo build --locked --workspace --test tidy
+# The variables are those of scripts/builds.py.
+DEV_BUILD = CARGO_INCREMENTAL=$${CARGO_INCREMENTAL:-0} $(if $(RUSTFLAGS),RUSTFLAGS="$$RUSTFLAGS --cfg madsim" )cargo build --locked --workspace --test tidy
 
 # Where cargo builds, which the environment or a configuration of cargo's may have elsewhere.
 TARGET = $(shell cargo metadata --no-deps --format-version 1 | sed 's/.*"target_directory":"\([^"]*\)".*/\1/')

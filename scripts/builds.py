@@ -38,7 +38,8 @@ def target_folder() -> Path:
 
 def environment() -> dict[str, str]:
     """The variables for each call of cargo that uses this build."""
-    variables = dict(os.environ)
+    # An incremental build takes longer at first.
+    variables = {"CARGO_INCREMENTAL": "0", **os.environ}
     if variables.get(CLIPPY):
         variables["RUSTC_WORKSPACE_WRAPPER"] = "clippy-driver"
     # The variable replaces the flags of .cargo/config.toml.
@@ -47,15 +48,15 @@ def environment() -> dict[str, str]:
     return variables
 
 
-def build(*targets: str) -> Build:
-    """Builds these targets of cargo, by default all. Exits if that fails."""
-    command = ["cargo", "test", "--quiet", "--locked", "--workspace", "--no-run", "--message-format=json", *targets]
+def build() -> Build:
+    """Builds the program, the simulator and all tests. Exits if that fails."""
+    command = ["cargo", "test", "--quiet", "--locked", "--workspace", "--no-run", "--message-format=json"]
     cargo = subprocess.run(command, cwd=ROOT, env=environment(), stdout=subprocess.PIPE, check=False)
     programs, messages = [], []
     for line in map(json.loads, cargo.stdout.splitlines()):
         if line["reason"] == "compiler-message":
             messages.append(line["message"]["rendered"])
-        elif line.get("executable") and line["profile"]["test"] and line["target"]["test"]:
+        elif line.get("executable") and line["profile"]["test"]:
             target, folder = line["target"], Path(line["manifest_path"]).parent
             programs.append(TestProgram(target["name"], Path(line["executable"]), folder, target["kind"] == ["lib"]))
     messages = list(dict.fromkeys(messages))

@@ -15,7 +15,12 @@ PATIENT = "--limit-s 1800"
 
 BUILDS = [
     Part("build", "the unoptimised program, simulator and tests", "scripts/tests build", lane=COMPUTE),
-    Part("build-release", "the product alone, as cargo install builds it", "cargo build -q --release --locked", lane=COMPUTE),
+    Part(
+        "build-release",
+        "the product alone, as cargo install builds it",
+        "cargo build -q --release --locked",
+        lane=COMPUTE,
+    ),
     Part("build-planted", "the optimised simulator with its planted bugs", "scripts/sim-mutants --build", lane=COMPUTE),
 ]
 
@@ -40,7 +45,7 @@ REST = [
     Part("clippy", "all Rust code, without a warning", "scripts/tests lints", "build"),
     Part("install", "cargo install --git finds one program", "scripts/can-install", exit_3=SKIPPED),
     Part("scripts", "the tests of the scripts", "python3 -B -m unittest discover tests/scripts"),
-    Part("scripts-lint", "shellcheck, ruff, mypy", "scripts/lint", exit_3=SKIPPED),
+    Part("scripts-lint", "shellcheck, ruff, mypy, except for lint-exempt.txt", "scripts/lint", exit_3=SKIPPED),
     Part("licences", "licences, sources and versions of dependencies", "scripts/deny rules", exit_3=SKIPPED),
     Part("yanked", "no dependency is yanked", "scripts/deny yanked", exit_3=SKIPPED),
     # The database is on GitHub, which CI cannot reach.
@@ -81,12 +86,18 @@ REST = [
         "build-release",
         exit_3=SKIPPED,
     ),
-    Part("openapi-client", "a generated client", f"scripts/generated-client {RELEASE}", "build-release", exit_3=SKIPPED),
+    Part(
+        "openapi-client", "a generated client", f"scripts/generated-client {RELEASE}", "build-release", exit_3=SKIPPED
+    ),
     Part("console", "tests in a browser", f"{WITH_RELEASE} scripts/console test", "build-release", exit_3=SKIPPED),
     Part("sdk-unit", "go test -race, JUnit", f"{WITH_RELEASE} scripts/sdk unit", "build-release", exit_3=SKIPPED),
-    Part("clients", "those of Spring and Consul", f"{WITH_RELEASE} scripts/clients test", "build-release", exit_3=SKIPPED),
+    Part(
+        "clients", "those of Spring and Consul", f"{WITH_RELEASE} scripts/clients test", "build-release", exit_3=SKIPPED
+    ),
     Part("sdk", "the contract of five clients", f"{WITH_RELEASE} scripts/sdk test", "build-release", exit_3=SKIPPED),
-    Part("black-box-rest", "the other tests on real nodes", f"{WITH_RELEASE} scripts/tests rest", "build build-release"),
+    Part(
+        "black-box-rest", "the other tests on real nodes", f"{WITH_RELEASE} scripts/tests rest", "build build-release"
+    ),
     Part(
         "simulator",
         "its commands and hosts, and a run's page in a browser",
@@ -132,11 +143,18 @@ REST = [
         "build-planted",
         COMPUTE,
     ),
-    Part("alone", "tests that need the machine", f"{WITH_RELEASE} scripts/tests alone", "build build-release", Lane.ALONE),
+    Part(
+        "alone", "tests that need the machine", f"{WITH_RELEASE} scripts/tests alone", "build build-release", Lane.ALONE
+    ),
 ]
 
 NIGHT = [
     Part("platforms", "the client for Windows, the program for macOS", "scripts/platforms", exit_3=SKIPPED),
+    Part(
+        "node-alone",
+        "the feature node, without the others",
+        "cargo check -q --locked --no-default-features --features node --target-dir target/platforms",
+    ),
     Part(
         "properties",
         "property tests with fresh cases",
@@ -144,8 +162,16 @@ NIGHT = [
         "build",
     ),
     Part("memory", "the largest requests, files and templates", f"scripts/memory {RELEASE}", "build-release"),
-    Part("kubernetes", "the chart on a real API server", f"scripts/kubernetes --binary {RELEASE}", "build-release", exit_3=SKIPPED),
-    Part("sdk-all", "also the slow scenarios", f"{WITH_RELEASE} scripts/sdk test --all", "build-release", exit_3=SKIPPED),
+    Part(
+        "kubernetes",
+        "the chart on a real API server",
+        f"scripts/kubernetes --binary {RELEASE}",
+        "build-release",
+        exit_3=SKIPPED,
+    ),
+    Part(
+        "sdk-all", "also the slow scenarios", f"{WITH_RELEASE} scripts/sdk test --all", "build-release", exit_3=SKIPPED
+    ),
     Part(
         "spring-boot-4",
         "the starter and Spring's clients",
@@ -155,7 +181,9 @@ NIGHT = [
     ),
     Part("fixed-seeds", "the seeds up to 159", f"{SIM} swarm --seeds 160 {PATIENT}", "build-planted", COMPUTE),
     Part("fresh-seeds", "200 new seeds", f"{SIM} swarm --fresh --seeds 200 {PATIENT}", "build-planted", COMPUTE),
-    Part("all-bugs", "all planted bugs are caught", "TIME=5m scripts/sim-mutants --no-build", "build-planted", Lane.ALONE),
+    Part(
+        "all-bugs", "all planted bugs are caught", "TIME=5m scripts/sim-mutants --no-build", "build-planted", Lane.ALONE
+    ),
     Part("fuzz", "each target, for FUZZ seconds", 'scripts/fuzz "${FUZZ:-300}"', lane=Lane.ALONE),
     Part(
         "search",
@@ -184,7 +212,9 @@ NIGHT = [
 
 CHECK = [
     *(part for part in QUICK + REST if part.name in ("tidy", "bugs-apply", "format", "fuzz-lock")),
-    Part("changed", "clippy, and the unit tests of the crates that have changed", "scripts/tests changed", lane=COMPUTE),
+    Part(
+        "changed", "clippy, and the unit tests of the crates that have changed", "scripts/tests changed", lane=COMPUTE
+    ),
 ]
 
 TIERS = {"check": CHECK, "quick": QUICK, "rest": REST, "night": NIGHT}

@@ -1,7 +1,7 @@
 //! The table of all that the simulator does not draw, or does not check.
 //!
 //! Each row has its reason, and a test that covers the gap. Code that accepts a response without computing it
-//! [grants](Excuses::grant) an excuse, and a swarm prints how many responses each row has excused. `tests/tidy.rs` fails
+//! [grants](Excuses::grant) an excuse, and a swarm prints how many responses each row has excused. `tests/tidy` fails
 //! if the table grows, or if a test does not exist.
 //!
 //! This module imports nothing of the simulator.

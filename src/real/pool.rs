@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 
 use super::lifeline::panic_message;
 use super::priority::Priority;
+use crate::base::limits::THREAD_STACK_BYTES;
 use crate::host::{BoxFuture, Lifeline};
 
 /// Maximum number of jobs of one strand that a thread runs before it switches to the next strand, so that a busy strand
@@ -47,10 +48,12 @@ impl Pool {
         let pool = Arc::new(Pool { shared: shared.clone() });
         for number in 0..threads {
             let shared = shared.clone();
-            thread::Builder::new().name(format!("{name}-{number}")).spawn(move || {
-                priority.apply();
-                shared.work();
-            })?;
+            thread::Builder::new().name(format!("{name}-{number}")).stack_size(THREAD_STACK_BYTES).spawn(
+                move || {
+                    priority.apply();
+                    shared.work();
+                },
+            )?;
         }
         Ok(pool)
     }

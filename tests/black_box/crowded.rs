@@ -1,7 +1,7 @@
 //! Large requests and slow disks must not hold up small requests, and must not cause an election.
 //!
 //! Tests in `alone` have the election timeouts of the product, and fail if a node gets no processor time for 400 ms. So
-//! `make test` runs nothing beside them.
+//! `make test-all` runs nothing beside them.
 
 use std::fs;
 use std::process::Command;

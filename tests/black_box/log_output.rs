@@ -1,5 +1,6 @@
-//! Nodes and long-running commands whose output nobody reads.
+//! The filter of the log, and nodes and long-running commands whose output nobody reads.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, PipeReader, Read, Write};
 use std::os::fd::OwnedFd;
@@ -101,4 +102,19 @@ fn commands_work_and_end_although_nobody_reads_their_output() {
     assert_eq!([dev.stop(), render.stop()], [Some(0); 2]);
     run.stop();
     assert_eq!(cluster.node(1).stop().code(), Some(0));
+}
+
+#[test]
+fn filters_and_lines_name_modules_without_their_crates() {
+    let cluster = Cluster::prepare(2, "");
+    let modules = ["confman::cli::nodes::serve", "confman::node::bootstrap", "confman::peer::incoming"];
+    let filter = modules.map(|module| format!("{module}=debug")).join(",");
+    cluster.nodes.iter().for_each(|node| node.edit(|text| format!("log = \"off,{filter}\"\n{text}")));
+    let cluster = cluster.run_all();
+    wait_for("lines of these modules, and of no other", || {
+        let log = String::from_iter(cluster.nodes.iter().map(|node| node.log_text()));
+        let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let targets = BTreeSet::from_iter(lines.map(|line| line["target"].as_str().expect("a target").to_owned()));
+        targets.such_that(|targets| targets.iter().eq(modules))
+    });
 }

@@ -1,7 +1,7 @@
 //! Black-box tests of the real binary: processes, ports, disks and signals as in production.
 //!
 //! `CONFMAN_BIN` selects another binary than the one that cargo built. `kill_leader`, `pairs` and `race` have variables
-//! for more rounds. `scripts/tests black-box` runs the tests as `make test` does.
+//! for more rounds. `quick.txt` lists the tests of `make test`.
 
 mod app;
 mod audit;

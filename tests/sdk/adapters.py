@@ -1,7 +1,6 @@
 """Prepares the clients of this repository. The SDKs are installed from their packages, outside the checkout."""
 
 import json
-import os
 import shutil
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-/// Records that a test was skipped, and why. `make test` lists the skipped tests at its end.
+/// Records that a test was skipped, and why. `scripts/test` lists the skipped tests at its end.
 pub fn skip(why: &str) {
     eprintln!("skipped: {why}");
     if let Some(file) = std::env::var_os("CONFMAN_SKIPS") {

@@ -1,4 +1,4 @@
-//! Tests that each rule of `tests/tidy/main.rs` finds a violation in an example.
+//! Tests that each rule of `tests/tidy/lib.rs` finds a violation in an example.
 
 use super::*;
 

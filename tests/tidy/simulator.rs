@@ -58,7 +58,7 @@ pub fn check_layers(sources: &[Source]) -> Vec<Finding> {
 }
 
 pub fn check_promises(files: &[(String, String)]) -> Vec<Finding> {
-    let has_laws = |path: &str| path.starts_with("sim-tests/src/laws/") || path == "sim-tests/src/core/model/mod.rs";
+    let has_laws = |path: &str| path.starts_with("sim-tests/src/laws/") || path == "sim-tests/src/model/mod.rs";
     let laws = BTreeSet::from_iter(files.iter().filter(|(path, _)| has_laws(path)).flat_map(|(_, text)| names(text)));
     let page = files.iter().find(|(path, _)| path == PROMISES).map_or("", |(_, text)| text);
     let named = BTreeSet::from_iter(page.split('`').skip(1).step_by(2).filter(|it| is_sentence(it)));

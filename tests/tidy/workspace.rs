@@ -1,6 +1,6 @@
 //! The builds that set options by package name each crate. Cargo would silently give a new one those of the libraries.
 
-use super::Finding;
+use super::{Finding, after_each};
 
 /// The crates that the simulator does not run. No other one may depend on them.
 const REAL: &[&str] = &["cli", "real"];
@@ -13,7 +13,10 @@ pub fn check(files: &[(String, String)]) -> Vec<Finding> {
         let mut tables = vec![("Cargo.toml", "release"), ("Cargo.toml", "full")];
         if !REAL.contains(&name) {
             tables.push((".cargo/sim.toml", "release"));
-            if REAL.iter().any(|real| manifest.contains(&format!("confman-{real}"))) {
+            if after_each(manifest, "confman-")
+                .iter()
+                .any(|rest| REAL.contains(&rest.split(['.', ' ']).next().unwrap_or_default()))
+            {
                 let what = "the simulator runs this crate, so it reaches the outside only through `host`".to_owned();
                 findings.push(Finding { file: path.clone(), line: 1, what });
             }

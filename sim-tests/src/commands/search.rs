@@ -48,7 +48,7 @@ pub struct Arguments {
     /// At the end, write the schedules that reach the most to this file.
     #[arg(long, value_name = "FILE")]
     write_corpus: Option<PathBuf>,
-    /// The maximum number of those schedules. The default suits `make test`.
+    /// The maximum number of those schedules. The default suits `make test-all`.
     #[arg(long, value_name = "N", default_value_t = 190)]
     corpus_size: usize,
     /// Write the schedule of each failure, and that which reaches the goal, to this folder.

@@ -20,7 +20,7 @@ const FOLDERS: [&str; 9] = [
     "consensus/raft",
     "storage/watch",
 ];
-const STATEMENTS: [&str; 4] = ["crate::error!(", "crate::warn!(", "crate::info!(", "crate::debug!("];
+const STATEMENTS: [&str; 4] = ["::error!(", "::warn!(", "::info!(", "::debug!("];
 
 static REACHED: Mutex<BTreeSet<(&str, u32)>> = Mutex::new(BTreeSet::new());
 

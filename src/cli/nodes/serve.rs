@@ -13,6 +13,7 @@ use super::configuration::ConfigArguments;
 use super::journal;
 use super::logging;
 use super::reload::{Reloader, detach};
+use crate::base::limits::THREAD_STACK_BYTES;
 use crate::cli::Failure;
 use crate::cli::signals::{self, Signals};
 use crate::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
@@ -52,6 +53,7 @@ pub(in crate::cli) fn run(arguments: &Arguments, on_runtime: StartNode) -> Resul
         crate::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
     }
     let start = |threads: &mut Builder| {
+        threads.thread_stack_size(THREAD_STACK_BYTES);
         threads.enable_all().build().map_err(|error| Failure::failed(format!("cannot start threads: {error}")))
     };
     let clients = start(Builder::new_multi_thread().thread_name("http"))?;

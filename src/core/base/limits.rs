@@ -46,6 +46,8 @@ pub const HELLO_BYTES_MAX: usize = 4 << 10;
 pub const TRIMMED_BYTES_MAX: usize = 4 << 20;
 /// A chunk of a snapshot ends at the latest with the row that reaches this length.
 pub const SNAPSHOT_CHUNK_BYTES_MAX: usize = 1 << 20;
+/// The stack of a thread of a node. In an unoptimised build, the deepest schema needs a little more than Rust's 2 MiB.
+pub const THREAD_STACK_BYTES: usize = 3 << 20;
 
 /// An internal size, count or time. The simulator changes some limits for its whole process, so that small runs reach
 /// them too.

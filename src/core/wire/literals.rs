@@ -4,7 +4,6 @@
 
 use super::*;
 use crate::base::Fields;
-use crate::host::InstanceName;
 
 /// A field whose type has no default is followed by any value of it.
 macro_rules! fields {
@@ -53,7 +52,6 @@ fields! {
         outcomes
     }
     InstanceList { items, unreachable, reporting, pagination = NO_PAGE }
-    InstanceName { name, labels }
     MissingApprovals { namespace, count }
     Outcomes { ok, failed }
     Plan { steps, warnings, problems, skipped, unchanged, format, transactions, change, written }

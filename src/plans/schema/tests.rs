@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::base::limits::THREAD_STACK_BYTES;
 
 fn compile(schema: &Value) -> Result<Schemas, String> {
     Schemas::compile(&BTreeMap::from([("*.a".to_owned(), schema.to_string())]))
@@ -229,5 +230,7 @@ fn several_policies_pay_once_for_a_value() {
 #[test]
 fn the_deepest_schemas_fit_the_stack() {
     let nested = |to: &str| (0..82).fold(json!({"$ref": to}), |it, _| json!({"additionalProperties": it}));
-    compile(&json!({"$ref": "#/a", "a": nested("#/b"), "b": nested("#/c"), "c": nested("#/d"), "d": {}})).unwrap();
+    let schema = json!({"$ref": "#/a", "a": nested("#/b"), "b": nested("#/c"), "c": nested("#/d"), "d": {}});
+    let thread = std::thread::Builder::new().stack_size(THREAD_STACK_BYTES);
+    thread.spawn(move || drop(compile(&schema).unwrap())).unwrap().join().unwrap();
 }

@@ -15,11 +15,14 @@ use crate::support::{
 const LONG_HISTORY: &str = "[history]\nretention = \"3650d\"\n";
 
 pub(super) fn its_data_opens(release: &Release) {
-    release.records().iter().for_each(|record| open(record, release.level));
+    open(&release.record(), release.level);
+}
+
+pub(super) fn its_large_data_opens(release: &Release) {
+    open(&release.large_record(), release.level);
 }
 
 fn open(record: &Record, level: Level) {
-    eprintln!("opening {}", record.folder.display());
     let cluster = unpack(record).run_all();
     let shown = record.json("shown.json");
     let (bearer, body) = (format!("Bearer {ADMIN}"), json!({ "value": "one" }).to_string());
@@ -31,7 +34,7 @@ fn open(record: &Record, level: Level) {
     }
     for id in 1..=record.nodes {
         check_shown(&cluster, id, &shown, level);
-        assert_eq!(verification(&cluster, id), shown["verify"], "node {id}");
+        check_opened_chain(&cluster, id, &shown["verify"]);
     }
     publish_drafts(&cluster, &shown);
 }
@@ -164,6 +167,20 @@ fn verification(cluster: &Cluster, id: u64) -> Value {
     verified
 }
 
+/// The chain is that of the record. From format level 5 on, events for the new addresses of the nodes follow it.
+fn check_opened_chain(cluster: &Cluster, id: u64, recorded: &Value) {
+    let mut verified = verification(cluster, id);
+    for moved in cluster.pages(id, "/audit?action=member.move") {
+        if verified["lastHash"] == moved["hash"] {
+            verified["events"] = json!(verified["events"].as_u64().expect("a count") - 1);
+            verified["lastHash"] = moved["previousHash"].clone();
+            // The hash covers the id.
+            verified["lastId"] = recorded["lastId"].clone();
+        }
+    }
+    assert_eq!(verified, *recorded, "node {id}");
+}
+
 /// From version 0.5.0 on, a backup has an audit event. That event is the last one of the record, and not in the backup.
 fn check_restored_chain(restored: Value, mut recorded: Value, level: Level) {
     if level >= Level::EVIDENCE {
@@ -191,7 +208,8 @@ fn publish_drafts(cluster: &Cluster, shown: &Value) {
             run(cluster, &format!("change advance {id}"));
         } else if draft["state"] == "draft" && draft["stale"] != true && draft["publishAt"].is_null() {
             let option = if draft["rollout"].is_object() { " --no-rollout" } else { "" };
-            run(cluster, &format!("change publish {id} --digest {}{option}", text(&draft["digest"])));
+            let reason = if draft["rolloutRequired"] == true { " --override test" } else { "" };
+            run(cluster, &format!("change publish {id} --digest {}{option}{reason}", text(&draft["digest"])));
         } else {
             continue;
         }
@@ -206,22 +224,27 @@ fn publish_drafts(cluster: &Cluster, shown: &Value) {
 }
 
 pub(super) fn its_backup_restores(release: &Release) {
-    for record in release.records() {
-        eprintln!("restoring {}", record.folder.display());
-        let mut cluster = release.prepare(1, LONG_HISTORY);
-        if release.level >= Level::ENVIRONMENTS {
-            give_keys(&mut cluster, 1, &record.master_key());
-        }
-        let file = release.scratch.path().join("cluster.backup");
-        std::fs::write(&file, record.read("cluster.backup")).expect("a file");
-        let data = cluster.node(1).data.to_str().expect("a plain path");
-        printed(&confman(&["restore", file.to_str().expect("a plain path"), "--data", data]), 0);
-        let cluster = cluster.run_all();
-        let shown = restored(record.json("shown.json"));
-        check_shown(&cluster, 1, &shown, release.level);
-        check_restored_chain(verification(&cluster, 1), shown["verify"].clone(), release.level);
-        publish_drafts(&cluster, &shown);
+    restore(release, &release.record());
+}
+
+pub(super) fn its_large_backup_restores(release: &Release) {
+    restore(release, &release.large_record());
+}
+
+fn restore(release: &Release, record: &Record) {
+    let mut cluster = release.prepare(1, LONG_HISTORY);
+    if release.level >= Level::ENVIRONMENTS {
+        give_keys(&mut cluster, 1, &record.master_key());
     }
+    let file = release.scratch.path().join("cluster.backup");
+    std::fs::write(&file, record.read("cluster.backup")).expect("a file");
+    let data = cluster.node(1).data.to_str().expect("a plain path");
+    printed(&confman(&["restore", file.to_str().expect("a plain path"), "--data", data]), 0);
+    let cluster = cluster.run_all();
+    let shown = restored(record.json("shown.json"));
+    check_shown(&cluster, 1, &shown, release.level);
+    check_restored_chain(verification(&cluster, 1), shown["verify"].clone(), release.level);
+    publish_drafts(&cluster, &shown);
 }
 
 /// A restore cancels schedules and rollouts, and gives all entries new indexes in Consul's API.

@@ -2,7 +2,7 @@
 //! upgraded node by node.
 //!
 //! `tests/released` has a small record of each release. Its program and a large record are stored beside the repository.
-//! Only the tests that run that program are skipped if its folder is missing.
+//! Only the tests of those are skipped if their folder is missing.
 
 mod commands;
 mod data;
@@ -45,6 +45,8 @@ macro_rules! releases {
                 commands::its_commands_and_flags_are_all_there
             );
             releases!(@tests release().with_program() =>
+                data::its_large_data_opens,
+                data::its_large_backup_restores,
                 data::it_reads_new_data_of_its_level_and_refuses_other,
                 upgrade::its_cluster_is_upgraded_node_by_node_under_load,
                 commands::its_commands_work,
@@ -92,7 +94,7 @@ impl Release {
             return Some(self);
         }
         let Release { version, commit, .. } = self;
-        // `scripts/test` allows this skip by its text.
+        // `scripts/runner.py` allows this skip by its text.
         skip(&format!("the tests that run the program of version {version}: ../shared/released/{commit} is missing"));
         None
     }
@@ -102,13 +104,9 @@ impl Release {
         Record { folder: repository().join("tests/released").join(self.version), nodes: 1 }
     }
 
-    /// The small record, and the large one if its folder exists.
-    fn records(&self) -> Vec<Record> {
-        let mut records = vec![self.record()];
-        if self.folder.exists() {
-            records.push(Record { folder: self.folder.clone(), nodes: 3 });
-        }
-        records
+    /// The large record, which is beside the program.
+    fn large_record(&self) -> Record {
+        Record { folder: self.folder.clone(), nodes: 3 }
     }
 
     /// Unpacks the program.

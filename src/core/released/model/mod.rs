@@ -1,4 +1,4 @@
-//! The types of the state machine as version 0.4.0 has them. Their twins in `model::latest` have the documentation.
+//! The types of the state machine as version 0.4.0 has them. Their twins in `crate::model` have the documentation.
 
 mod commands;
 mod entries;

@@ -1,4 +1,4 @@
-//! Closed JSON types, and the types that carry their later members. [`crate::wire::latest`] has the same JSON.
+//! Closed JSON types, and the types that carry their later members. [`crate::wire`] has the same JSON.
 
 mod change;
 mod entry;

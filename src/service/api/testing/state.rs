@@ -32,7 +32,7 @@ struct Inner {
 
 impl FakeState {
     /// Creates a state with one applied entry: `5:0`, the blank entry of a new leader.
-    pub fn new() -> FakeState {
+    pub(crate) fn new() -> FakeState {
         let store = FakeStores::new().open("fake").now_or_never().expect("it is there at once").expect("a store");
         let summary = Summary { log_time: LOG_TIME, cursor_key: Some(CursorKey([9; 32])), ..Summary::default() };
         let inner = Inner { store, summary, state_hash: 0, alarm: None, is_broken: false, waiting: Vec::new() };

@@ -112,6 +112,7 @@ const BANS: &[(Where, &[&str], &str)] = &[
             "tracing::warn",
             "tracing::error",
             "tracing::instrument",
+            "tracing::event",
             "tracing::debug_span",
             "tracing::info_span",
         ],
@@ -331,7 +332,7 @@ fn check_imports(sources: &[Source]) -> Vec<Finding> {
             continue;
         }
         let Some(allowed) = table.get(module) else {
-            let what = format!("module `{module}` has no row in IMPORTS (tests/tidy/main.rs): say what it may import");
+            let what = format!("module `{module}` has no row in IMPORTS (tests/tidy/lib.rs): say what it may import");
             findings.push(source.finding(0, what));
             continue;
         };
@@ -340,7 +341,7 @@ fn check_imports(sources: &[Source]) -> Vec<Finding> {
             if !fine {
                 let what = format!(
                     "`{module}` may not import `{imported}`: it may import {}. Move the code down, or hand it in as a \
-                     trait (IMPORTS in tests/tidy/main.rs)",
+                     trait (IMPORTS in tests/tidy/lib.rs)",
                     if allowed.is_empty() { "base".to_owned() } else { allowed.join(", ") }
                 );
                 findings.push(source.finding(at, what));
@@ -420,7 +421,8 @@ fn is_broken(pattern: &str, rest: &str) -> bool {
         // `std::net::{...}` is checked by its expanded paths, which include the imported names.
         names.starts_with('{') || ADDRESSES.iter().any(|address| names.starts_with(address))
     };
-    ends && !(pattern == "std::net" && is_address())
+    let names_target = rest.starts_with("!(target: ");
+    ends && !names_target && !(pattern == "std::net" && is_address())
 }
 
 /// Finds files that are too long.
@@ -433,10 +435,10 @@ fn check_sizes(sources: &[Source], listed: &[(&str, &str)]) -> Vec<Finding> {
             format!("{lines} lines, more than {FILE_LINES_HARD}: split it by idea")
         } else if lines > FILE_LINES_SOFT && listed.is_none() {
             format!(
-                "{lines} lines, more than {FILE_LINES_SOFT}: split it, or give the reason in LONG_FILES (tests/tidy/main.rs)"
+                "{lines} lines, more than {FILE_LINES_SOFT}: split it, or give the reason in LONG_FILES (tests/tidy/lib.rs)"
             )
         } else if lines <= FILE_LINES_SOFT && listed.is_some() {
-            format!("{lines} lines: take it off LONG_FILES (tests/tidy/main.rs)")
+            format!("{lines} lines: take it off LONG_FILES (tests/tidy/lib.rs)")
         } else {
             continue;
         };
