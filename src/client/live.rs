@@ -88,7 +88,7 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
         LiveBuilder { shape: Shape::Nested, ..self }
     }
 
-    /// Keeps the last good entries in a [file](crate::real::cache_file). The view starts from it if no current node
+    /// Keeps the last good entries in a file of `real::cache_file`. The view starts from it if no current node
     /// responds in time, and no stale node has newer entries. It waits for a fifteenth of the client's timeout, and for
     /// up to half of it if earlier starts have found the cluster slow or silent.
     pub fn with_cache(self, cache: Arc<dyn CacheFile>) -> Self {

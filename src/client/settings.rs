@@ -54,7 +54,7 @@ impl ClientConfig {
     /// Takes the addresses of nodes, like `http://10.0.0.1:7400` or `10.0.0.1:7400`; at least one. One node is enough,
     /// but with the addresses of all nodes the client also works while some of them are down.
     ///
-    /// For `https://` addresses, a host with TLS is needed, like that of [`client_host`](crate::real::client_host) with
+    /// For `https://` addresses, a host with TLS is needed, like that of `real::client_host` with
     /// the feature `tls`.
     pub fn new<A: AsRef<str>>(addresses: impl IntoIterator<Item = A>) -> Result<ClientConfig, InvalidAddress> {
         let mut parsed: Vec<String> = Vec::new();

@@ -99,7 +99,7 @@ impl Watch {
         Ok(message)
     }
 
-    /// See [`Client::reporting_outages`].
+    /// See `Client::reporting_outages`.
     #[cfg(feature = "program")]
     #[doc(hidden)]
     pub fn reporting_outages(self) -> Watch {

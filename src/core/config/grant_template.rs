@@ -6,10 +6,11 @@ use crate::model::{Grant, Namespace, Role};
 
 /// One section of grants: a role, and its rights to secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct GrantTemplate {
     /// A claim, and the value that it must have.
     pub condition: Option<(String, String)>,
-    /// Each role with its namespace, which passes [`is_pattern`]. `None` is everything.
+    /// Each role with its namespace, which passes `is_pattern`. `None` is everything.
     pub roles: Vec<(Role, Option<String>)>,
 }
 

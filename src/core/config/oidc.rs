@@ -35,6 +35,7 @@ pub struct ClaimGrant {
 
 /// One of `[[auth.issuers]]`, or `[auth.oidc]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[doc(hidden)]
 pub struct IssuerConfig {
     /// What its principals begin with, before a colon.
     pub name: String,

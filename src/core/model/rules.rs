@@ -25,7 +25,7 @@ pub enum Rule {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Connections(pub BTreeMap<Namespace, BTreeMap<Rule, bool>>);
 
-/// The distinct rules of the [`Connections`], each with the first policy that has it. A write reads only this.
+/// The distinct rules of the `Connections`, each with the first policy that has it. A write reads only this.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeirRules {
     pub binding: BTreeMap<Rule, Namespace>,

@@ -64,17 +64,19 @@ struct Asset {
 }
 
 const fn file_of(name: &'static str, content_type: &'static str, content: &'static [u8]) -> Asset {
+    assert!(!matches!(content, [b'.', b'.', b'/', ..]), "this checkout has no symbolic links: set git's core.symlinks");
     Asset { name, content_type, content, derived: OnceLock::new() }
 }
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
+/// The files are links into `src/console`. Cargo copies their content when it packages or vendors this crate.
 static ASSETS: [Asset; 5] = [
-    file_of("app.js", SCRIPT, include_bytes!("../../console/bundle/app.js")),
-    file_of("editor.js", SCRIPT, include_bytes!("../../console/bundle/editor.js")),
-    file_of("app.css", "text/css; charset=utf-8", include_bytes!("../../console/bundle/app.css")),
-    file_of("licences.txt", "text/plain; charset=utf-8", include_bytes!("../../console/bundle/licences.txt")),
-    file_of("icon.svg", "image/svg+xml", include_bytes!("../../console/icon.svg")),
+    file_of("app.js", SCRIPT, include_bytes!("console/app.js")),
+    file_of("editor.js", SCRIPT, include_bytes!("console/editor.js")),
+    file_of("app.css", "text/css; charset=utf-8", include_bytes!("console/app.css")),
+    file_of("licences.txt", "text/plain; charset=utf-8", include_bytes!("console/licences.txt")),
+    file_of("icon.svg", "image/svg+xml", include_bytes!("console/icon.svg")),
 ];
 
 /// The location is relative, because a proxy may serve the node below a path of its own.
@@ -88,7 +90,7 @@ async fn redirect(location: &'static str) -> Result<Response, Problem> {
 async fn page(state: HttpState) -> Result<Response, Problem> {
     let provider = state.identity_provider().filter(|_| state.interfaces().sign_in.is_some());
     let urls = provider.map_or(Vec::new(), |provider| provider.urls_for_browsers());
-    let mut response = file("text/html; charset=utf-8", include_str!("../../console/index.html").into());
+    let mut response = file("text/html; charset=utf-8", include_str!("console/index.html").into());
     response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy(&urls));
     Ok(response)
 }

@@ -11,7 +11,7 @@ use super::quorum::CommittedOnQuorum;
 /// durable snapshot covers it.
 ///
 /// Raft (Ongaro and Ousterhout, 2014): state machine safety (figure 3) requires logs that keep committed entries. In
-/// section 7, the snapshot is complete before the log is cut. For the files: `src/log`, "Recovery".
+/// section 7, the snapshot is complete before the log is cut. For the files: `src/storage/log`, "Recovery".
 pub fn observe(
     node: u64,
     event: &Event,

@@ -1,4 +1,4 @@
-//! Decodes the segments and snapshots of the log as `src/log` documents them. It shares no code with the writer.
+//! Decodes the segments and snapshots of the log as `src/storage/log` documents them. It shares no code with the writer.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;

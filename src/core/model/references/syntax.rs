@@ -1,7 +1,7 @@
 //! How references are written.
 //!
 //! A colon begins a default, but keys and defaults can contain colons too. So `${a:b:c}` has a whole name and two
-//! [`Split`]s, and the keys that exist decide between them.
+//! `Split`s, and the keys that exist decide between them.
 
 /// The maximum length of a key.
 pub(super) const KEY_BYTES_MAX: usize = 512;

@@ -119,7 +119,7 @@ pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
     for _ in 0..CHECKS_MAX.get() {
         let mut submission = submission(headers, context, caller, op.clone())?;
         let at = state.services().gateway.head(groups.group_of(namespace), &newest).await?;
-        submission.checked_at = (state.main().level() >= Level::TEAMS).then_some(at);
+        submission.set_checked_at((state.main().level() >= Level::TEAMS).then_some(at));
         check().await?;
         let applied = execute(state, context, (caller, headers, hop), submission, on_follower(state, headers)).await?;
         if applied.outcome != Outcome::None {

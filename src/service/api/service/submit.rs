@@ -22,7 +22,7 @@ pub struct Submission {
     op: Op,
     credential: Option<Credential>,
     /// See [`Checked::source`].
-    pub checked_at: Option<LogId>,
+    checked_at: Option<LogId>,
     pub condition: Condition,
     /// Ignored in a dry run.
     pub idempotency_key: Option<IdempotencyKey>,
@@ -64,6 +64,12 @@ impl Submission {
             secrecy,
             session,
         })
+    }
+
+    /// See [`Checked::source`].
+    #[doc(hidden)]
+    pub fn set_checked_at(&mut self, at: Option<LogId>) {
+        self.checked_at = at;
     }
 
     pub fn op(&self) -> &Op {
