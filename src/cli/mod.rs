@@ -45,11 +45,14 @@ use crate::base::{Level, with_short_quotes};
 
 /// A distributed configuration service.
 #[derive(Parser)]
-#[command(name = "confman", version, about, after_help = AFTER_HELP)]
+#[command(name = "confman", version, about = ABOUT, after_help = AFTER_HELP)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
+
+const ABOUT: &str = "A distributed configuration service: replicated by Raft, audited, served over REST, tested by \
+                     deterministic simulation";
 
 const AFTER_HELP: &str = "\
 Start with `confman dev`, which runs three nodes on this machine. Then, in the same folder:
@@ -319,6 +322,11 @@ mod tests {
     #[test]
     fn clap_accepts_the_command_definitions() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn the_help_describes_the_product_and_not_this_crate() {
+        assert!(Arguments::command().render_help().to_string().starts_with("A distributed configuration service"));
     }
 
     #[test]
