@@ -1,5 +1,7 @@
-//! Tests that each rule of `tests/tidy/lib.rs` finds a violation in an example.
+//! Tests that each rule finds a violation in an example.
 
+use super::bans::{BANS, Where};
+use super::files::{EXCUSES, FILE_LINES_HARD, FILE_LINES_SOFT, MACHINE_PATHS};
 use super::*;
 
 /// The lines of a file in which a check finds something.

@@ -1,6 +1,6 @@
 //! The table of what the simulator does not draw or check does not grow, and each of its rows names a test that exists.
 
-use super::Finding;
+use crate::source::Finding;
 
 const TABLE: &str = "sim-tests/src/exemptions.rs";
 /// The maximum number of rows. Lower it when you remove one.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Finding, Source, after_each, is_word, once_each};
+use crate::source::{Finding, Source, after_each, is_word, once_each};
 
 /// From the top down.
 const LAYERS: &[&str] = &["service", "rollouts", "groups", "replica"];

@@ -1,6 +1,6 @@
 //! The internal sizes, counts and times of a node are limits, which the simulator can change.
 
-use super::{Finding, Source};
+use crate::source::{Finding, Source};
 
 /// The modules of a node that the simulator runs. The numbers of `model` are part of the stored format.
 pub const MODULES: &[&str] = &["api", "apply", "audit", "http", "keys", "log", "node", "peer", "raft", "watch"];

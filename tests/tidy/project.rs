@@ -1,6 +1,6 @@
 //! Rules for the tests and the packages of the project.
 
-use super::{Finding, Source, after_each};
+use crate::source::{Finding, Source, after_each, once_each};
 
 /// The files that may sleep on real time, and for what.
 const SLEEPERS: &[(&str, &str)] = &[
@@ -27,7 +27,7 @@ pub fn check_sleeps(sources: &[Source]) -> Vec<Finding> {
             }
         }
     }
-    super::once_each(findings)
+    once_each(findings)
 }
 
 /// `cargo install --git` fails if more than one package of the repository has a program, in whichever workspace.

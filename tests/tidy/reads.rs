@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, Line, Source, after_each, is_word, once_each};
+use crate::source::{Finding, Line, Source, after_each, is_word, once_each};
 
 /// The methods of the handles that return no entry, and no part of one.
 const WITHOUT_ENTRIES: &str = "

@@ -1,6 +1,6 @@
 //! Only codecs and the root package import a folder `released/`, so the product computes only with current types.
 
-use super::{Finding, Source, after_each, once_each};
+use crate::source::{Finding, Source, after_each, once_each};
 
 /// The released field `Node::api` has a released type.
 const OF_NODE: (&str, &str) = ("node/mod.rs", "ApiHandle");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, Source, after_each, is_word, once_each};
+use crate::source::{Finding, Source, after_each, is_word, once_each};
 
 /// From the bottom up. The modules of one layer may import each other.
 const LAYERS: &[&[&str]] = &[

@@ -1,6 +1,6 @@
 //! The builds that set options by package name each crate. Cargo would silently give a new one those of the libraries.
 
-use super::{Finding, after_each};
+use crate::source::{Finding, after_each};
 
 /// The crates that the simulator does not run. No other one may depend on them.
 const REAL: &[&str] = &["cli", "real"];
