@@ -30,6 +30,7 @@ mod pages;
 mod peers;
 mod prompt;
 mod quorum;
+mod removal;
 mod repairs;
 mod requests;
 mod restore;

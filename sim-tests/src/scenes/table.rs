@@ -6,8 +6,9 @@ use super::checked::Checked;
 use super::stage::Stage;
 use super::{
     blackout, budgets, clocks, disks, empty_member, erasure, handover, key_rotation, lag, laggards, leftovers, limits,
-    log, lost_leader, meetings, members, mistakes, monitoring, overload, pages, peers, prompt, quorum, repairs,
-    restore, sessions, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet, stopped, stores,
+    log, lost_leader, meetings, members, mistakes, monitoring, overload, pages, peers, prompt, quorum, removal,
+    repairs, restore, sessions, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet, stopped,
+    stores,
 };
 use crate::laws::{self, drills};
 use crate::model;
@@ -105,6 +106,7 @@ table! {
     Spread:           Drill,    drills::SPREAD,           spread::play;
     Space:            Drill,    drills::SPACE,            space::play;
     Laggards:         Drill,    drills::LAGGARDS,         laggards::play;
+    Removal:          Drill,    drills::MEMBERS,          removal::play;
 }
 
 #[cfg(test)]

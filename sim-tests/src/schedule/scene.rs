@@ -69,6 +69,7 @@ pub enum Scene {
     Spread,
     Space,
     Laggards,
+    Removal,
 }
 
 impl Scene {
@@ -139,7 +140,8 @@ pub(super) fn draw(schedule: &Schedule, rng: &mut StdRng) -> BTreeSet<Scene> {
 
 pub(super) fn add_drill(schedule: &mut Schedule) {
     use Scene::*;
-    let all = [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards];
+    let all =
+        [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards, Removal];
     schedule.scenes.insert(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
 }

@@ -83,18 +83,22 @@ impl Guard {
 
 /// Closes the links of removed nodes whenever the membership changes.
 pub(super) async fn end_links_of_removed(host: Host, peers: PeerHandle, mut status: watch::Receiver<RaftStatus>) {
-    let mut known = None;
+    let mut handled = None;
     loop {
-        if status.wait_for(|status| status.members_at != known).await.is_err() {
+        if status.wait_for(|status| status.members_at != handled).await.is_err() {
             return;
         }
+        let changed_at = status.borrow().members_at;
         host.sleep(LINK_GRACE.get()).await;
         let (at, members): (_, BTreeSet<NodeId>) = {
-            let status = status.borrow_and_update();
+            let status = status.borrow();
             (status.members_at, status.members.keys().copied().collect())
         };
-        peers.members_changed(&members);
-        known = at;
+        // Otherwise a newer change may have removed a node just now, and that node needs its whole time too.
+        if at == changed_at {
+            peers.members_changed(&members);
+            handled = at;
+        }
     }
 }
 
