@@ -317,7 +317,8 @@ impl Flusher {
         Ok(())
     }
 
-    async fn remove_purged_segments(&mut self) {
+    /// Everything that was written must be synced.
+    pub async fn remove_purged_segments(&mut self) {
         while let Some((seq, path)) = self.writer.take_purged_segment() {
             self.shared.lock().segments.remove(&seq);
             if let Err(error) = self.shared.host.files.remove(&path).await {

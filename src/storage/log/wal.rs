@@ -61,7 +61,10 @@ impl Wal {
         };
         let shared = Arc::new(Shared::new(host.clone(), group, state));
         let (wake, woken) = mpsc::channel(1);
-        host.spawn("log-flusher", Flusher::new(shared.clone(), writer).run(woken));
+        let mut flusher = Flusher::new(shared.clone(), writer);
+        // A power loss can bring removed segments back, with values that were erased.
+        flusher.remove_purged_segments().await;
+        host.spawn("log-flusher", flusher.run(woken));
         Ok(Wal { shared, wake })
     }
 
