@@ -34,7 +34,7 @@ const REOPENED_WITHIN: Duration = Duration::from_millis(1_200);
 /// A node repeats a failed read for its watches after a second.
 const WATCHES_WITHIN: Duration = Duration::from_secs(2);
 /// The time in which a node gets the few entries that it has missed.
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(1);
+pub(super) const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(1);
 /// The time in which a watch reaches a node and starts.
 const WATCH_STARTS_WITHIN: Duration = Duration::from_millis(500);
 

@@ -6,6 +6,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::checked::{Checked, needs};
+use super::disks::CAUGHT_UP_WITHIN;
 use super::stage::{CAUSE, Stage};
 use crate::clients::{Operator, probe};
 use crate::cluster::Cluster;
@@ -14,7 +15,7 @@ use crate::host::files::DiskFault;
 use crate::laws::handover::{self, HandedOver};
 use crate::laws::members::Asked;
 use crate::runtime::cause::spawn;
-use crate::runtime::{elapsed, sleep, within};
+use crate::runtime::{elapsed, sleep, sleep_until, within};
 use crate::schedule::Expect;
 
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -40,16 +41,20 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     needs(!others.is_empty(), "another voter")?;
     let next = *others.choose(&mut stage.rng).expect("there is one");
     let ends = stage.rng.random_bool(0.5);
+    let mut recovered_at = elapsed();
     if !ends {
         // The leader would wait for that too, and accept writes in the meantime.
         within(PATIENCE, has_the_log_of(cluster, next, leader)).await;
     } else if others.len() >= 2 && schedule.groups.is_none() && schedule.expect == Expect::Holds {
         // One of the followers is a bad choice.
         cluster.world().disk(next).disturb(CAUSE, DiskFault::Stall(elapsed() + PATIENCE));
+        // A sync that hangs already is not mended, and the next scene may need this node.
+        recovered_at += PATIENCE + CAUGHT_UP_WITHIN;
         let _unjudged = probe(cluster, leader).await;
     }
     if who_leads_main(cluster) != Some((term, leader)) {
         cluster.world().disk(next).mend(CAUSE);
+        sleep_until(recovered_at).await;
         return stage.without_election(Err(format!("node {leader} has lost the leadership without a request")));
     }
     let began = elapsed();
@@ -84,6 +89,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     if ends {
         cluster.start(leader);
         stage.serves().await?;
+        sleep_until(recovered_at).await;
     }
     needs(!has_backlog, "a leader with few uncommitted entries")?;
     Ok(HandedOver { took, election_timeout }.judge()?)
