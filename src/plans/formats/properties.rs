@@ -17,7 +17,8 @@ pub(super) fn documents(from: &str, budget: &mut Budget) -> Result<Vec<Vec<Leaf>
         // Within a block of comments, Spring reads the separator as a comment too.
         if comment.is_some() && comment != comment_before && line.trim_end().get(1..) == Some("---") {
             if !leaves.is_empty() {
-                documents.push(std::mem::take(&mut leaves));
+                // A file can have a million documents of one item, and an empty vector would grow to room for four.
+                documents.push(std::mem::replace(&mut leaves, Vec::with_capacity(1)));
             }
             continue;
         }
