@@ -10,9 +10,7 @@ use std::rc::Rc;
 #[cfg(feature = "program")]
 pub use self::write::line;
 #[cfg(feature = "program")]
-pub use self::write::value;
-#[cfg(feature = "program")]
-pub use self::write::write;
+pub use self::write::{value, write};
 use super::document::{Notation, Walk};
 use super::{Budget, Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
 use crate::base::limits::DESCRIPTION_BYTES_MAX;

@@ -27,8 +27,7 @@ use crate::base::GroupId;
 use crate::model::{Entry, Grants, Key, Missing, Namespace, Role};
 use crate::wire;
 
-pub use self::anywhere::ReadOptions;
-pub use self::anywhere::ResourceFilter;
+pub use self::anywhere::{ReadOptions, ResourceFilter};
 
 /// See the module. It borrows all that it needs, so making one costs nothing.
 #[derive(Clone)]
