@@ -56,7 +56,7 @@ REST = [
     Part(
         "client-alone",
         "the feature client, without the others",
-        "cargo build -q --locked --no-default-features --features client --target-dir target/client",
+        "cargo check -q --locked --no-default-features --features client --target-dir target/client",
     ),
     Part("host", "the contract of the host's traits", "scripts/tests run host_contract", "build"),
     Part("fuzz-seeds", "the fuzz targets on their seeds", "scripts/tests run fuzz_seeds", "build"),
