@@ -150,13 +150,19 @@ impl Gateway {
         &self,
         group: GroupId,
         request: &dyn AnyRpc,
-        requirements: Requirements,
+        mut requirements: Requirements,
     ) -> Result<ByteStream, Unanswered> {
-        let give_up = self.groups.host().clock.now().after(SEARCH_MAX.get());
+        let began = self.groups.host().clock.now();
+        let give_up = began.after(SEARCH_MAX.get());
         let timeout = requirements.timeout.unwrap_or(Duration::MAX).min(self.groups.main().shared.read_timeout);
-        let read_deadline = give_up.max(self.groups.host().clock.now().after(timeout));
+        let read_deadline = give_up.max(began.after(timeout));
         let is_write = request.kind() == RpcKind::Write;
         let is_of_watch = request.kind() == RpcKind::Advanced;
+        let mut longest = match request.kind() {
+            RpcKind::Write => self.groups.main().shared.write_timeout,
+            RpcKind::Verify => VERIFY_TIMEOUT.get(),
+            _ => self.groups.main().shared.read_timeout,
+        };
         let mut asked = 0;
         loop {
             if let Some(replica) = self.groups.local(group).filter(|_| !is_of_watch || !self.contacts.is_cut_off(group))
@@ -170,7 +176,7 @@ impl Gateway {
             let contact = self.contacts.contact(group);
             let position = hosts.iter().position(|host| Some(*host) == contact).unwrap_or_default();
             let (node, next) = (hosts[position], hosts[(position + 1) % hosts.len()]);
-            let reply = self.ask_node(node, group, request, requirements).await;
+            let reply = self.ask_node(node, group, request, requirements, longest).await;
             let leader = reply.as_ref().ok().and_then(|reply| reply.as_ref()?.leader);
             self.contacts.note_reply(group, leader.unwrap_or(next), leader.is_some());
             match reply {
@@ -191,6 +197,12 @@ impl Gateway {
                 }
                 Ok(None) | Err(_) => {}
             }
+            // After a silent node, the next one gets only the time that is left.
+            let now = self.groups.host().clock.now();
+            if now.since(began) >= PING_INTERVAL.get() && !is_write && request.kind() != RpcKind::Verify {
+                longest = read_deadline.since(now);
+                requirements.timeout = Some(longest.min(timeout));
+            }
             asked += 1;
             if asked.is_multiple_of(hosts.len()) {
                 self.groups.host().sleep(SEARCH_PAUSE.get() * (asked / hosts.len()) as u32).await;
@@ -205,12 +217,8 @@ impl Gateway {
         group: GroupId,
         request: &dyn AnyRpc,
         requirements: Requirements,
+        longest: Duration,
     ) -> Result<Option<Reply>, PeerError> {
-        let longest = match request.kind() {
-            RpcKind::Write => self.groups.main().shared.write_timeout,
-            RpcKind::Verify => VERIFY_TIMEOUT.get(),
-            _ => self.groups.main().shared.read_timeout,
-        };
         let reply = self.transport.send(node, group, request.frame(requirements), longest + PING_INTERVAL.get());
         let is_lost = async {
             self.groups.host().sleep(PING_INTERVAL.get()).await;
@@ -257,6 +265,7 @@ impl Gateway {
         let deadline = self.groups.host().clock.now().after(timeout.map_or(longest, |timeout| timeout.min(longest)));
         Box::pin(async move {
             api.fresh(&Freshness { min_version: of_client, linearizable, timeout, ..Freshness::default() }).await?;
+            let timeout = Some(deadline.since(self.groups.host().clock.now()));
             api.fresh(&Freshness { min_version: of_gateway, timeout, ..Freshness::default() }).await?;
             request.execute(&self.groups, api, deadline).await
         })
