@@ -60,6 +60,12 @@ pub fn check(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> Vec<PlanNot
     warnings
 }
 
+/// The warnings of a plan with these steps. The simulator computes them from a state of its own.
+pub fn check_steps(steps: Vec<Step>, excerpt: Excerpt) -> Vec<PlanNote> {
+    let wanted = Wanted { steps, ..Wanted::default() };
+    Plan::new(excerpt.into(), wanted, Pace::Atomic).with_warnings().notes.warnings
+}
+
 /// Says why warnings may be missing.
 pub fn unchecked(why: &str) -> PlanNote {
     let message = format!("could not check for all mistakes: {why}");

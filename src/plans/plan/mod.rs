@@ -48,7 +48,7 @@ mod wishes;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[cfg(feature = "node")]
-pub use self::check::{Secrets, check, unchecked};
+pub use self::check::{Secrets, check, check_steps, unchecked};
 pub use self::effects::{Effect, Seen};
 #[cfg(feature = "node")]
 pub use self::excerpt::Excerpt;

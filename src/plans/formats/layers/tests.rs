@@ -61,7 +61,37 @@ fn overridden(parent: &Value, child: &Value) -> Value {
     merged
 }
 
+/// The rule, on two entries without a mapping as their value.
+fn replaces(stronger: &Entry, weaker: &Entry, target: Target<'_>) -> bool {
+    let is_within =
+        |entry: &Entry, outer: &str| !matches!(target, Target::Flat) && entry.key.starts_with(&format!("{outer}."));
+    let is_whole = |entry: &Entry| matches!(target, Target::Document(_)) || entry.value != "1";
+    let excludes = |one: &Entry, other: &Entry| {
+        let is_at_list = |(list, _)| other.key.split('[').next() == Some(list) || is_within(other, list);
+        is_whole(one) && is_within(other, &one.key) || one.key.split_once("[0]").is_some_and(is_at_list)
+    };
+    excludes(stronger, weaker) || excludes(weaker, stronger)
+}
+
 proptest! {
+    #[test]
+    fn an_entry_remains_unless_a_stronger_one_replaces_it(
+        cases in prop::collection::vec(prop::collection::btree_map(r"[ab](\.[ab]){0,2}(\[0\](\.a)?)?", (0..3_usize, 0..3_usize), 2..8), 16),
+    ) {
+        let ancestors = ["1", "2"].map(str::to_owned);
+        for (case, target) in cases.iter().flat_map(|it| [Target::Document("."), Target::Spring, Target::Flat].map(|target| (it, target))) {
+            // A document makes one entry of the items that replace a list.
+            let values = ["1", "null", if matches!(target, Target::Document(_)) { "true" } else { "[1]" }];
+            let entries = Vec::from_iter(case.iter().map(|(key, (layer, value))| Entry {
+                from: (*layer > 0).then(|| layer.to_string()),
+                ..layers(&format!("{key}={}", values[*value])).remove(0).remove(0)
+            }));
+            let mut expected = entries.clone();
+            expected.retain(|entry| !entries.iter().any(|it| it.from < entry.from && replaces(it, entry, target)));
+            prop_assert_eq!(layers::merge(&entries, &ancestors, target), expected);
+        }
+    }
+
     #[test]
     fn two_documents_merge_by_the_rule(pairs in prop::collection::vec((document(), document()), 8)) {
         let one_entry = |document: &Value| layers(&format!("root={}", document["root"])).remove(0);

@@ -5,6 +5,8 @@ mod cases;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
+mod warnings;
+#[cfg(test)]
 mod way_back;
 
 use std::collections::BTreeMap;
@@ -33,6 +35,14 @@ pub struct Forbidden;
 fn masked(entry: &Entry) -> Entry {
     let value = if entry.secret { String::new() } else { entry.value.clone() };
     Entry { value, masked: entry.secret, ..entry.clone() }
+}
+
+/// See [`Model::put`].
+fn new_value(value: &str) -> NewValue {
+    let labels = value.starts_with('#').then(|| Labels::from([("promote".to_owned(), "never".to_owned())]));
+    let value_type = if value.parse::<u32>().is_ok() { ValueType::Number } else { ValueType::String };
+    let (secret, value) = (value.starts_with('!').then_some(true), value.trim_start_matches(['!', '#']).to_owned());
+    NewValue { value, value_type, labels, secret }
 }
 
 impl Source for Model {
@@ -119,10 +129,7 @@ impl Model {
     /// Sets `namespace:key`. A value that begins with `!` is a secret, and one with `#` is never promoted.
     pub fn put(&mut self, name: &str, value: &str) -> &mut Model {
         let (namespace, key) = name.split_once(':').expect("a namespace and a key");
-        let labels = value.starts_with('#').then(|| Labels::from([("promote".to_owned(), "never".to_owned())]));
-        let value_type = if value.parse::<u32>().is_ok() { ValueType::Number } else { ValueType::String };
-        let (secret, value) = (value.starts_with('!').then_some(true), value.trim_start_matches(['!', '#']).to_owned());
-        self.apply(TxnOp::set(namespace.to_owned(), key.to_owned(), NewValue { value, value_type, labels, secret }));
+        self.apply(TxnOp::set(namespace.to_owned(), key.to_owned(), new_value(value)));
         self
     }
 
