@@ -59,9 +59,13 @@ impl NodeFactory for RealNodes {
         schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
-        let mut interfaces = issuer::interfaces(&schedule.workload);
-        if !schedule.disturbs_fleets() {
-            (interfaces.rollouts.leader, interfaces.rollouts.node) = (rollouts::WAIT, rollouts::WAIT);
+        let knobs = &schedule.knobs;
+        let mut interfaces = knobs.loaded(&issuer::section(&schedule.workload)).interfaces;
+        let waits = &mut interfaces.rollouts;
+        for (name, wait) in [("rollouts.leaderWait", &mut waits.leader), ("rollouts.nodeWait", &mut waits.node)] {
+            if knobs.setting(name).is_none() && !schedule.disturbs_fleets() {
+                *wait = rollouts::WAIT;
+            }
         }
         Box::pin(async move {
             let (clock, reads) = (host.clock.clone(), config.storage.newest);

@@ -179,6 +179,11 @@ impl Trace {
         self.lock().last_of_node.get(&node).copied()
     }
 
+    /// The latest event, as a line of JSON.
+    pub fn last_line(&self) -> String {
+        self.lock().line.clone()
+    }
+
     /// The number of the next event.
     pub fn next_number(&self) -> u64 {
         self.lock().events

@@ -26,7 +26,7 @@ const PREFIXES: [&str; 7] = ["a/x", "a/xy", "b/x", "c/x", "d/x", "e", "f"];
 /// With so many namespaces, the workload has several hash slots.
 const NAMESPACES_FOR_SLOTS: usize = 7;
 /// These features decide the nodes, the settings or the faults. All others are parts of the workload.
-const OF_THE_CLUSTER: [Feature; 10] = [
+const OF_THE_CLUSTER: [Feature; 11] = [
     Feature::Fleets,
     Feature::Groups,
     Feature::Members,
@@ -37,6 +37,7 @@ const OF_THE_CLUSTER: [Feature; 10] = [
     Feature::Drill,
     Feature::Long,
     Feature::Liveness,
+    Feature::Brief,
 ];
 
 /// A schedule without faults, whose cluster is like that of an archive. It is displayed as the report for the user.

@@ -1,13 +1,12 @@
 //! From the settings in an archive to the knobs of a schedule.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
-use confman_core::config::{self, Sources, parse_bytes, parse_duration};
+use confman_core::config::{parse_bytes, parse_duration};
 use serde_json::Value;
 
 use super::Archive;
-use crate::schedule::{History, Knobs, SHORTEST_CONFIGURATION};
+use crate::schedule::{History, Knobs};
 
 /// The beginnings of the names of settings that say who and where a node is. The simulator has its own.
 const OF_THE_MACHINE: &[&str] = &[
@@ -72,9 +71,7 @@ pub(super) fn carry_over(archive: &Archive) -> Result<(Knobs, Vec<String>), Stri
         },
         follower_writes: settings.take("requests.followerWrites", |text| serde_json::from_value(text.into()).ok())?,
         write_timeout_ms: settings.take_if_shorter("requests.writeTimeout", &defaults),
-        upgrade_after_ms: None,
-        silent_at_start: None,
-        limits: BTreeMap::new(),
+        ..Knobs::default()
     };
 
     // A list without items has the number 0.
@@ -103,15 +100,8 @@ impl Settings {
     }
 
     fn defaults() -> Settings {
-        let sources = Sources {
-            file: Path::new("node.toml"),
-            text: SHORTEST_CONFIGURATION,
-            environment: &[],
-            flags: &[],
-            read: &|_| Ok(String::new()),
-        };
         let mut all = BTreeMap::new();
-        for setting in config::load(&sources).expect("the configuration is valid").effective {
+        for setting in Knobs::default().loaded("").effective {
             all.insert(setting.name, serde_json::from_str(&setting.value).unwrap_or(Value::String(setting.value)));
         }
         Settings::of(&all)

@@ -22,7 +22,7 @@ use crate::laws::{Laws, clients};
 use crate::model::{Answered, Name, consul_name};
 use crate::plain::Plain;
 use crate::runtime::cause::spawn;
-use crate::runtime::{elapsed, sleep, sleep_until};
+use crate::runtime::{elapsed, progress, sleep, sleep_until};
 use crate::schedule::{FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
 use crate::seed::stream;
 use crate::workload::{Draw, Drawn, Memory, REVIEWER, Session, WATCH, is_executed_plan, key_name};
@@ -285,6 +285,7 @@ impl Client {
         let (team, Operation { id, node, kind, .. }) = (self.team.clone(), &operation);
         team.issued.lock().expect("no panic under this lock").push(operation.clone());
         team.cluster.world().points.begin_operation(kind);
+        progress::step();
         team.cluster.world().flights.begin_operation(&operation);
         let (rng, name) = (&mut team.rng(id), (operation.namespace.clone(), operation.key.clone()));
         let workload = &*team.workload.of_operation(&operation);

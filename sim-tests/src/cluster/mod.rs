@@ -469,6 +469,7 @@ impl Cluster {
         let is_outdated = self.0.keeps_first_addresses.load(Ordering::Relaxed);
         let peer = |id: u64| if is_outdated && id != node { peer_address(id, 0) } else { self.peer_address(id) };
         let member = |id: u64| MemberConfig { id: NodeId(id), peer: peer(id), url: self.url(id) };
+        let loaded = knobs.loaded("").node;
         let traces = TracesConfig { endpoint: String::new(), sample_percent: 0 };
         NodeConfig {
             cluster: "simulated".to_owned(),
@@ -510,7 +511,6 @@ impl Cluster {
             history: HistoryConfig { retention: ms(knobs.history.retention_ms), max_bytes: knobs.history.bytes },
             requests: RequestConfig {
                 write_timeout: ms(knobs.write_timeout_ms.unwrap_or(5_000)),
-                read_timeout: ms(5_000),
                 follower_writes: match knobs.follower_writes {
                     schedule::FollowerWrites::Redirect => FollowerWrites::Redirect,
                     schedule::FollowerWrites::Forward => FollowerWrites::Forward,
@@ -522,9 +522,9 @@ impl Cluster {
                 } else {
                     64
                 },
-                per_second_max: 0,
+                ..loaded.requests
             },
-            monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..Default::default() },
+            monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..loaded.monitoring },
             oidc: issuer::config(&schedule.workload),
             api_keys: vec![admin_key("simulated", ADMIN_KEY)],
         }

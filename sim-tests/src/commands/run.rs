@@ -12,17 +12,21 @@ use tracing::level_filters::LevelFilter;
 use super::goal::Sought;
 use super::origin::Origin;
 use super::schedule::commit;
-use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary};
+use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary, cpu_time};
 use super::{exit_codes_with_goal, failed};
 use crate::laws::AfterViolation;
+use crate::laws::hangs::SPINS;
 use crate::logs::record_logs;
 use crate::nodes::RealNodes;
 use crate::run::{Report, Verdict, run};
+use crate::runtime::progress;
 use crate::schedule::Schedule;
 use crate::trace::{Trace, moment};
 
 /// The time that a run that did not end has to write its trace.
 const LAST_WORDS: Duration = Duration::from_secs(5);
+/// The processor time of one poll that counts as an endless loop. Usual polls take microseconds.
+const POLL_CPU_MAX: Duration = Duration::from_secs(20);
 
 /// Run one seed, or one schedule file.
 ///
@@ -63,7 +67,7 @@ pub struct Arguments {
     #[arg(long, requires = "save_schedule")]
     listed: bool,
     /// Stop after this much real time, in seconds.
-    #[arg(long, default_value_t = 120)]
+    #[arg(long, default_value_t = 600)]
     limit_s: u64,
 }
 
@@ -180,7 +184,7 @@ impl Arguments {
         let (watched, limit_s, json, repeat) = (over.clone(), self.limit_s, self.json, self.origin.make("sim"));
         let (trace, file) = (trace.clone(), self.trace.clone());
         std::thread::spawn(move || {
-            std::thread::sleep(Duration::from_secs(limit_s));
+            let looping = wait_for_loop(limit_s);
             if watched.swap(true, Ordering::SeqCst) {
                 return;
             }
@@ -194,18 +198,47 @@ impl Arguments {
             if let (Some(path), Ok(())) = (file, trace.finish()) {
                 why += &format!("; its trace: {}", path.display());
             }
-            let summary = Summary::without_report(seed, DID_NOT_END, &why, &repeat);
+            let mut summary = Summary::without_report(seed, DID_NOT_END, &why, &repeat);
+            if let Some(task) = looping {
+                let what =
+                    format!("task `{task}` does not return from its poll, after the event {}", trace.last_line());
+                summary.verdict = "violated".to_owned();
+                summary.law = Some(SPINS.to_owned());
+                summary.laws.insert(SPINS.to_owned(), 0.0);
+                summary.conclusion = format!(
+                    "VIOLATED: {SPINS}
+  {what}  repeat: {repeat}"
+                );
+            }
             let summary = Summary { events, symptom: trace.symptom(), ..summary };
             if json {
                 println!("{}", summary.print());
             } else {
-                eprintln!("inconclusive, {}", summary.conclusion);
+                eprintln!("{}{}", if looping.is_some() { "" } else { "inconclusive, " }, summary.conclusion);
                 summary.symptom.iter().for_each(|symptom| println!("{symptom}"));
             }
-            std::process::exit(if summary.symptom.is_some() { 0 } else { 3 });
+            let code = if looping.is_some() { 1 } else { 3 };
+            std::process::exit(if summary.symptom.is_some() { 0 } else { code });
         });
         over
     }
+}
+
+/// Waits for this many seconds. Returns earlier with the name of a task that stays in one poll.
+fn wait_for_loop(limit_s: u64) -> Option<&'static str> {
+    let mut last = None;
+    let mut since = cpu_time();
+    for _ in 0..limit_s {
+        std::thread::sleep(Duration::from_secs(1));
+        let poll = progress::current_poll();
+        if poll.is_none() || poll != last {
+            last = poll;
+            since = cpu_time();
+        } else if cpu_time() > since + POLL_CPU_MAX {
+            return poll.map(|(_, task)| task);
+        }
+    }
+    None
 }
 
 fn words(panic: &(dyn Any + Send)) -> &str {

@@ -16,9 +16,6 @@ use crate::trace::Checkpoint;
 /// The verdict for a run that its watchdog stopped, because it reached its limit of real time.
 pub const DID_NOT_END: &str = "did not end";
 
-/// So many written bytes cost about as much processor time as one poll of a task.
-const BYTES_PER_POLL: u64 = 300;
-
 /// The result of a run in its own process, printed as one line of JSON.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -45,6 +42,10 @@ pub struct Summary {
     /// Only with `--coverage`: the numbers of the branches and outcomes that it has reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub coverage: Vec<u64>,
+    /// The numbers of its scenes, its topic, and its other situations with laws of their own.
+    pub checks: Vec<u64>,
+    /// The operations that the clients of the workload have begun during the faults.
+    pub disturbed_operations: usize,
     pub conclusion: String,
     pub nodes: u64,
     pub simulated_s: f64,
@@ -105,8 +106,10 @@ impl Summary {
                 .map(|feature| feature.name())
                 .chain(steps.map(|step| step.change.name().to_owned()))
                 .collect(),
-            work: Cost::Polls.total() + Cost::FileBytes.total() / BYTES_PER_POLL,
+            work: Cost::work(),
             coverage: Vec::new(),
+            checks: report.checks().collect(),
+            disturbed_operations: report.operations.iter().filter(|it| it.at_ms.is_some()).count(),
             conclusion: report.conclusion(repeat),
             nodes: report.schedule.nodes,
             simulated_s: report.simulated.as_secs_f64(),
@@ -152,7 +155,7 @@ impl Summary {
 }
 
 /// The processor time that this process has used.
-fn cpu_time() -> Duration {
+pub(super) fn cpu_time() -> Duration {
     // madsim replaces `clock_gettime`.
     // SAFETY: zeros are a valid `rusage`, and getrusage(2) only writes to it.
     let usage = unsafe {

@@ -3,13 +3,12 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use axum::http::{Request, Response};
 use bytes::Bytes;
-use confman_core::config::{ClaimGrant, Interfaces, OidcConfig, Sources, load};
+use confman_core::config::{ClaimGrant, OidcConfig};
 use confman_core::host::{BoxFuture, Connection, SendError, Transport};
 use confman_core::model::{Grant, Namespace, Role};
 use rand::RngExt;
@@ -23,20 +22,6 @@ use crate::world::Incarnation;
 
 /// A node can or cannot reach the provider for whole periods of this length.
 const OUTAGE_PERIOD: Duration = Duration::from_secs(3);
-/// The settings that a file needs besides its issuers. No node uses them.
-const REQUIRED_SETTINGS: &str = r#"
-cluster = "unused"
-node = 1
-dataDir = "data"
-[[members]]
-id = 1
-peer = "127.0.0.1:7500"
-url = "http://127.0.0.1:7400"
-[[auth.apiKeys]]
-name = "unused"
-role = "admin"
-key = "0123456789abcdef"
-"#;
 
 /// Something that changes which keys a node has.
 #[derive(Clone, Debug)]
@@ -100,14 +85,14 @@ pub fn config(workload: &Workload) -> Option<OidcConfig> {
     })
 }
 
-/// The default settings, with `[[auth.issuers]]` if a workload uses it. Only a file can have that section.
-pub fn interfaces(workload: &Workload) -> Interfaces {
+/// The section `[[auth.issuers]]` of a file, if a workload uses it.
+pub fn section(workload: &Workload) -> String {
     if !workload.uses(Share::OtherIssuer) {
-        return Interfaces::default();
+        return String::new();
     }
     let Provider { name, url, audience, principal_claim, rules, .. } = PODS;
     let mut text = format!(
-        "{REQUIRED_SETTINGS}[[auth.issuers]]\nname = {name:?}\nissuer = {url:?}\naudience = {audience:?}\n\
+        "[[auth.issuers]]\nname = {name:?}\nissuer = {url:?}\naudience = {audience:?}\n\
          principalClaim = {principal_claim:?}\nkeysUrl = \"{url}/keys\"\n"
     );
     for rule in rules {
@@ -116,9 +101,7 @@ pub fn interfaces(workload: &Workload) -> Interfaces {
         text.extend((!rule.namespace.is_empty()).then(|| format!("namespace = {:?}\n", rule.namespace)));
         text.extend(rule.secrets.map(|namespace| format!("secrets = [{namespace:?}]\n")));
     }
-    let read = &|_: &Path| Ok(String::new());
-    let sources = Sources { file: Path::new("node.toml"), text: &text, environment: &[], flags: &[], read };
-    load(&sources).expect("these settings are valid").interfaces
+    text
 }
 
 impl Inner {

@@ -2,6 +2,9 @@
 
 use std::cell::Cell;
 
+/// So many written bytes cost about as much processor time as one poll of a task.
+const BYTES_PER_POLL: u64 = 300;
+
 /// What is counted.
 #[derive(Clone, Copy, Debug)]
 pub enum Cost {
@@ -28,6 +31,11 @@ impl Cost {
     /// Since the start of the run.
     pub fn total(self) -> u64 {
         TOTALS.with(|totals| totals[self as usize].get())
+    }
+
+    /// A measure of the processor time so far, which is the same in each process.
+    pub fn work() -> u64 {
+        Cost::Polls.total() + Cost::Searches.total() + Cost::FileBytes.total() / BYTES_PER_POLL
     }
 
     /// What an event of a node in the trace stands for.

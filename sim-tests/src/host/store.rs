@@ -26,7 +26,7 @@ use crate::sometimes;
 use crate::trace::Trace;
 use crate::world::Incarnation;
 
-type Rows = OrdMap<Bytes, Bytes>;
+pub type Rows = OrdMap<Bytes, Bytes>;
 
 /// The maximum number of batches that a power loss removes, unless the store loses everything.
 const BATCHES_KEPT: usize = 256;
@@ -73,6 +73,8 @@ struct Contents {
     stuck: bool,
     /// The changes that undo the last batches, oldest first. A power loss may remove these batches.
     undo: VecDeque<Undo>,
+    /// The same for the batches before those. Only reports use them.
+    earlier: Vec<Undo>,
     /// The number of the last batches that are in no table.
     in_memory: usize,
     broken: bool,
@@ -106,7 +108,7 @@ impl Contents {
         self.undo.push_back(undo);
         self.in_memory += 1;
         if self.undo.len() > BATCHES_KEPT {
-            self.undo.pop_front();
+            self.earlier.extend(self.undo.pop_front());
         }
     }
 
@@ -137,6 +139,8 @@ impl Contents {
 
     fn empty(&mut self) -> String {
         (self.rows, self.row_bytes) = (Rows::new(), 0);
+        self.undo.clear();
+        self.earlier.clear();
         "is empty".to_owned()
     }
 }
@@ -226,6 +230,21 @@ impl Shelf {
     /// The names of all stores.
     pub fn names(&self) -> Vec<String> {
         self.lock().stores.keys().cloned().collect()
+    }
+
+    /// The rows of each open store after each of its batches, the newest first.
+    pub fn past(&self) -> Vec<Rows> {
+        let mut states = Vec::new();
+        for contents in self.lock().stores.values().filter(|contents| contents.is_in_use()) {
+            let mut past =
+                Contents { rows: contents.rows.clone(), row_bytes: contents.row_bytes, ..Contents::default() };
+            past.undo.extend(contents.earlier.iter().chain(&contents.undo).cloned());
+            while !past.undo.is_empty() {
+                states.push(past.rows.clone());
+                past.take_back_last_batch();
+            }
+        }
+        states
     }
 
     /// Takes all stores away.
@@ -324,7 +343,7 @@ impl Shelf {
             if how != StoreLoss::OpensShort || lost > 0 {
                 trace.sometimes(point);
             }
-            contents.undo.clear();
+            contents.earlier.extend(contents.undo.drain(..));
             contents.in_memory = 0;
             contents.open = None;
             said.push(format!("store {name} {became}"));

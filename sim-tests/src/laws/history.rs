@@ -39,6 +39,7 @@ pub struct Broken {
 /// The cluster at the end of a run.
 #[derive(Default)]
 pub struct Ending {
+    pub settings: BTreeMap<String, String>,
     pub registry: Arc<Registry>,
     /// The last entry of each group.
     pub heads: BTreeMap<GroupId, LogId>,
@@ -84,6 +85,9 @@ impl Laws {
         let replayed =
             replayed.and_then(|it| Model::replay(Logs::new(ending.registry, it), &exchanges, &ending.audited));
         let mut model = replayed.map_err(|(exchange, what)| note(model::NAME, exchange, Err(what))).ok();
+        if let Some(model) = &mut model {
+            model.settings = ending.settings;
+        }
         let (mut registers, mut in_order) = (Registers::default(), Vec::from_iter(&exchanges));
         in_order.sort_by_key(|exchange| exchange.ended());
         let polls = Polls::new(&exchanges);
@@ -101,7 +105,8 @@ impl Laws {
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
                 note(model::NAME, Some(exchange), model.judge(exchange, told));
-                if let Some(token) = model.token(&exchange.request).filter(|_| exchange.request.ticket.is_none()) {
+                let is_checked = exchange.request.ticket.is_none() && !model.is_switched_off(&exchange.request);
+                if is_checked && let Some(token) = model.token(&exchange.request) {
                     note(
                         tokens::NAME,
                         Some(exchange),
@@ -164,6 +169,18 @@ impl Laws {
             }
             self.lock().record(violation, &about);
         }
-        model.map(|model| model.erased_values(&exchanges)).unwrap_or_default()
+        let erased = model.as_ref().map(|model| model.erased_values(&exchanges)).unwrap_or_default();
+        self.lock().model = model;
+        erased
+    }
+
+    /// The model, once it has checked the history.
+    pub fn take_model(&self) -> Option<Model> {
+        self.lock().model.take()
+    }
+
+    /// The entries of a group up to one that was on a disk.
+    pub fn log_up_to(&self, last: LogId) -> Vec<(LogId, model::Logged)> {
+        self.lock().durable.of(last.group()).committed_up_to(last).unwrap_or_default()
     }
 }

@@ -129,6 +129,8 @@ struct Inner {
     scrapes: metrics::Scrapes,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
+    /// For the report of a violation.
+    model: Option<crate::model::Model>,
     after: AfterViolation,
     trace: Trace,
 }

@@ -6,8 +6,8 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
 
 use super::environments::is_secret;
-use super::layers::merged;
 use super::layouts::Meaning;
+use super::pure::merged;
 use super::reads::Reading;
 use super::references::Resolved;
 use super::state::text;
@@ -33,10 +33,10 @@ impl Reading<'_> {
             if request.is_masked { resolved.uses_secret || is_secret(&entry) } else { !self.caller.may_see(&entry) }
         };
         let shown = Vec::from_iter(entries.iter().filter(|it| !is_hidden(it)).map(|it| &*it.entry));
-        let layer = |source: &String| Vec::from_iter(shown.iter().copied().filter(|it| it["namespace"] == *source));
-        let layers = Vec::from_iter(sources.iter().map(layer).filter(|layer| !layer.is_empty()));
-        let Meaning { content, conflicts } = match request.layout.keys(format) {
-            Some(keys) if layers.len() > 1 => request.layout.meaning(format, &Vec::from_iter(&merged(&layers, keys))),
+        let Meaning { content, conflicts } = match request.layout.target(format) {
+            Some(target) if sources.len() > 1 => {
+                request.layout.meaning(format, &Vec::from_iter(&merged(&shown, sources, target)))
+            }
             _ => request.layout.meaning(format, &shown),
         };
         if conflicts.iter().any(|keys| self.reports_conflict(keys)) {

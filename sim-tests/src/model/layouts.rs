@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::layers::Target;
 use saphyr_parser::{Event, Parser};
 use serde_json::{Map, Value, json};
 
-use super::layers::Keys;
 use super::state::text;
 
 /// The label that lists the separators of a key that do not divide it.
@@ -34,12 +34,12 @@ impl Layout {
     }
 
     /// `None` if the file has every entry.
-    pub fn keys(&self, format: &str) -> Option<Keys<'_>> {
+    pub fn target(&self, format: &str) -> Option<Target<'_>> {
         match format {
-            _ if self.nests(format) => Some(Keys::Nested(self.separator.as_deref().unwrap_or("."))),
-            _ if self.is_indexed => Some(Keys::Indexed),
+            _ if self.nests(format) => Some(Target::Document(self.separator.as_deref().unwrap_or("."))),
+            _ if self.is_indexed => Some(Target::Spring),
             "json" | "yaml" => None,
-            _ => Some(Keys::Flat),
+            _ => Some(Target::Flat),
         }
     }
 

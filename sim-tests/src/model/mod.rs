@@ -1,4 +1,4 @@
-//! The reference model of the service: sequential, and without any logic of the product.
+//! The reference model of the service: sequential, with a state that it computes by itself.
 //!
 //! It performs the writes of all clients in the order in which the cluster has committed them. Then it knows every
 //! state, and says for each request which responses are allowed.
@@ -24,6 +24,7 @@
 //! | `consul.rs`, `tree_delete.rs`, `tree.rs`, `modify_index.rs` | the writes and the reads of Consul's KV API |
 //! | `files.rs`, `layouts.rs`, `spring.rs`, `spring_sources.rs` | the formats and layouts of files, and Spring's routes |
 //! | `references.rs`, `patches.rs` | resolved values, and the patches of diffs |
+//! | `pure.rs` | the calls of pure functions of the product |
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
@@ -44,7 +45,6 @@ mod exchange;
 mod files;
 mod inherited;
 mod kinds;
-mod layers;
 mod layouts;
 mod logs;
 mod members;
@@ -56,6 +56,7 @@ mod past;
 mod patches;
 mod pattern;
 mod plans;
+mod pure;
 mod reads;
 mod real_time;
 mod recent;
@@ -79,7 +80,7 @@ mod tree_delete;
 mod watch;
 mod writes;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
 use std::mem::discriminant;
 
@@ -119,6 +120,8 @@ pub const NAME: &str = "each response is one that the model allows";
 
 /// All states of a cluster, and what its responses have shown so far.
 pub struct Model {
+    /// The settings of the nodes that do not have their defaults.
+    pub settings: BTreeMap<String, String>,
     logs: Logs,
     state: State,
     secrets: Secrets,
@@ -248,6 +251,21 @@ impl Model {
         }
     }
 
+    /// The entries after a log entry. `None` if the model does not know that one.
+    pub fn entries_at(&self, at: LogId) -> Option<BTreeMap<&Name, &Value>> {
+        let cut = self.logs.cut(at.group(), at.index.0);
+        let entries = self.state.changes.iter().filter_map(|change| match &change.id {
+            state::Id::Entry(name) => Some((name, self.state.row(&change.id, &cut)?)),
+            _ => None,
+        });
+        self.logs.has(at).then(|| entries.collect())
+    }
+
+    /// Whether a namespace belongs to the group of a log entry, after that entry.
+    pub fn is_in_group_of(&self, namespace: &str, at: LogId) -> bool {
+        self.logs.owners(namespace, false, LogId { index: at.index.next(), ..at }) == [at.group()]
+    }
+
     /// Whether a request has changed anything.
     pub fn took_effect(&self, exchange: &Exchange) -> bool {
         self.executions.effect_of(&exchange.id).is_some()
@@ -317,8 +335,23 @@ impl Model {
         self.check_suspended(restored, &cut)
     }
 
+    fn has_setting(&self, name: &str, value: &str) -> bool {
+        self.settings.get(name).is_some_and(|own| own == value)
+    }
+
+    /// Whether a request is of a protocol that the nodes do not serve.
+    pub fn is_switched_off(&self, request: &Request) -> bool {
+        let is_of_consul = request.consul.is_some() || matches!(request.op, Op::Read(Read::Tree(_)));
+        is_of_consul && self.has_setting("protocols.consul", "off")
+            || matches!(request.op, Op::Read(Read::Spring(_))) && self.has_setting("protocols.spring", "off")
+    }
+
     fn check(&mut self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let request = &exchange.request;
+        if self.is_switched_off(request) {
+            let is_refused = (told.status == 501 || told.is_unavailable()) && !self.took_effect(exchange);
+            return if is_refused { Ok(()) } else { Err("it must be 501, because its protocol is off".to_owned()) };
+        }
         match (&request.op, request.consul) {
             (_, Some(consul)) => return self.check_consul(exchange, consul, told),
             (Op::Read(Read::Tree(tree)), _) => {

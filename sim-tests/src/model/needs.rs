@@ -219,6 +219,8 @@ impl Model {
         let owners = Vec::from_iter(namespaces.into_iter().map(owner));
         let is_of_namespace = match op {
             Op::Read(Read::Watch { namespace, .. }) => namespace.is_some(),
+            // The policies above and below its namespaces can be in any group.
+            Op::Read(Read::Spring(_)) if self.has_setting("protocols.springSources", "reviewed") => false,
             Op::Read(_) => !op.spans_groups() && !owners.is_empty(),
             Op::Write(Write::Erase(_)) => false,
             Op::Write(_) => !op.names().is_empty(),

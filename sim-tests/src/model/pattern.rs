@@ -37,8 +37,9 @@ pub struct Variables(Lookup<String, Value>);
 impl Variables {
     /// Fails with the first difference. In both values, a member with `null` is the same as none.
     pub fn check(&mut self, of: impl Display, expected: &Value, found: &Value) -> Result<(), String> {
-        self.compare(expected, found)
-            .map_err(|(path, what)| format!("{of}{}{path} {what}", if path.is_empty() { "" } else { ": " }))
+        self.compare(expected, found).map_err(|(path, what)| {
+            format!("{of}{}{}{path} {what}", subject(expected), if path.is_empty() { "" } else { ": " })
+        })
     }
 
     fn compare(&mut self, expected: &Value, found: &Value) -> Result<(), (String, String)> {
@@ -61,11 +62,20 @@ impl Variables {
                 })
             }
             (Value::Array(items), Value::Array(others)) => (0..items.len().max(others.len())).try_for_each(|n| {
-                self.compare(&expected[n], &found[n]).map_err(|(path, what)| (format!("[{n}]{path}"), what))
+                self.compare(&expected[n], &found[n])
+                    .map_err(|(path, what)| (format!("[{n}{}]{path}", subject(&expected[n])), what))
             }),
             _ => differs(expected),
         }
     }
+}
+
+/// The entry and the revision that an item is about, in parentheses.
+fn subject(item: &Value) -> String {
+    let entry = item["namespace"].as_str().zip(item["key"].as_str()).map(|(of, key)| format!("{of}/-/{key}"));
+    let revision = item["revision"].as_str().filter(|it| it.contains(':')).map(|it| format!("at {it}"));
+    let parts = Vec::from_iter(entry.into_iter().chain(revision));
+    if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(" ")) }
 }
 
 /// The start of a value, for a message.

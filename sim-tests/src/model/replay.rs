@@ -201,7 +201,8 @@ impl Model {
         }
         let Replay { mut state, secrets, executions, .. } = replay;
         state.sort_by_time();
-        Ok(Model { logs, state, secrets, executions, shown: Default::default(), learned: Default::default() })
+        let (settings, shown, learned) = Default::default();
+        Ok(Model { settings, logs, state, secrets, executions, shown, learned })
     }
 }
 

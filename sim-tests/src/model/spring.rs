@@ -1,7 +1,7 @@
 //! The reads of Spring Cloud Config. Each label has the namespaces of the profiles, those of the applications, and then
 //! their ancestors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::{GroupId, LogId};
 use serde_json::{Map, Value};
@@ -10,7 +10,8 @@ use super::environments::is_secret;
 use super::erasure::Erased;
 use super::layouts::{flatten, unquoted};
 use super::pattern::Variables;
-use super::request::{Role, Source, Spring};
+use super::request::{Role, Source, Spring, is_within};
+use super::reviews::Policies;
 use super::spring_sources::{AT, Layer, merged, property_sources};
 use super::state::{Cut, Id, revision, text};
 use super::{Model, files};
@@ -88,6 +89,11 @@ fn combinations<T: Clone>(lists: impl Iterator<Item = Vec<T>>) -> Vec<Vec<T>> {
 }
 
 impl Spring {
+    /// Whether its client may not know its profiles yet.
+    pub(super) fn is_first_request(&self) -> bool {
+        self.format.is_empty() && self.profiles == "default"
+    }
+
     /// The namespaces that need a grant.
     pub(super) fn own_namespaces(&self) -> impl Iterator<Item = &str> {
         self.named.iter().filter(|it| !it.is_shared).map(|it| it.namespace.as_str())
@@ -102,10 +108,55 @@ impl Model {
             return Ok(());
         }
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
-        let named = Vec::from_iter(spring.named.iter().filter(|it| caller.reads(&it.namespace)));
-        let choices = |labels: &[Vec<LogId>]| combinations(labels.iter().map(|it| self.cuts_of(it, &named, exchange)));
+        let check = |withheld: BTreeSet<&str>| {
+            let is_given = |source: &Source| !withheld.contains(source.namespace.as_str());
+            let readable = Vec::from_iter(spring.named.iter().filter(|it| is_given(it) && caller.reads(&it.namespace)));
+            let mut listed = spring.clone();
+            listed.named.retain(|it| is_given(it) || it.name != it.namespace || !spring.is_first_request());
+            let checked = self.check_sources(exchange, &listed, &readable, told);
+            checked.map_err(|what| if withheld.is_empty() { what } else { format!("without {withheld:?}, {what}") })
+        };
+        self.withheld(spring, exchange).into_iter().map(check).reduce(Result::or).expect("each policy has a state")
+    }
+
+    /// The sources that are less protected than the application, for each state of each policy during a request.
+    fn withheld<'a>(&self, spring: &'a Spring, exchange: &Exchange) -> BTreeSet<BTreeSet<&'a str>> {
+        if !self.has_setting("protocols.springSources", "reviewed") {
+            return [BTreeSet::new()].into();
+        }
+        let named = || spring.named.iter().map(|it| it.namespace.as_str());
+        let is_application = |path: &str| spring.named.iter().any(|it| !it.is_shared && it.name == path);
+        let is_profile = |prefix: &&str| prefix.rsplit_once('/').is_some_and(|(above, _)| is_application(above));
+        let profiles = Vec::from_iter(self.state.policies().filter(|it| spring.is_first_request() && is_profile(it)));
+        let is_read = |prefix: &&str| profiles.contains(prefix) || named().any(|it| is_within(it, prefix));
+        let states = self.state.policies().filter(is_read).map(|prefix| {
+            let cuts = self.shown.during(&self.state, &self.logs, prefix, exchange);
+            let row = |cut| Some((prefix.to_owned(), self.state.row(&Id::Policy(prefix.to_owned()), cut)?));
+            let mut rows = Vec::from_iter(cuts.iter().map(row));
+            rows.dedup();
+            rows
+        });
+        let withheld = |policies: Vec<Option<(String, &Value)>>| {
+            let above =
+                |path| Policies(policies.iter().flatten().filter(|it| is_within(path, &it.0)).cloned().collect());
+            let needed = Vec::from_iter(spring.own_namespaces().chain(profiles.clone()).map(above));
+            named().filter(|source| !needed.iter().all(|own| above(source).cover(own))).collect()
+        };
+        combinations(states).into_iter().map(withheld).collect()
+    }
+
+    /// `named` are the sources whose entries the caller gets.
+    fn check_sources(
+        &self,
+        exchange: &Exchange,
+        spring: &Spring,
+        named: &[&Source],
+        told: &Answered,
+    ) -> Result<(), String> {
+        let caller = self.secrets.caller(&exchange.request.credential).expect("it is refused otherwise");
+        let choices = |labels: &[Vec<LogId>]| combinations(labels.iter().map(|it| self.cuts_of(it, named, exchange)));
         let states = choices(&spring.labels);
-        let possible = Vec::from_iter(states.iter().map(|labels| self.sources_of_labels(spring, &named, labels)));
+        let possible = Vec::from_iter(states.iter().map(|labels| self.sources_of_labels(spring, named, labels)));
         // For each entry whose secrets the caller may not read: whether it can read as one, or as a plain value.
         let guarded = |sources: &Sources<'_>| {
             let entries = sources.iter().flat_map(|layer| &layer.entries);
@@ -145,7 +196,7 @@ impl Model {
         };
         // Only a weaker `main` leaves a choice.
         let shown = labels_shown(told).map(|labels| choices(&labels)).unwrap_or_default();
-        let shown = shown.iter().map(|labels| check(&self.sources_of_labels(spring, &named, labels)));
+        let shown = shown.iter().map(|labels| check(&self.sources_of_labels(spring, named, labels)));
         shown.reduce(Result::or).transpose()?;
         let mut all = possible.iter().map(check);
         let first = all.next().ok_or("it must be refused, because its label is not in the history")?;

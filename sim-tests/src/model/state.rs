@@ -165,6 +165,11 @@ impl State {
         })
     }
 
+    /// The prefixes of all policies that ever existed.
+    pub fn policies(&self) -> impl Iterator<Item = &str> {
+        self.rows.keys().filter_map(|id| if let Id::Policy(prefix) = id { Some(prefix.as_str()) } else { None })
+    }
+
     /// A quota with its usage.
     pub fn quota(&self, path: &str, cut: &Cut) -> Option<Value> {
         let mut quota = self.row(&Id::Quota(path.to_owned()), cut)?.clone();

@@ -24,6 +24,7 @@ pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
         latest_start: true_wall_at(world.clock_error()),
     };
     Ending {
+        settings: cluster.schedule().knobs.settings.clone(),
         registry,
         heads,
         audited,

@@ -2,6 +2,7 @@
 //! Runs and scenes both use these.
 
 mod contents;
+mod difference;
 mod ending;
 pub mod power;
 pub mod restored;
@@ -11,6 +12,7 @@ use std::fmt;
 use std::time::Duration;
 
 pub use contents::{check_leftovers, check_rows, judge_rows};
+pub use difference::where_to_look;
 pub use ending::{ending_of, revision};
 use madsim::task::JoinError;
 pub use service::{converges, serves};

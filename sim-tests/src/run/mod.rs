@@ -25,7 +25,7 @@ mod undisturbed;
 mod upgrade;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use faults::Faults;
@@ -89,6 +89,7 @@ pub fn run(
         timeline: Arc::default(),
         abilities: Arc::default(),
         phase: Mutex::default(),
+        cluster: OnceLock::new(),
     };
     let (verdict, simulated) = runtime.block_on(async move {
         let verdict = course.run(factory).await;
@@ -116,6 +117,7 @@ struct Course {
     abilities: Arc<Mutex<Abilities>>,
     /// The name of the current phase, and its beginning.
     phase: Mutex<(String, Duration)>,
+    cluster: OnceLock<Cluster>,
 }
 
 impl Course {
@@ -155,8 +157,12 @@ impl Course {
     }
 
     fn verdict(&self, ended: Result<(), Stopped>) -> Verdict {
-        if let Some(violation) = self.laws.violations().first() {
-            return Verdict::Violated(violation.clone());
+        if let Some(mut violation) = self.laws.violations().into_iter().next() {
+            // A task that spins may hold the locks of its node.
+            if let Some(cluster) = self.cluster.get().filter(|_| violation.law != hangs::SPINS) {
+                violation.what += &probes::where_to_look(cluster, &violation.what);
+            }
+            return Verdict::Violated(violation);
         }
         match ended {
             Err(Stopped::Harness(why)) => Verdict::HarnessFailed(why),
@@ -181,6 +187,7 @@ impl Course {
             world.disk(*node).set_tap(Arc::new(durable::Tap::new(*node, self.laws.clone())));
         }
         let cluster = Cluster::new(world, factory, schedule.clone(), self.history.clone());
+        self.cluster.get_or_init(|| cluster.clone());
         let observer = Observer::new(cluster.clone(), self.laws.clone(), self.abilities.clone(), schedule.nodes);
         let observer = spawn(observer.run());
         let retention = retention::watch(&cluster, schedule.knobs.history, &self.laws);
@@ -310,7 +317,9 @@ impl Course {
         self.limits_its_history(cluster).await?;
         self.converges(cluster, &BTreeSet::new()).await?;
         self.scenes.play(When::Trial, cluster).await?;
-        self.lets_each_voter_lead(cluster).await?;
+        if !self.schedule.is_brief {
+            self.lets_each_voter_lead(cluster).await?;
+        }
         self.converges(cluster, &BTreeSet::new()).await?;
         self.scenes.play(When::Idle, cluster).await
     }
@@ -325,6 +334,7 @@ impl Course {
     }
 
     fn phase(&self, name: &str) {
+        progress::step();
         *self.phase.lock().expect("no panic under this lock") = (name.to_owned(), elapsed());
         self.trace.of_run("phase", &[], format_args!("{name}"));
     }

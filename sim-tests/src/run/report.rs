@@ -14,6 +14,8 @@ use crate::trace::{Trace, moment, short};
 /// A corpus has so many runs of each topic, because one takes only some choices of its routines. On a single node, one
 /// run has enough steps.
 const RUNS_OF_A_TOPIC: u64 = 3;
+/// A report names so many of the last faults before its violation.
+const FAULTS_TOLD: usize = 4;
 
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,7 +99,7 @@ impl Report {
     }
 
     /// Each scene draws its own course, so it counts for two kinds of seeds.
-    fn checks(&self) -> impl Iterator<Item = u64> {
+    pub fn checks(&self) -> impl Iterator<Item = u64> {
         let Schedule { seed, theme, liveness, workload, fleets, .. } = &self.schedule;
         let mut all = vec![format!("{theme:?}")];
         all.extend(self.scenes.iter().map(|scene| scene.name()));
@@ -118,7 +120,10 @@ impl Report {
             Verdict::Holds => "holds".to_owned(),
             Verdict::Violated(Violation { law, at, what, .. }) => {
                 let unusual = String::from_iter(self.schedule.unusual().iter().map(|line| format!("\n  with {line}")));
-                format!("VIOLATED: {law}\n  at {}: {what}{unusual}\n  repeat: {repeat}", moment(*at))
+                let earlier = self.played.lines.iter().rev().filter(|(began, _)| began <= at).take(FAULTS_TOLD);
+                let faults =
+                    String::from_iter(earlier.map(|(at, line)| format!("\n  after {line}, at {}", moment(*at))));
+                format!("VIOLATED: {law}\n  at {}: {what}{faults}{unusual}\n  repeat: {repeat}", moment(*at))
             }
             Verdict::HarnessFailed(why) => format!("the harness failed: {why}\n  repeat: {repeat}"),
             Verdict::Inconclusive(why) => format!("inconclusive: {why}\n  repeat: {repeat}"),

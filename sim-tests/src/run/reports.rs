@@ -49,6 +49,13 @@ async fn compare(cluster: &Cluster, node: u64) -> Result<(), String> {
         }
         reports::check_has(&truth[path], &told.body).map_err(|what| format!("{path} at node {node}: {what}"))?;
     }
+    let knobs = &cluster.schedule().knobs;
+    if !knobs.settings.is_empty() {
+        let told = Plain::get("/metrics").send(cluster, PLACE, node, "").await.ok_or("no response")?;
+        if told.status.is_success() != (knobs.setting("monitoring.metrics") == Some("open")) {
+            return Err(format!("node {node} responds with {} to /metrics without an API key", told.status));
+        }
+    }
     compare_journal(cluster, node).await
 }
 

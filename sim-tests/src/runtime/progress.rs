@@ -1,15 +1,18 @@
 //! Detects a run that makes no progress. It counts work and virtual time, so the result is the same on each machine.
 //!
-//! A task that never returns from a poll and never reads a clock or a store is not detected here. Only the watchdog on
-//! real time stops it.
+//! A loop that calls nothing of its host has no events to count. The watchdog finds it through [`current_poll`].
 
 use std::cell::{Cell, RefCell};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, Location, catch_unwind, resume_unwind};
+use std::sync::Mutex;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use super::cause::Caused;
 use super::{elapsed, within};
+use crate::host::meter::Cost;
 use crate::world::current_node;
 
 /// Tasks spin if this many polls follow each other without a wait. Whole runs rarely have as many.
@@ -18,6 +21,16 @@ const POLLS_MAX: u64 = 500_000;
 const POLL_NS: u64 = 100;
 /// A task spins if it reads clocks and stores this often in one poll.
 const CALLS_MAX: u64 = 2_000_000;
+
+/// A run spins if it does this much [work](Cost::work) between two of its [steps](step), besides that of a large
+/// cluster that only waits.
+const STEP_WORK_MAX: u64 = 1_500_000;
+const IDLE_WORK_PER_S: u64 = 15_000;
+/// The polls of each task are counted for the report, from this much before that limit on.
+const SAMPLED_WORK: u64 = 50_000;
+
+static CURRENT_POLL: Mutex<(u64, &str)> = Mutex::new((0, MAIN_TASK));
+const MAIN_TASK: &str = "run";
 
 /// Why a run did not end.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,6 +51,10 @@ struct Counts {
     polls: Cell<u64>,
     /// The time at which `polls` was 0.
     since: Cell<Duration>,
+    /// The work before the current step, its beginning, and the polls of each task in its last part.
+    earlier_work: Cell<u64>,
+    step_began: Cell<Duration>,
+    sample: RefCell<BTreeMap<String, u64>>,
     /// The calls in the current poll, and the name of its task.
     calls: Cell<u64>,
     task: Cell<&'static str>,
@@ -53,15 +70,45 @@ thread_local! {
 }
 
 impl Counts {
-    fn halt(&self, what: &str) {
+    fn running_task(&self) -> String {
         let place = current_node().map_or("the simulator".to_owned(), |(node, _)| format!("node {node}"));
-        self.spin.borrow_mut().get_or_insert(format!("task `{}` of {place} {what}", self.task.get()));
+        format!("task `{}` of {place}", self.task.get())
+    }
+
+    fn halt(&self, what: String) {
+        self.spin.borrow_mut().get_or_insert(what);
         self.watcher.borrow().iter().for_each(Waker::wake_by_ref);
+    }
+
+    /// Finds tasks that keep each other busy while time passes, such as two nodes that repeat a request.
+    fn check_step(&self) {
+        let work = Cost::work() - self.earlier_work.get();
+        // Most polls need no look at the clock.
+        if work + SAMPLED_WORK <= STEP_WORK_MAX {
+            return;
+        }
+        let work = work.saturating_sub((elapsed() - self.step_began.get()).as_secs() * IDLE_WORK_PER_S);
+        *self.sample.borrow_mut().entry(self.running_task()).or_default() += 1;
+        if work > STEP_WORK_MAX {
+            let mut tasks = Vec::from_iter(self.sample.take());
+            tasks.sort_by_key(|(_, polls)| Reverse(*polls));
+            let busiest = String::from_iter(tasks.iter().take(6).map(|(task, polls)| {
+                format!(
+                    "
+    {polls} of {task}"
+                )
+            }));
+            self.halt(format!(
+                "the nodes stay busy, and the run does not reach its next step. The last polls:{busiest}"
+            ));
+        }
     }
 
     fn begin_poll(&self, task: &'static str) {
         self.task.set(task);
         self.calls.set(0);
+        *CURRENT_POLL.lock().expect("no panic under this lock") = (Cost::Polls.total(), task);
+        self.check_step();
         self.polls.update(|polls| polls + 1);
         if self.polls.get() < POLLS_MAX {
             return;
@@ -69,7 +116,8 @@ impl Counts {
         self.polls.set(0);
         let took = elapsed() - self.since.replace(elapsed());
         if took <= Duration::from_nanos(POLLS_MAX * POLL_NS) {
-            self.halt(&format!("runs after {POLLS_MAX} polls, between which some task was always ready"));
+            let task = self.running_task();
+            self.halt(format!("{task} runs after {POLLS_MAX} polls, between which some task was always ready"));
         }
     }
 }
@@ -77,7 +125,7 @@ impl Counts {
 /// Runs the main task of a run for at most `limit` of virtual time. Its timer also ends a deadlock of all tasks. After
 /// a spin, no other task of this thread runs again.
 pub async fn watch<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T, Hang> {
-    let mut work = Box::pin(Caused::new(work).named("run"));
+    let mut work = Box::pin(Caused::new(work).named(MAIN_TASK));
     let mut last_sleep = None;
     COUNTS.with(|counts| {
         counts.is_watched.set(true);
@@ -103,6 +151,19 @@ pub async fn watch<T>(limit: Duration, work: impl Future<Output = T>) -> Result<
         return ended.unwrap_or(Err(Hang::Waits(wait)));
     };
     Ok(done)
+}
+
+/// The run makes progress: it begins a phase, a scene, or an operation of its workload.
+pub fn step() {
+    COUNTS.with(|counts| {
+        counts.earlier_work.set(Cost::work());
+        counts.step_began.set(elapsed());
+    });
+}
+
+/// The number and the task of the latest poll, for another thread. `None` for the main task, which runs the model.
+pub fn current_poll() -> Option<(u64, &'static str)> {
+    Some(*CURRENT_POLL.lock().expect("no panic under this lock")).filter(|(_, task)| *task != MAIN_TASK)
 }
 
 /// Polls a task, unless a spin has halted the run.
@@ -139,7 +200,7 @@ pub fn count_call() {
         counts.calls.update(|calls| calls + 1);
         let spins = counts.calls.get() == CALLS_MAX && counts.is_watched.get();
         if spins {
-            counts.halt(&format!("reads clocks and stores {CALLS_MAX} times without a wait"));
+            counts.halt(format!("{} reads clocks and stores {CALLS_MAX} times without a wait", counts.running_task()));
         }
         spins
     });
@@ -205,6 +266,20 @@ mod tests {
             matches!(&ended, Err(Hang::Spins(what)) if what.contains("`busy` of the simulator reads")),
             "{ended:?}"
         );
+    }
+
+    #[test]
+    fn work_between_short_waits_spins_unless_the_run_takes_steps() {
+        async fn work(after_each: fn()) {
+            loop {
+                sleep(Duration::from_millis(1)).await;
+                Cost::Searches.add(STEP_WORK_MAX as usize / 500);
+                after_each();
+            }
+        }
+        let ended = watched(|| beside(work(|| ())));
+        assert!(matches!(&ended, Err(Hang::Spins(what)) if what.contains("of task `busy`")), "{ended:?}");
+        assert_eq!(watched(|| beside(work(step))), Ok(()));
     }
 
     #[test]

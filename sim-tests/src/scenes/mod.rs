@@ -63,7 +63,7 @@ use crate::cluster::Cluster;
 use crate::cluster::leaders::who_leads;
 use crate::laws::{Laws, deaths};
 use crate::probes::{Stopped, converges, judge_rows, serves, stop_if_violated};
-use crate::runtime::{elapsed, sleep, sleep_until, within};
+use crate::runtime::{elapsed, progress, sleep, sleep_until, within};
 use crate::schedule::{Expect, Scene};
 use crate::seed::stream;
 use crate::trace::short;
@@ -198,6 +198,7 @@ impl Scenes {
 
 /// Plays a scene once. Only in the `first` play may an election explain a failure.
 async fn perform(scene: Scene, stage: &mut Stage, first: bool) -> Checked {
+    progress::step();
     let row = row(scene);
     match row.when {
         When::Calm | When::Trial | When::AtRest => cast(stage, row.when).await?,

@@ -14,7 +14,7 @@ use crate::cluster::{Cluster, RESERVED_SEGMENTS};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::laws::{AfterViolation, History, Laws, durable, renames};
-use crate::probes::{check_leftovers, check_rows, ending_of};
+use crate::probes::{check_leftovers, check_rows, ending_of, where_to_look};
 use crate::runtime::sleep;
 use crate::schedule::{FollowerWrites, Knobs, Schedule};
 use crate::trace::Trace;
@@ -36,12 +36,8 @@ pub(super) fn create(like: &Cluster, nodes: u64) -> Cluster {
         segment_bytes: SEGMENT_BYTES,
         snapshot_log_bytes: if nodes == 1 { 1 << 30 } else { 1 << 20 },
         follower_writes: FollowerWrites::Forward,
-        history: Default::default(),
-        upgrade_after_ms: None,
-        silent_at_start: None,
         memory_bytes: Some(64 << 20),
-        write_timeout_ms: None,
-        limits: Default::default(),
+        ..Knobs::default()
     };
     let schedule = Schedule { nodes, spares: SPARES, knobs, groups: None, ..like.schedule().clone() };
     let disk = DiskSettings { sync_us: (300, 310), access_us: (20, 21), ..DiskSettings::default() };
@@ -72,7 +68,7 @@ pub(super) async fn obeys_the_laws(stage: &Stage, members: impl IntoIterator<Ite
     }
     cluster.world().check_exposed()?;
     for node in members {
-        check_rows(cluster, node)?;
+        check_rows(cluster, node).map_err(|what| what + &where_to_look(cluster, ""))?;
         soon(async || Ok(check_leftovers(cluster, node, LOG_ENTRIES_KEPT)?)).await?;
         soon(async || Ok(renames::check(node, &cluster.world().disk(node))?)).await?;
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::generate::with_features;
-use super::{Feature, FollowerWrites, History, Knobs, Scene, Schedule};
+use super::{Feature, FollowerWrites, Knobs, Scene, Schedule};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 
@@ -25,12 +25,7 @@ pub fn generate_scene(seed: u64, scene: Scene) -> Schedule {
         segment_bytes: 16 << 10,
         snapshot_log_bytes: 32 << 10,
         follower_writes: FollowerWrites::Auto,
-        history: History::default(),
-        upgrade_after_ms: None,
-        silent_at_start: None,
-        memory_bytes: None,
-        write_timeout_ms: None,
-        limits: Default::default(),
+        ..Knobs::default()
     };
     schedule.scenes = match scene {
         Scene::KeyExpiry => BTreeSet::from([Scene::Restore, scene]),

@@ -62,6 +62,28 @@ pub(super) fn condense(schedule: &mut Schedule, rng: &mut StdRng) {
     schedule.faults.truncate(total);
 }
 
+/// Spends the time of the scenes and of the calm phases on more operations during the faults.
+pub(super) fn make_brief(schedule: &mut Schedule, rng: &mut StdRng) {
+    schedule.is_brief = true;
+    schedule.scenes.clear();
+    // Scenes expect the defaults.
+    schedule.knobs.settings = super::settings::draw(rng);
+    let workload = &mut schedule.workload;
+    workload.calm_operations = 0;
+    workload.pause_ms = workload.pause_ms.max(super::FAST_PAUSE_MS + 1);
+    let hurry = workload.shares.entry(super::Share::Hurry).or_default();
+    *hurry = (*hurry).max(*pick(rng, &[60, 80, 90]));
+    workload.watch_ms = Some(*pick(rng, &[100, 100, 400]));
+    // Writes that meet share their frames and syncs.
+    if workload.routines.is_empty() {
+        workload.clients = *pick(rng, &[8, 16, 24]);
+    } else if schedule.nodes > 1 && workload.clients <= 4 {
+        // Each routine needs an entry of its own.
+        workload.clients *= 2;
+        workload.keys *= 2;
+    }
+}
+
 /// Adds a fault that is aimed at a request or a step. If only another fault brings that step about, it comes first.
 pub(super) fn add_aimed(schedule: &mut Schedule, rng: &mut StdRng) {
     let (from_ms, nodes) = (rng.random_range(0..schedule.disturbed_ms * 2 / 3), schedule.nodes);

@@ -82,6 +82,8 @@ pub enum Feature {
     Long,
     /// Liveness mode, which has a workload of its own
     Liveness,
+    /// Many operations, and no scenes
+    Brief,
 }
 
 impl Feature {
@@ -89,7 +91,7 @@ impl Feature {
         format!("{self:?}").to_lowercase()
     }
 
-    /// The percentage of the seeds that draw it.
+    /// The percentage of the seeds that draw it, of those whose later features do not exclude it.
     fn percent(self) -> u32 {
         use Feature::*;
         match self {
@@ -100,8 +102,10 @@ impl Feature {
             Hooks | Tokens => 18,
             Members => 22,
             Rollouts => 18,
-            Upgrade | Damage | Drill | Liveness => 8,
-            Long | Fleets => 4,
+            Upgrade | Damage => 8,
+            Drill | Liveness | Fleets => 20,
+            Long => 12,
+            Brief => 88,
         }
     }
 
@@ -111,6 +115,7 @@ impl Feature {
         match (self.min(other), self.max(other)) {
             (Rollouts | Fleets | Groups | Liveness, Liveness) => false,
             (Members | Upgrade, Damage) | (_, Liveness) => true,
+            (Fleets | Drill | Long | Liveness, Brief) => true,
             (Theme, Topic) | (Topic, Long) => true,
             _ => false,
         }
@@ -172,6 +177,7 @@ impl Feature {
             Feature::Topic => !workload.routines.is_empty(),
             Feature::Drill => schedule.scenes.iter().any(|scene| scene.is_drill()),
             Feature::Long => !schedule.is_dense && schedule.liveness.is_none(),
+            Feature::Brief => schedule.is_brief,
             Feature::Liveness => schedule.liveness.is_some(),
             _ => self.requests().0.iter().any(|(kind, ..)| workload.mix.contains_key(*kind)),
         }
@@ -271,7 +277,7 @@ impl Feature {
                     Application::Feed,
                 ]);
                 workload.first_entries = workload.first_entries.max(30);
-                schedule.scenes.insert(Scene::SteadyFleet);
+                schedule.scenes.extend((!schedule.is_brief).then_some(Scene::SteadyFleet));
                 if !workload.has_reviews() {
                     Feature::Reviews.add_to(schedule, rng);
                 }

@@ -1,4 +1,4 @@
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use rand::RngExt;
 use rand::rngs::StdRng;
@@ -19,6 +19,7 @@ const SILENT_AT_START_ONE_IN: u32 = 17;
 /// About this many operations of the clients at most, during the faults.
 const OPERATIONS_MAX: u64 = 800;
 const DENSE_OPERATIONS_MAX: u64 = 250;
+const BRIEF_OPERATIONS_MAX: u64 = 800;
 /// These clients spend most of their time on responses, and so send about a third of this.
 const SINGLE_NODE_OPERATIONS_MAX: u64 = 1_600;
 /// The longest delay of a frame in a network that counts as fast.
@@ -111,6 +112,7 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
         lost: None,
         expect,
         is_dense: false,
+        is_brief: has(Feature::Brief),
         scenes: BTreeSet::new(),
     };
     if super::feature::FLEET_SEEDS.contains(&seed) && features.len() == 1 {
@@ -120,6 +122,13 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
         schedule.workload.shares.extend(has(Feature::Rollouts).then_some((Share::Rollout, 100)));
         schedule.scenes.extend(has(Feature::Rollouts).then_some(Scene::SteadyFleet));
         return super::liveness::instead_of(schedule, has_groups);
+    }
+    // The time of a slow cluster goes to its heartbeats. Themes and topics slow down what they need.
+    if has(Feature::Brief) && rng.random_ratio(2, 3) {
+        schedule.network.delay_us = schedule.network.delay_us.min((100, FAST_DELAY_US_MAX));
+        schedule.disk.sync_us = schedule.disk.sync_us.min((200, 3_000));
+        schedule.knobs.append_entries_max = 64;
+        schedule.knobs.snapshot_log_bytes = schedule.knobs.snapshot_log_bytes.max(32 << 10);
     }
     let mut rng = stream(seed, "schedule/trimming");
     if schedule.knobs.history != History::default() && rng.random_bool(0.5) {
@@ -159,12 +168,16 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
     if has(Feature::Drill) {
         scene::add_drill(&mut schedule);
     }
+    if has(Feature::Brief) {
+        dense::make_brief(&mut schedule, &mut stream(seed, "schedule/brief"));
+    }
     fit(&mut schedule);
     schedule
 }
 
 /// Keeps the parts of a schedule within what the laws allow, and what a run may cost.
 pub(super) fn fit(schedule: &mut Schedule) {
+    super::settings::fit(schedule);
     let (limits, workload) = (&mut schedule.knobs.limits, &mut schedule.workload);
     if schedule.groups.is_some() {
         // All groups share the links.
@@ -180,6 +193,7 @@ pub(super) fn fit(schedule: &mut Schedule) {
         workload.value_bytes = workload.value_bytes.min(200_000);
     }
     let operations_max = match (schedule.is_dense, &schedule.groups) {
+        (true, _) if schedule.is_brief => BRIEF_OPERATIONS_MAX,
         (true, _) => DENSE_OPERATIONS_MAX,
         (false, Some(_)) => OPERATIONS_MAX / 2,
         (false, None) => OPERATIONS_MAX,
@@ -208,12 +222,8 @@ fn knobs(rng: &mut StdRng, outage: bool) -> Knobs {
             rng,
             &[FollowerWrites::Redirect, FollowerWrites::Forward, FollowerWrites::Auto, FollowerWrites::Auto],
         ),
-        history: History::default(),
-        upgrade_after_ms: None,
-        silent_at_start: None,
         memory_bytes: rng.random_bool(0.08).then_some(3_000),
-        write_timeout_ms: None,
-        limits: BTreeMap::new(),
+        ..Knobs::default()
     }
 }
 

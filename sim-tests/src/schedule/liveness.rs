@@ -1,7 +1,6 @@
 //! Schedules in which a majority is healthy and well connected, and all other faults stay.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -17,21 +16,6 @@ use crate::seed::stream;
 
 /// The default settings must work up to this round trip.
 const DEFAULT_ROUND_TRIP_MS_MAX: u64 = 200;
-
-/// The shortest configuration of a node.
-pub const SHORTEST_CONFIGURATION: &str = r#"
-cluster = "c"
-node = 1
-dataDir = "d"
-[[members]]
-id = 1
-peer = "127.0.0.1:7500"
-url = "http://127.0.0.1:7400"
-[[auth.apiKeys]]
-name = "k"
-role = "admin"
-key = "0123456789abcdef"
-"#;
 
 /// A run in liveness mode. It has its own clients, and does not use the workload of its schedule.
 ///
@@ -192,9 +176,8 @@ impl Schedule {
     /// Applies [`Liveness::defaults`].
     pub fn with_defaults(mut self) -> Schedule {
         if self.liveness.as_ref().is_some_and(|plan| plan.defaults) {
-            let config =
-                confman_core::config::parse(Path::new("node.toml"), SHORTEST_CONFIGURATION, &|_| Ok(String::new()));
-            let (config, ms) = (config.expect("the configuration is valid"), |time: Duration| time.as_millis() as u64);
+            let config = Knobs::default().loaded("").node;
+            let ms = |time: Duration| time.as_millis() as u64;
             self.knobs = Knobs {
                 heartbeat_ms: ms(config.raft.heartbeat),
                 election_timeout_ms: (ms(config.raft.election_timeout_min), ms(config.raft.election_timeout_max)),

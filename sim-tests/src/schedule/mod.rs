@@ -23,6 +23,7 @@ mod point;
 mod rare;
 mod routine;
 mod scene;
+pub mod settings;
 #[cfg(test)]
 mod tests;
 mod theme;
@@ -43,7 +44,7 @@ pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
 pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
 pub use generate::{generate, generate_with, with_features};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
-pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, SHORTEST_CONFIGURATION, Trouble, Way};
+pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
 pub use point::Point;
 pub use rare::{Class, Milestone, Rare};
 pub use routine::{Routine, RoutineStep};
@@ -103,6 +104,9 @@ pub struct Schedule {
     /// Whether it is a dense run, whose clients pause less.
     #[serde(default, rename = "dense")]
     pub is_dense: bool,
+    /// Whether it is a brief run, which does not let each voter lead after the faults.
+    #[serde(default, rename = "brief", skip_serializing_if = "std::ops::Not::not")]
+    pub is_brief: bool,
     /// The scripted scenes after the faults.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub scenes: BTreeSet<Scene>,
@@ -153,6 +157,31 @@ pub struct Knobs {
     /// Low values for limits that only large loads reach. See `confman_core::base::limits::LIMITS`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,
+    /// Other settings of the product, by their names. See [`settings`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
+}
+
+impl Default for Knobs {
+    /// Nothing unusual happens with these.
+    fn default() -> Knobs {
+        Knobs {
+            heartbeat_ms: 50,
+            election_timeout_ms: (150, 250),
+            append_entries_max: 300,
+            log_entries_kept: 500,
+            segment_bytes: 256 << 10,
+            snapshot_log_bytes: 4 << 20,
+            follower_writes: FollowerWrites::Auto,
+            history: History::default(),
+            upgrade_after_ms: None,
+            silent_at_start: None,
+            memory_bytes: None,
+            write_timeout_ms: None,
+            limits: BTreeMap::new(),
+            settings: BTreeMap::new(),
+        }
+    }
 }
 
 impl Knobs {
@@ -217,7 +246,7 @@ impl Schedule {
     }
 
     fn check(&self) -> Result<(), String> {
-        atlas::check(self).and(scene::check(self)).and(fleets::check(self))
+        atlas::check(self).and(scene::check(self)).and(fleets::check(self)).and(settings::check(&self.knobs))
     }
 
     /// Limits the workload of a schedule that was put together elsewhere to what a run may cost, and checks it.

@@ -12,6 +12,7 @@ impl Schedule {
             lines.push(format!("history of {} ms or {} bytes", knobs.history.retention_ms, knobs.history.bytes));
         }
         lines.extend(knobs.write_timeout_ms.map(|ms| format!("a write timeout of {ms} ms")));
+        lines.extend(knobs.settings.iter().map(|(name, value)| format!("{name} = {value}")));
         lines.extend(knobs.upgrade_after_ms.map(|_| "an upgrade from format level 1".to_owned()));
         for step in self.groups.iter().flat_map(|plan| &plan.steps) {
             let change = match &step.change {

@@ -20,6 +20,12 @@ const DISTURBED_MS_MIN: u64 = 100;
 /// A valid schedule that differs from `parent` in one to three things. Some of them are parts of `other`.
 pub fn vary(parent: &Schedule, other: &Schedule, rng: &mut StdRng) -> Schedule {
     let mut varied = parent.clone();
+    // Most discoveries come from the operations under faults.
+    if parent.is_dense && !parent.is_brief && parent.fleets.is_none() && rng.random_ratio(4, 5) {
+        varied.workload.pause_ms = 0;
+        dense::make_brief(&mut varied, rng);
+        fit(&mut varied);
+    }
     for _ in (0..rng.random_range(1..=3)).filter(|_| parent.is_dense) {
         let mut next = varied.clone();
         change(&mut next, if other.is_dense { other } else { parent }, rng);
@@ -100,6 +106,7 @@ fn change(schedule: &mut Schedule, other: &Schedule, rng: &mut StdRng) {
         (6, _) => workload.mix.values_mut().filter(|_| rng.random_ratio(1, 5)).for_each(|it| *it = (*it * 5).min(500)),
         (7, _) => (knobs.limits, knobs.history) = (other.knobs.limits.clone(), other.knobs.history),
         (8, _) => (schedule.network, schedule.disk) = (other.network.clone(), other.disk.clone()),
+        (9, _) if schedule.is_brief => knobs.settings = super::settings::draw(rng),
         (9, _) => {
             schedule.scenes.retain(|scene| scene.is_drill());
             schedule.scenes.extend(scene::draw(schedule, rng));

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
 use crate::schedule::{
-    Expect, Fault, Fleets, FollowerWrites, GroupChange, GroupPlan, GroupStep, History, Knobs, Operation, Rare, Scene,
-    Schedule, What, When, Where, Who, Workload,
+    Expect, Fault, Fleets, GroupChange, GroupPlan, GroupStep, Knobs, Operation, Rare, Scene, Schedule, What, When,
+    Where, Who, Workload,
 };
 
 /// The minimum reduction of the duration, in milliseconds.
@@ -285,28 +285,9 @@ fn simpler_fault(fault: &Fault, nodes: u64) -> Vec<Fault> {
     simpler
 }
 
-/// The default settings of a node.
-fn usual_knobs() -> Knobs {
-    Knobs {
-        heartbeat_ms: 50,
-        election_timeout_ms: (150, 250),
-        append_entries_max: 300,
-        log_entries_kept: 500,
-        segment_bytes: 256 << 10,
-        snapshot_log_bytes: 4 << 20,
-        follower_writes: FollowerWrites::Auto,
-        history: History::default(),
-        upgrade_after_ms: None,
-        silent_at_start: None,
-        memory_bytes: None,
-        write_timeout_ms: None,
-        limits: BTreeMap::new(),
-    }
-}
-
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
-    let usual = usual_knobs();
+    let usual = Knobs::default();
     let steps: [&dyn Fn(&mut Schedule); 17] = [
         &|to| to.knobs.write_timeout_ms = None,
         &|schedule| schedule.knobs.memory_bytes = None,
@@ -334,8 +315,9 @@ pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
         steps.iter().for_each(|step| step(&mut calmer));
         calmer
     };
-    let without = |limit: &String| with(&[&|to| to.knobs.limits.retain(|name, _| name != limit)]);
-    let limits: Vec<Schedule> = schedule.knobs.limits.keys().map(without).collect();
+    let without =
+        |name: &String| with(&[&|to| _ = to.knobs.limits.remove(name), &|to| _ = to.knobs.settings.remove(name)]);
+    let limits = schedule.knobs.limits.keys().chain(schedule.knobs.settings.keys()).map(without);
     let candidates = std::iter::once(with(&steps)).chain(steps.iter().map(|step| with(&[*step]))).chain(limits);
     candidates.filter(|candidate| candidate != schedule).collect()
 }

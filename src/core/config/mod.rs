@@ -47,7 +47,7 @@ pub use interfaces::{Interfaces, RolloutWaits, SignInConfig};
 pub use oidc::{ClaimGrant, IssuerConfig, OidcConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
 pub use reference::reference;
-pub use settings::{LOG_DEFAULT, SETTINGS, Setting};
+pub use settings::{Fallback, Form, LOG_DEFAULT, SETTINGS, Setting};
 pub use sources::{Effective, Origin, Sources};
 pub use tls::TlsConfig;
 pub use units::{format_duration, is_base_url, is_peer_address, parse_bytes, parse_duration};

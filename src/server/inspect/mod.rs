@@ -35,7 +35,7 @@ pub use report::{
     SnapshotReport, StateReport, StoreReport, TermReport, VoteReport,
 };
 pub use snapshot::check as check_snapshot;
-pub use state::StateCheck;
+pub use state::{StateCheck, name_row};
 
 /// The files of a store, already checked, and a view of its rows. The caller provides it, because only `real/` knows
 /// the storage engine.

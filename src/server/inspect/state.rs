@@ -366,7 +366,7 @@ fn membership_report(membership: raft::MembershipContent) -> MembershipReport {
 }
 
 /// A readable name for a row.
-fn name_row(group: GroupId, key: &[u8]) -> String {
+pub fn name_row(group: GroupId, key: &[u8]) -> String {
     let named = match space_of(group, key) {
         Some(Space::Meta) => Some(format!("meta {}", String::from_utf8_lossy(&key[5..]).trim_end_matches('\0'))),
         Some(Space::Config) => config::decode_key(group, key).ok().map(|(space, name)| format!("entry {space} {name}")),

@@ -36,6 +36,8 @@ fn write(text: &mut String, tally: &Tally, took: Duration, all_cold: bool) -> st
         pace.times_real_time(),
         by_size.collect::<Vec<_>>().join(", ")
     )?;
+    let rate = tally.disturbed_operations as f64 / pace.cpu_s.max(1e-9);
+    writeln!(text, "  rate       {rate:.0} operations during the faults per second of processor time")?;
     if let Some((cpu_s, seed)) = tally.slowest {
         writeln!(text, "  slowest    seed {seed}, {cpu_s:.1} s of processor time")?;
     }
@@ -140,6 +142,7 @@ mod tests {
         ]);
         good.faults = BTreeMap::from([("crash".to_owned(), 5)]);
         good.warm = BTreeMap::from([("an answer was lost".to_owned(), 1)]);
+        good.disturbed_operations = 1_200;
         tally.add(&good);
         for seed in 20..31 {
             tally.add(&violated(seed, "nothing goes back"));
@@ -149,6 +152,7 @@ mod tests {
   violated in   11 seeds: nothing goes back (seeds 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, ...)
   simulated  0.2 hours
   pace       60 times real time per core (3 nodes 60), 480 seeds per hour
+  rate       100 operations during the faults per second of processor time
   slowest    seed 1, 1.0 s of processor time
               operations                       faults
           30  reads answered                5  crash

@@ -24,6 +24,8 @@ pub struct Tally {
     pub unfinished: BTreeMap<String, BTreeSet<u64>>,
     pub faults: BTreeMap<String, u64>,
     pub operations: BTreeMap<String, u64>,
+    /// The operations of the workload during the faults.
+    pub disturbed_operations: usize,
     /// The other counts.
     pub others: BTreeMap<String, u64>,
     /// The responses by kind, with their excuses.
@@ -79,6 +81,7 @@ impl Tally {
 
     pub fn add(&mut self, summary: &Summary) {
         self.done += 1;
+        self.disturbed_operations += summary.disturbed_operations;
         *self.verdicts.entry(summary.verdict.clone()).or_default() += 1;
         for law in summary.laws.keys().chain(&summary.law) {
             self.laws.entry(law.clone()).or_default().insert(summary.seed);

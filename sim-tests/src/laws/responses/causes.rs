@@ -21,7 +21,7 @@ pub(super) fn check_refusal(served: &Served<'_>, slug: &str) -> Result<(), Strin
         "secret-unavailable" => (past.has_scene(Scene::Settings), "all nodes have the master key"),
         "not-a-member" => (past.has_outsiders(), "all nodes are members"),
         "upgrade-in-progress" => (past.is_upgraded(), "all nodes have begun with this version"),
-        "rate-limited" => (false, "the rate has no limit"),
+        "rate-limited" => (false, "the clients are far below the limit"),
         _ => return Ok(()),
     };
     if has_cause { Ok(()) } else { Err(format!("it is refused with {slug}, and {missing}")) }

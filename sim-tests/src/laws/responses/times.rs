@@ -10,7 +10,7 @@ use crate::runtime::elapsed;
 
 pub const NAME: &str = "a request waits as long as it has asked for";
 
-/// `requests.readTimeout` of all nodes.
+/// The default of `requests.readTimeout`.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// The default of a long poll.
 const WAIT: Duration = Duration::from_secs(25);
@@ -81,7 +81,8 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let was_paused = served.world.paused_until(served.process.node).is_some_and(|until| until >= served.began);
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
-    let timeout = served.duration("timeout").unwrap_or(READ_TIMEOUT).min(READ_TIMEOUT);
+    let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
+    let timeout = served.duration("timeout").unwrap_or(longest).min(longest);
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
     let limit = timeout + wait + held + gateway + clock_error + PRECISION;
     if has_given_up && !was_paused && took > limit + credentials.allowance(served) {

@@ -10,7 +10,7 @@
 //! | `steps.rs` | what a plan says about one key |
 //! | `revert.rs` | the plan of a revert |
 //! | `checks.rs` | the warnings of a transaction or a draft |
-//! | `warnings.rs` | the warnings that concern several keys |
+//! | `warnings.rs` | the warnings of steps |
 
 mod checks;
 mod file;

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::items;
 use super::reads::KeyState;
 use super::wishes::{Decision, Goal, Wish};
-use crate::model::environments::{is_secret, shown};
-use crate::model::layouts::as_text;
+use super::{items, warnings};
+use crate::model::environments::shown;
 use crate::model::parse::content;
 use crate::model::pattern::Variables;
 use crate::model::request::Content;
@@ -39,7 +38,7 @@ impl<'a> Outcome<'a> {
         Outcome { wish, key, before, decision, stored }
     }
 
-    fn has_step(&self) -> bool {
+    pub fn has_step(&self) -> bool {
         matches!(self.decision, Decision::Set(_) | Decision::Delete)
     }
 
@@ -72,18 +71,13 @@ impl<'a> Outcome<'a> {
             file.check_way_back(self.key, self.stored.as_ref(), plan)?;
         }
 
-        let mut warned = self.kinds(&plan["warnings"]);
-        warned.retain(|kind| !OF_NAMESPACES.contains(kind));
-        let required = self.warnings(&self.wish.namespace);
-        let of_descendants = self.before.family.descendants.iter().flat_map(|it| self.warnings(it));
-        let allowed = BTreeSet::from_iter(of_descendants.chain(required.clone()));
-        if let Some(kind) = required.iter().find(|kind| !warned.contains(kind)) {
-            return Err(format!("it must have the warning {kind} for {}", self.key));
+        let expected = warnings::of(&[self]);
+        let [expected, found] = [&expected, &plan["warnings"]]
+            .map(|notes| BTreeSet::from_iter(self.kinds(notes).into_iter().filter(|it| !OF_NAMESPACES.contains(it))));
+        if expected != found {
+            return Err(format!("the warnings for {} must be {expected:?}, and are {found:?}", self.key));
         }
-        match warned.iter().find(|kind| !allowed.contains(**kind)) {
-            Some(kind) => Err(format!("it must not have the warning {kind} for {}", self.key)),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
     fn own<'v>(&self, all: impl IntoIterator<Item = &'v Value>) -> impl Iterator<Item = &'v Value> {
@@ -132,29 +126,6 @@ impl<'a> Outcome<'a> {
             "before": before, "after": after, "reaches": reaches, "line": self.wish.line(self.key),
         })
     }
-
-    /// The kinds of warnings that the step causes in a namespace.
-    fn warnings(&self, namespace: &str) -> Vec<&'static str> {
-        let before = self.before.effective(namespace);
-        let after = self.after(namespace);
-        let changes_type = before.zip(after).is_some_and(|(before, after)| changes_type(before, after));
-        let new = self.stored.as_ref().filter(|_| self.has_step());
-        let old = self.before.own(&self.wish.namespace);
-        let inherits_secret = before.is_some_and(|entry| is_secret(entry) && entry["namespace"] != namespace);
-        let all = [
-            ("type-change", changes_type),
-            ("overrides-secret", inherits_secret && new.is_some() && after.is_some_and(|entry| !is_secret(entry))),
-            ("old-values", new.is_some_and(is_secret) && old.is_some_and(|old| !is_secret(old))),
-            ("empty-secret", new.is_some_and(|new| is_secret(new) && as_text(new).is_empty())),
-        ];
-        all.into_iter().filter_map(|(kind, applies)| applies.then_some(kind)).collect()
-    }
-}
-
-/// A null has no type to lose.
-pub fn changes_type(before: &Value, after: &Value) -> bool {
-    let was_null = !is_secret(before) && before["type"] == "json" && text(&before["value"]).trim() == "null";
-    before["type"] != after["type"] && !was_null
 }
 
 /// The entry that a set makes of an old one.

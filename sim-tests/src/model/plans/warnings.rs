@@ -1,20 +1,25 @@
-//! The warnings of a plan that concern several keys of an effective namespace.
+//! The warnings of the steps of a plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use confman_core::wire::Entry;
+use confman_plans::plan::{self, Excerpt, Step};
+use serde_json::{Value, json};
 
 use super::reads::Family;
 use super::steps::Outcome;
+use super::warnings_of;
 use super::wishes::{Decision, Wish};
-use super::{items, warnings_of};
 use crate::model::environments::is_secret;
 use crate::model::layouts::{as_text, variable};
-use crate::model::references::{Entries, Resolver, syntax};
+use crate::model::pure;
+use crate::model::references::syntax;
 use crate::model::state::text;
 
 /// The number of combinations of outcomes that are tried. Few keys change during one request.
 const COMBINATIONS_MAX: usize = 4_096;
+/// Stands for the namespace from which a plan copies, with all that it inherits.
+const ORIGIN: &str = "the origin";
 
 /// Checks `broken-reference` and `variable-clash`. `of_keys` has the outcomes that fit each key of the family, and some
 /// combination of them must explain the warnings.
@@ -30,10 +35,10 @@ pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &
         }
         chosen
     };
-    if (0..count).any(|number| check_combination(wish, family, &combination(number), plan).is_ok()) {
+    if (0..count).any(|number| check_combination(&combination(number), plan).is_ok()) {
         return Ok(());
     }
-    check_combination(wish, family, &combination(0), plan)
+    check_combination(&combination(0), plan)
 }
 
 /// Each note must be about a new key that lies within an inherited one, or around it.
@@ -92,60 +97,45 @@ fn references_of(entry: &Value) -> Option<&str> {
     (entry["type"] == "string" && !is_secret(entry) && value.contains("${")).then_some(value)
 }
 
-fn check_combination(wish: &Wish, family: &Family, outcomes: &[&Outcome<'_>], plan: &Value) -> Result<(), String> {
-    let mut broken = BTreeSet::new();
-    let mut clashing = BTreeSet::new();
-    for namespace in family.descendants.iter().chain([&wish.namespace]) {
-        let after = Entries::from_iter(outcomes.iter().filter_map(|it| Some((it.key, it.after(namespace)?))));
-        broken.extend(broken_references(wish, namespace, outcomes, &after));
-        clashing.extend(new_clashes(&before(outcomes, namespace), &after));
-    }
-    let warned = |kind| warnings_of(plan, kind).map(|warning| text(&warning["key"]));
-    if broken != BTreeSet::from_iter(warned("broken-reference")) {
-        return Err(format!("it must warn of the broken references in {broken:?}: {:?}", items(&plan["warnings"])));
-    }
-    if clashing != BTreeSet::from_iter(warned("variable-clash").map(variable)) {
-        return Err(format!("it must warn of the variables {clashing:?}: {:?}", items(&plan["warnings"])));
+fn check_combination(outcomes: &[&Outcome<'_>], plan: &Value) -> Result<(), String> {
+    let expected = json!({ "warnings": of(outcomes) });
+    for kind in ["broken-reference", "variable-clash"] {
+        let keys = |plan| BTreeSet::from_iter(warnings_of(plan, kind).map(|warning| text(&warning["key"])));
+        if keys(&expected) != keys(plan) {
+            return Err(format!("it must have the warning {kind} for {:?}: {}", keys(&expected), plan["warnings"]));
+        }
     }
     Ok(())
 }
 
-fn before<'a>(outcomes: &[&'a Outcome<'_>], namespace: &str) -> Entries<'a> {
-    outcomes.iter().filter_map(|it| Some((it.key, it.before.effective(namespace)?))).collect()
-}
-
-/// The keys whose references resolve before the plan, and not after it.
-fn broken_references<'a>(wish: &Wish, namespace: &str, outcomes: &[&Outcome<'a>], after: &Entries<'_>) -> Vec<&'a str> {
-    let resolves_in = |place: &str, outcome: &Outcome<'_>| {
-        let Some(old) = outcome.before.effective(place) else { return false };
-        references_of(old).is_some() && !Resolver::new(before(outcomes, place), None).resolve(old).is_broken
-    };
-    let mut resolver = Resolver::new(after.clone(), None);
-    let mut broken = Vec::new();
-    let earlier = before(outcomes, namespace);
-    for outcome in outcomes {
-        let value = after.get(outcome.key).copied().and_then(references_of);
-        if value.is_some_and(|value| syntax::loses_key(value, &earlier, after)) {
-            broken.push(outcome.key);
-            continue;
-        }
-        let Some(new) = after.get(outcome.key).filter(|new| resolver.resolve(new).is_broken) else { continue };
-        // An entry that the plan copies may have resolved in the namespace that it comes from.
-        let is_set = matches!(outcome.decision, Decision::Set(_)) && new["namespace"] == wish.namespace;
-        let origin = wish.origin().or(wish.moment().map(|_| wish.namespace.as_str())).filter(|_| is_set);
-        if [namespace].into_iter().chain(origin).any(|place| resolves_in(place, outcome)) {
-            broken.push(outcome.key);
-        }
+/// The warnings of a plan in a family that has only these keys.
+pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
+    let Some(first) = outcomes.iter().find(|outcome| outcome.has_step()) else { return Value::Null };
+    let Family { sources, descendants } = first.before.family;
+    let target = &first.wish.namespace;
+    let mut excerpt = Excerpt::default();
+    for path in BTreeSet::from_iter(sources.values().flatten()) {
+        let is_affected = path == target || descendants.contains(path);
+        excerpt.namespaces.push(pure::namespace(path, if is_affected { &sources[path][1..] } else { &[] }));
     }
-    broken
-}
-
-/// The variables that a new key shares with another one.
-fn new_clashes(before: &Entries<'_>, after: &Entries<'_>) -> Vec<String> {
-    let mut keys = BTreeMap::<String, Vec<&str>>::new();
-    for key in after.keys() {
-        keys.entry(variable(key)).or_default().push(key);
+    let mut steps = Vec::new();
+    for Outcome { wish, key, before, decision, .. } in outcomes {
+        excerpt.entries.extend(before.entries.iter().map(|(namespace, row)| pure::masked(row, namespace)));
+        let copied = wish.origin().or(wish.moment().and(Some(target))).and_then(|origin| before.effective(origin));
+        let origin = copied.map(|row| Entry { from: None, ..pure::masked(row, ORIGIN) });
+        excerpt.entries.extend(origin.clone());
+        let new = match decision {
+            Decision::Set(content) => Some(pure::new_value(content)),
+            Decision::Delete => None,
+            _ => continue,
+        };
+        steps.push(Step {
+            namespace: target.clone(),
+            key: key.to_string(),
+            new,
+            line: None,
+            origin: origin.map(Box::new),
+        });
     }
-    keys.retain(|_, keys| keys.len() > 1 && keys.iter().any(|key| !before.contains_key(key)));
-    keys.into_keys().collect()
+    json!(plan::check_steps(steps, excerpt))
 }

@@ -1,7 +1,5 @@
 //! The ways to read the text between the braces of a reference as a key with a default.
 
-use super::Entries;
-
 /// A key, and what follows its colon.
 pub struct Choice<'a> {
     pub key: &'a str,
@@ -37,15 +35,4 @@ pub fn choices(inner: &str) -> Vec<Choice<'_>> {
 /// The default if none of the keys exists.
 pub fn last_resort<'a>(choices: &[Choice<'a>]) -> Option<&'a str> {
     choices.first()?.default_text()
-}
-
-/// Whether a text names a key with a colon that disappears, so that the end of the key reads as a default.
-pub fn loses_key(text: &str, before: &Entries<'_>, after: &Entries<'_>) -> bool {
-    text.replace("$${", "{").split("${").skip(1).any(|rest| {
-        let inner = rest.split('}').next().unwrap_or_default();
-        let all = choices(inner);
-        let is_of_spring = all.first().is_some_and(|it| !it.rest.starts_with(['-', '?']));
-        let named = all.iter().skip(1).map(|it| it.key).chain([inner]).rfind(|key| before.contains_key(*key));
-        is_of_spring && named.is_some_and(|key| !after.contains_key(key))
-    })
 }

@@ -41,6 +41,7 @@ pub(super) use changes::{obstacle_to_split, show_again};
 pub(super) use heirs::Heirs;
 pub use hooks::HookTests;
 pub use machines::{CouldAsk, Machines};
+pub use policies::Policies;
 pub use reports::{PageEnds, Reports};
 pub(super) use rollouts::{Decision, may_have_stages};
 

@@ -33,6 +33,13 @@ impl<'a> Policies<'a> {
         !self.0.is_empty() && self.0.values().all(|policy| policy["selfApproval"] == true)
     }
 
+    /// Whether they demand all that the others do.
+    pub fn cover(&self, others: &Policies<'_>) -> bool {
+        self.approvals() >= others.approvals()
+            && self.approvals_of_others() >= others.approvals_of_others()
+            && (self.required_plan().is_some() || others.required_plan().is_none())
+    }
+
     /// How many approvals must be of others than the author.
     fn approvals_of_others(&self) -> usize {
         self.approvals().saturating_sub(self.allow_self_approval().into())

@@ -187,7 +187,14 @@ impl Model {
             if changes::is_in(row, &["scheduled"]) {
                 stopped["state"] = "draft".into();
             }
-            changes::read(&stopped, &Caller::leader(), state, &self.logs, cut)
+            // What a published change had inherited comes from the history, which the restored cluster removes too.
+            let published = text(&row["publishedRevision"]).parse::<LogId>();
+            let mut diff =
+                restored.changes.iter().filter(|it| it["id"] == row["id"]).flat_map(|it| super::items(&it["diff"]));
+            let is_gone =
+                published.is_ok_and(|at| at.index.0 <= restored.floor) && diff.all(|it| it["inherited"].is_null());
+            let show = if is_gone { changes::shown } else { changes::read };
+            show(&stopped, &Caller::leader(), state, &self.logs, cut)
         });
         let found = restored.changes.iter().rev().filter(|change| changes::is_open(change)).cloned();
         self.learned.variables.check("its open changes", &open.collect(), &found.collect())?;

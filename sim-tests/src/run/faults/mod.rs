@@ -57,6 +57,8 @@ pub struct Played {
     /// The faults that have started.
     pub faults: BTreeSet<u64>,
     pub spans: Vec<FaultSpan>,
+    /// When each has started, and a line for the report.
+    pub lines: Vec<(Duration, String)>,
 }
 
 #[derive(Default)]

@@ -24,6 +24,8 @@ impl Faults {
             let mut played = self.0.played.lock().expect("no panic under this lock");
             played.faults.insert(fault.id);
             played.spans.push(FaultSpan::from_now(fault));
+            let time = fault.for_ms.map_or("for good".to_owned(), |ms| format!("for {ms} ms"));
+            played.lines.push((crate::runtime::elapsed(), format!("{:?} on the nodes {struck:?}, {time}", fault.what)));
             drop(played);
             self.state().armed.remove(&fault.id);
             self.state().struck.insert(fault.id, struck.clone());

@@ -172,8 +172,9 @@ impl Model {
         if lines > SLACK_EVENTS_MAX || (hook["values"] == false && text.contains(" = ")) {
             return Err("it names too many events, or has a value".to_owned());
         }
-        let links =
-            BTreeSet::from_iter(text.lines().skip(lines).filter_map(|it| Some(it.split_once("/ui#/changes?id=")?.1)));
+        let base = self.settings.get("hooks.consoleUrl").map(|url| url.trim_end_matches("/ui"));
+        let page = format!("{}/ui#/changes?id=", base.unwrap_or(&format!(".{}:7400", message.node)));
+        let links = BTreeSet::from_iter(text.lines().skip(lines).filter_map(|it| Some(it.split_once(&page)?.1)));
         let is_named = |changes: &[Change]| {
             let mut line = 0;
             let mut ids = BTreeSet::new();
