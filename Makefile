@@ -22,13 +22,14 @@ override GOAL := $(value GOAL)
 export GOAL
 SOUGHT = $(if $(GOAL),--goal="$$GOAL")
 SEARCHED = $(if $(SCHEDULE),--schedule $(SCHEDULE),--corpus sim-tests/corpus.jsonl)
+CHANGED = $(if $(SINCE),--since '$(SINCE)')
 SIM_BUILD_dev = $(DEV_BUILD) --example sim
 SIM_BUILD_sim = scripts/cargo sim
-SIM_BUILD_swarm = cargo build --locked --profile swarm --target-dir target/sim -p sim-tests --example sim
+SIM_BUILD_swarm = scripts/cargo swarm
 SIM_BUILD = $(or $(SIM_BUILD_$(PROFILE)),$(error PROFILE must be dev, sim or swarm))
 SIM_dev = "$(TARGET)/debug/examples/sim"
 SIM_sim = target/sim/release/examples/sim
-SIM_swarm = target/sim/swarm/examples/sim
+SIM_swarm = target/swarm/swarm/examples/sim
 SIM = $(SIM_$(PROFILE))
 
 # With any test among its targets, cargo selects the features of all tests. So `make test` reuses all of this build.
@@ -108,9 +109,8 @@ sim-search: ## Keep and vary the schedules that reach something new: make sim-se
 	@$(SIM_BUILD)
 	@$(SIM) search $(SEARCHED) $(SOUGHT) --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
 
-sim-corpus: ## Make the corpus of make test-all again, with a search that begins with it: make sim-corpus [RUNS=2000]
-	@$(SIM_BUILD)
-	@$(SIM) search --corpus sim-tests/corpus.jsonl --seed $(SEED) --runs $(RUNS) --write-corpus sim-tests/corpus.jsonl $(ARGS)
+sim-corpus: ## Choose the corpus of make test-all again, by the mutants that it catches: make sim-corpus [RUNS=2000] [SINCE=COMMIT]
+	@scripts/sim-corpus --seeds $(RUNS) $(CHANGED) $(ARGS)
 
 sim-shrink: ## The smallest schedule that still breaks the same law, or reaches a goal: make sim-shrink SEED=42, or SCHEDULE=FILE [GOAL='text']
 	@$(SIM_BUILD)
@@ -123,8 +123,8 @@ sim-explain: ## A run as a page to be read in a browser: make sim-explain SEED=4
 sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutants [MUTANTS="name ..."]
 	@scripts/sim-mutants $(MUTANTS)
 
-sim-score: ## The share of mechanical mutants that seeds detect: make sim-score [ARGS="--sample 2 --seeds 20"]
-	@scripts/sim-score --profile $(PROFILE) $(ARGS)
+sim-score: ## Which mechanical mutants the corpus catches: make sim-score [SINCE=COMMIT] [ARGS="--mutants 50 --sample 2"]
+	@scripts/sim-score $(CHANGED) $(ARGS)
 
 sim-coverage: ## The lines of the product that no seed runs (needs llvm-tools): make sim-coverage [ARGS="--seeds 100"]
 	@scripts/sim-coverage $(ARGS)

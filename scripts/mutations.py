@@ -18,18 +18,22 @@ KEPT = {"let", "return", "break", "continue", "use", "const", "static", "type", 
 LEFT_OUT_MACRO = re.compile(r"trace|debug|info|warn|error|\w*span|event|(debug_)?assert\w*|panic|unreachable|matches")
 LEFT_OUT_FUNCTION = re.compile(r"fmt|register\w*|measure\w*")
 METRIC = re.compile(r"\.(inc|inc_by|dec|observe_since|measure\w*)\(|\b(meters?|counters?|histogram|span)\.")
+TEST_ONLY = re.compile(r"#\[cfg\((any\(|all\()?test\b")
 OTHER_BOUND = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 EARLY_RESULT = {"": "", "bool": "false", "Result<()": "Ok(())", "io::Result<()": "Ok(())", "Option<": "None"}
 
 # For the root of each crate. A process has at most one mutant. Without one, it prints the switches that it passes.
 SWITCH, REACHED = "CONFMAN_MUTANT", "reached mutant "
+SWITCHES_OF_A_CRATE = 10_000
 SWITCHES = f"""
+#[inline(never)]
 pub(crate) fn mutant(number: usize) -> bool {{
     use std::sync::atomic::{{AtomicBool, Ordering}};
     static ON: std::sync::LazyLock<Option<usize>> = std::sync::LazyLock::new(|| std::env::var("{SWITCH}").ok()?.parse().ok());
-    static REACHED: [AtomicBool; 1 << 16] = [const {{ AtomicBool::new(false) }}; 1 << 16];
-    if ON.is_none() && !REACHED[number].swap(true, Ordering::Relaxed) {{
-        eprintln!("{REACHED}{{number}}");
+    static REACHED: [AtomicBool; 1 << 17] = [const {{ AtomicBool::new(false) }}; 1 << 17];
+    if ON.is_none() && !REACHED[number].load(Ordering::Relaxed) {{
+        REACHED[number].store(true, Ordering::Relaxed);
+        eprint!("{{}}", format!("{REACHED}{{number}}\\n"));
     }}
     *ON == Some(number)
 }}
@@ -51,6 +55,9 @@ class Mutation:
     story: str
     # An operator in the text: where it begins and ends, and its replacement.
     inner: tuple[int, int, str] | None = None
+
+    def __str__(self) -> str:
+        return f"{self.file}:{self.line}: {self.story[:150]}"
 
 
 class Source:
@@ -93,7 +100,7 @@ class Source:
         """The `fn` and the opening brace of each function that runs in a node."""
         at = 0
         while at < len(self.words):
-            if self.words[at : at + 5] == ["#", "[", "cfg", "(", "test"]:
+            if self.words[at] == "#" and TEST_ONLY.match(self.text, self.found[at].start()):
                 at = self.after(self.find(self.after(at + 1), {"{", ";"}))
             elif self.words[at] == "fn" and self.words[at + 1] != "(":
                 body = self.find(at, {"{", ";"})
