@@ -26,7 +26,7 @@ pub struct Explain {
     #[arg(long, default_value = "explain.html")]
     out: PathBuf,
     /// Stop the run after this much real time, in seconds.
-    #[arg(long, default_value_t = 240)]
+    #[arg(long, default_value_t = super::LIMIT_S)]
     limit_s: u64,
 }
 

@@ -20,6 +20,9 @@ use clap::{Parser, Subcommand};
 
 use self::explain::Explain;
 
+/// The default limit of real time for one run, in seconds. It is for slow machines: a run that spins is a violation.
+const LIMIT_S: u64 = 600;
+
 /// The exit codes of all commands.
 const EXIT_CODES: &str = "\
 Exit codes:

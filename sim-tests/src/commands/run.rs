@@ -67,7 +67,7 @@ pub struct Arguments {
     #[arg(long, requires = "save_schedule")]
     listed: bool,
     /// Stop after this much real time, in seconds.
-    #[arg(long, default_value_t = 600)]
+    #[arg(long, default_value_t = super::LIMIT_S)]
     limit_s: u64,
 }
 
@@ -200,15 +200,12 @@ impl Arguments {
             }
             let mut summary = Summary::without_report(seed, DID_NOT_END, &why, &repeat);
             if let Some(task) = looping {
-                let what =
-                    format!("task `{task}` does not return from its poll, after the event {}", trace.last_line());
+                let event = trace.last_line();
+                let what = format!("task `{task}` does not return from its poll, after the event {}", event.trim_end());
                 summary.verdict = "violated".to_owned();
                 summary.law = Some(SPINS.to_owned());
                 summary.laws.insert(SPINS.to_owned(), 0.0);
-                summary.conclusion = format!(
-                    "VIOLATED: {SPINS}
-  {what}  repeat: {repeat}"
-                );
+                summary.conclusion = format!("VIOLATED: {SPINS}\n  {what}\n  repeat: {repeat}");
             }
             let summary = Summary { events, symptom: trace.symptom(), ..summary };
             if json {

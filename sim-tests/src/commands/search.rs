@@ -45,12 +45,6 @@ pub struct Arguments {
     schedule: Option<PathBuf>,
     #[command(flatten)]
     sought: Sought,
-    /// At the end, write the schedules that reach the most to this file.
-    #[arg(long, value_name = "FILE")]
-    write_corpus: Option<PathBuf>,
-    /// The maximum number of those schedules. The default suits `make test-all`.
-    #[arg(long, value_name = "N", default_value_t = 190)]
-    corpus_size: usize,
     /// Write the schedule of each failure, and that which reaches the goal, to this folder.
     #[arg(long, value_name = "DIR", default_value = "target/sim-search")]
     failures: PathBuf,
@@ -61,7 +55,7 @@ pub struct Arguments {
     #[arg(long)]
     jobs: Option<usize>,
     /// The limit of real time for each run, in seconds.
-    #[arg(long, default_value_t = 120)]
+    #[arg(long, default_value_t = super::LIMIT_S)]
     limit_s: u64,
 }
 
@@ -84,9 +78,6 @@ impl Arguments {
         self.forced.check(0)?;
         if self.forced.scene.is_some() {
             return Err("a search does not play one scene alone: give --scene to run or swarm".to_owned());
-        }
-        if let Some(path) = &self.write_corpus {
-            std::fs::File::options().append(true).create(true).open(path).map_err(in_file(path))?;
         }
         std::fs::create_dir_all(&self.failures).map_err(in_file(&self.failures))?;
         let (corpus, began, is_over) = (&self.read_corpus()?, Instant::now(), AtomicBool::new(false));
@@ -138,11 +129,6 @@ impl Arguments {
         failures
             .iter()
             .for_each(|(law, count)| println!("  FAILED in {count} runs: {law} ({})", self.failures.display()));
-        if let Some(path) = self.write_corpus.as_ref().filter(|_| done > 0) {
-            let line = |it| serde_json::to_string(&it).expect("plain data has a JSON form") + "\n";
-            std::fs::write(path, String::from_iter(pool.corpus(self.corpus_size).into_iter().map(line)))
-                .map_err(in_file(path))?;
-        }
         let code = |broken: &String| {
             [HARNESS_FAILED, DID_NOT_END].iter().position(|it| it == broken).map_or(1, |n| n as u8 + 2)
         };

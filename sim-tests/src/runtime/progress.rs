@@ -28,6 +28,8 @@ const STEP_WORK_MAX: u64 = 1_500_000;
 const IDLE_WORK_PER_S: u64 = 15_000;
 /// The polls of each task are counted for the report, from this much before that limit on.
 const SAMPLED_WORK: u64 = 50_000;
+/// The report names so many of the busiest tasks.
+const TASKS_TOLD: usize = 6;
 
 static CURRENT_POLL: Mutex<(u64, &str)> = Mutex::new((0, MAIN_TASK));
 const MAIN_TASK: &str = "run";
@@ -92,15 +94,11 @@ impl Counts {
         if work > STEP_WORK_MAX {
             let mut tasks = Vec::from_iter(self.sample.take());
             tasks.sort_by_key(|(_, polls)| Reverse(*polls));
-            let busiest = String::from_iter(tasks.iter().take(6).map(|(task, polls)| {
-                format!(
-                    "
-    {polls} of {task}"
-                )
-            }));
-            self.halt(format!(
-                "the nodes stay busy, and the run does not reach its next step. The last polls:{busiest}"
-            ));
+            let mut what = "the nodes stay busy, and the run does not reach its next step. The last polls:".to_owned();
+            for (task, polls) in tasks.iter().take(TASKS_TOLD) {
+                what += &format!("\n    {polls} of {task}");
+            }
+            self.halt(what);
         }
     }
 
@@ -158,6 +156,7 @@ pub fn step() {
     COUNTS.with(|counts| {
         counts.earlier_work.set(Cost::work());
         counts.step_began.set(elapsed());
+        counts.sample.take();
     });
 }
 

@@ -160,22 +160,17 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
 }
 
 #[test]
-fn a_search_writes_its_failures_and_a_corpus_that_does_not_depend_on_the_jobs() {
+fn a_search_writes_its_failures_and_does_not_depend_on_the_jobs() {
     let folder = TempDir::new().unwrap();
-    let [first, one, other, failures] =
-        ["first", "one", "other", "failures"].map(|name| text(&folder.path().join(name)));
+    let [corpus, failures] = ["corpus", "failures"].map(|name| text(&folder.path().join(name)));
     let lines = [short(), without_leader()].map(|schedule| serde_json::to_string(&schedule).unwrap());
-    std::fs::write(&first, lines.join("\n")).unwrap();
-    for (jobs, corpus) in [("1", &one), ("2", &other)] {
-        let search = ["search", "--runs", "2", "--corpus", &first, "--failures", &failures];
-        expect(
-            &[&search[..], &["--jobs", jobs, "--write-corpus", corpus]].concat(),
-            1,
-            &["4 runs, 3 kept", "run 1: VIOLATED"],
-        );
-    }
-    let [one, other] = [one, other].map(|path| std::fs::read_to_string(path).unwrap());
-    assert!(one == other && one.lines().count() > 1);
+    std::fs::write(&corpus, lines.join("\n")).unwrap();
+    let [one, other] = ["1", "2"].map(|jobs| {
+        let search = ["search", "--runs", "2", "--corpus", &corpus, "--failures", &failures, "--jobs", jobs];
+        let printed = expect(&search, 1, &["4 runs, 3 kept", "run 1: VIOLATED", " outcomes, in "]);
+        printed.split(" outcomes, in ").next().unwrap().to_owned()
+    });
+    assert_eq!(one, other);
     expect(&["run", "--schedule", &format!("{failures}/search-1-1.json")], 1, &["VIOLATED"]);
     expect(&["search", "--runs", "1", "--with", "damage,members"], 2, &["no run has both damage and members"]);
 }

@@ -67,7 +67,7 @@ pub struct Arguments {
     #[arg(long)]
     jobs: Option<usize>,
     /// The limit of real time for each seed, in seconds.
-    #[arg(long, default_value_t = 120)]
+    #[arg(long, default_value_t = super::LIMIT_S)]
     limit_s: u64,
     /// Stop at the first seed that violates a law.
     #[arg(long)]

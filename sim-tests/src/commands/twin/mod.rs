@@ -38,7 +38,7 @@ pub struct Arguments {
     #[arg(long, default_value_t = 1, conflicts_with = "schedule", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
     /// The limit of real time for each run, in seconds.
-    #[arg(long, default_value_t = 240)]
+    #[arg(long, default_value_t = super::LIMIT_S)]
     limit_s: u64,
 }
 
