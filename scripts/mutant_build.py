@@ -18,7 +18,7 @@ WORK = ROOT / "target" / "mutants"
 TREE = WORK / "mechanical"
 # The code that the simulator answers for. The rest is the real host, the commands, and pure functions of texts.
 SCORED = re.compile(r"src/(core/model|plans/plan|client|storage|consensus|service|server)/.*\.rs")
-LEFT_OUT = re.compile(r"test|/released/|/(metrics|trace|lib)\.rs$")
+LEFT_OUT = re.compile(r"/released/|/(metrics|trace|lib)\.rs$")
 
 
 class Broken(Exception):
@@ -42,7 +42,9 @@ def project() -> dict[str, bytes]:
 
 def candidates(files: dict[str, bytes], since: str | None) -> dict[int, Mutation]:
     """The mutants of all lines, or of those that have changed since a commit."""
-    names = [name for name in files if SCORED.fullmatch(name) and not LEFT_OUT.search(name)]
+    scored = [name for name in files if SCORED.fullmatch(name) and not LEFT_OUT.search(name)]
+    of_tests = tuple(path for name in scored for path in mutations.test_modules(name, files[name].decode()))
+    names = [name for name in scored if not name.startswith(of_tests)]
     found = [one for name in names for one in mutations.candidates(name, files[name].decode())]
     if since:
         try:

@@ -1,6 +1,7 @@
 """Mechanical changes of formatted Rust, each behind a switch. It reads tokens, so some changes do not compile."""
 
 import dataclasses
+import pathlib
 import re
 from collections.abc import Iterator
 
@@ -169,7 +170,7 @@ class Function:
         """Whether these tokens are one statement that only logs, asserts or measures."""
         if self.source.find(begin, {";"}) < end - 1 or begin == end:
             return False
-        name = begin + 2 if self.words[begin] == "tracing" else begin
+        name = begin + 2 if self.words[begin + 1] == "::" else begin
         is_macro = self.words[name + 1] == "!" and LEFT_OUT_MACRO.fullmatch(self.words[name])
         return bool(is_macro or METRIC.search(self.source.quote(begin, end)))
 
@@ -203,6 +204,15 @@ class Function:
 def candidates(file: str, text: str) -> list[Mutation]:
     source = Source(file, text)
     return [found for head, body in source.functions() for found in Function(source, head, body).mutations()]
+
+
+def test_modules(file: str, text: str) -> Iterator[str]:
+    """The file and the folder of each module that this file declares only for tests."""
+    path = pathlib.PurePosixPath(file)
+    folder = path.parent if path.stem in ("lib", "mod") else path.with_suffix("")
+    for found in re.finditer(rf"{TEST_ONLY.pattern}.*\s+(pub\S* )?mod (?P<name>\w+);", text):
+        yield f"{folder}/{found['name']}.rs"
+        yield f"{folder}/{found['name']}/"
 
 
 def with_switches(text: str, mutations: dict[int, Mutation]) -> str:

@@ -66,6 +66,18 @@ class Mutations(unittest.TestCase):
             ],
         )
 
+    def test_a_line_of_the_log_is_no_mutant(self):
+        text = 'fn one() -> u8 { if late() { crate::warn!("late"); } crate::error!("failed"); 1 }'
+        self.assertEqual(mutations.candidates("main.rs", text), [])
+
+    def test_modules_of_tests_are_known_by_their_declaration(self):
+        text = 'mod latest;\n#[cfg(test)]\nmod pinned;\n#[cfg(any(test, feature = "testing"))]\npub mod fake;\n'
+        for file in ("src/model/mod.rs", "src/model.rs"):
+            self.assertEqual(
+                list(mutations.test_modules(file, text)),
+                ["src/model/pinned.rs", "src/model/pinned/", "src/model/fake.rs", "src/model/fake/"],
+            )
+
     def test_each_mutant_is_reached_and_changes_the_result_only_if_it_is_on(self):
         found = dict(enumerate(mutations.candidates("main.rs", PROGRAM)))
         with tempfile.TemporaryDirectory() as folder:
