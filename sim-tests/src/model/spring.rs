@@ -10,7 +10,7 @@ use super::environments::is_secret;
 use super::erasure::Erased;
 use super::layouts::{flatten, unquoted};
 use super::pattern::Variables;
-use super::request::{Role, Source, Spring, is_within};
+use super::request::{Op, Read, Role, Source, Spring, is_within};
 use super::reviews::Policies;
 use super::spring_sources::{AT, Layer, merged, property_sources};
 use super::state::{Cut, Id, revision, text};
@@ -94,6 +94,16 @@ impl Spring {
         self.format.is_empty() && self.profiles == "default"
     }
 
+    /// A withheld source needs no grant, unless it is the profile of a first request.
+    fn needing_no_grant(&self, withheld: &BTreeSet<&str>) -> Spring {
+        let mut spring = self.clone();
+        spring.named.retain(|source| {
+            let is_of_profile = source.name != source.namespace;
+            !withheld.contains(source.namespace.as_str()) || is_of_profile && self.is_first_request()
+        });
+        spring
+    }
+
     /// The namespaces that need a grant.
     pub(super) fn own_namespaces(&self) -> impl Iterator<Item = &str> {
         self.named.iter().filter(|it| !it.is_shared).map(|it| it.namespace.as_str())
@@ -102,13 +112,17 @@ impl Spring {
 
 impl Model {
     pub(super) fn check_spring(&self, exchange: &Exchange, spring: &Spring, told: &Answered) -> Result<(), String> {
-        let logs = &self.logs;
-        let request = &exchange.request;
-        if told.is_unavailable() || self.is_refused(exchange, told, &self.shown.bounds(logs, exchange, told))? {
+        if told.is_unavailable() {
             return Ok(());
         }
-        let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");
+        let bounds = self.shown.bounds(&self.logs, exchange, told);
         let check = |withheld: BTreeSet<&str>| {
+            let mut with_grants = exchange.clone();
+            with_grants.request.op = Op::Read(Read::Spring(spring.needing_no_grant(&withheld)));
+            if self.is_refused(&with_grants, told, &bounds)? {
+                return Ok(());
+            }
+            let caller = self.secrets.caller(&exchange.request.credential).expect("it is refused otherwise");
             let is_given = |source: &Source| !withheld.contains(source.namespace.as_str());
             let readable = Vec::from_iter(spring.named.iter().filter(|it| is_given(it) && caller.reads(&it.namespace)));
             let mut listed = spring.clone();
@@ -198,9 +212,17 @@ impl Model {
         let shown = labels_shown(told).map(|labels| choices(&labels)).unwrap_or_default();
         let shown = shown.iter().map(|labels| check(&self.sources_of_labels(spring, named, labels)));
         shown.reduce(Result::or).transpose()?;
-        let mut all = possible.iter().map(check);
-        let first = all.next().ok_or("it must be refused, because its label is not in the history")?;
-        first.or_else(|what| all.find(Result::is_ok).unwrap_or(Err(what)))
+        let mut differences = Vec::new();
+        for sources in &possible {
+            let Err(what) = check(sources) else { return Ok(()) };
+            differences.push(what);
+        }
+        differences.dedup();
+        match &differences[..] {
+            [] => Err("it must be refused, because its label is not in the history".to_owned()),
+            [only] => Err(only.clone()),
+            [oldest, .., newest] => Err(format!("{oldest}\n  or in the newest state that it can have: {newest}")),
+        }
     }
 
     /// The states that a label can stand for in the group of a namespace.

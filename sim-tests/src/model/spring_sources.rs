@@ -1,7 +1,6 @@
 //! The properties that a Spring application gets, and the sources that have them.
 //!
-//! Source: the guide on Spring. Clients draw each name in one spelling, no property of Spring itself, and only lists that
-//! begin with `[0]`.
+//! Source: the guide on Spring. Clients draw each name in one spelling, and no property of Spring itself.
 
 use serde_json::{Map, Value, json};
 
@@ -84,8 +83,11 @@ fn remove_replaced(weaker: &mut Properties, new: &str, value: &Value) {
         |key: &str, outer: &str, marks: &[char]| key.strip_prefix(outer).is_some_and(|it| it.starts_with(marks));
     let list = new.split_once("[0]").map(|(list, _)| list);
     let whole = list.or(value.is_null().then_some(new));
+    // An index without a `[0]` beside it is only a name.
+    let old_lists = Vec::from_iter(weaker.keys().filter_map(|old| Some(old.split_once("[0]")?.0.to_owned())));
     weaker.retain(|old, old_value| {
-        let old_whole = old.split_once('[').map(|(list, _)| list).or(old_value.is_null().then_some(old.as_str()));
+        let old_list = old_lists.iter().find(|list| is_within(old, list, &['[']));
+        let old_whole = old_list.or(old_value.is_null().then_some(old));
         old != new
             && !whole.is_some_and(|whole| old == whole || is_within(old, whole, &['.', '[']))
             && !old_whole.is_some_and(|whole| new == whole || is_within(new, whole, &['.']))
