@@ -204,6 +204,7 @@ impl Op {
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
                 Op::Read(Read::Plan(wish)) => wish.is_valid(),
                 Op::Write(Write::Folder { has_value }) => !has_value,
+                Op::Read(Read::Recent { top, .. }) => is_path(&top.as_str()),
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
