@@ -199,13 +199,18 @@ impl StateView {
         }
         // Its parents may have changed, unless it was only created.
         let is_plain = matches!(&record, NamespaceRecord::Live(state) if state.parents.is_empty());
-        let earlier = namespace_history::range(self.group, namespace);
-        if !is_plain
-            || self.floor().is_some_and(|floor| revision.index <= floor.index)
-            || !self.raw().scan(&earlier, 1, Direction::Forward)?.is_empty()
-        {
+        if !is_plain || self.floor().is_some_and(|floor| revision.index <= floor.index) {
             branch.note(Some(revision));
+            return Ok(());
         }
+        let earlier = self.raw().scan(&namespace_history::range(self.group, namespace), 1, Direction::Backward)?.pop();
+        let earlier = earlier.map(|(_, row)| namespace_history::decode(namespace.clone(), &row));
+        branch.note(match earlier.transpose().map_err(|e| self.unreadable(e))? {
+            Some(NamespaceRecord::Live(_)) => Some(revision),
+            // Its deletion counts. Once that is removed from the history, the floor stands for it.
+            Some(deleted) => Some(deleted.revision()),
+            None => self.floor(),
+        });
         Ok(())
     }
 

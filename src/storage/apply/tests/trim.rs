@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::batching::{everything_listed, logs, namespaces_listed, run, untrimmed};
 use super::*;
 use crate::base::LogIndex;
-use crate::keys::{Space, changes, history, namespace_history};
+use crate::keys::{Detail, Scope, Space, changes, history, namespace_history};
 use crate::model::{Entry, KeyState, NamespaceRecord, NamespaceState, Outcome};
 
 fn rows_of(view: &StateView, space: Space) -> Vec<Row> {
@@ -117,6 +117,17 @@ async fn trim(apply: &ApplyHandle, floor: LogId) -> usize {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(ProptestConfig::default().cases / 4))]
 
+    #[test]
+    fn the_index_of_an_entry_never_falls(entries in logs()) {
+        run(async {
+            let host = fake::host();
+            let apply = start(&host).await;
+            let entries = untrimmed(entries);
+            apply_all(&apply, &entries, 9).await;
+            check_indexes_while_trimming(&apply, &entries).await;
+        });
+    }
+
     /// Compares with a second actor that trims nothing, before and after each step of the trimming.
     #[test]
     fn trimming_does_not_change_reads_from_the_floor_on(entries in logs(), limit in 1..5usize) {
@@ -145,6 +156,29 @@ proptest! {
             is_trimmed(&apply.view());
             assert_eq!(apply.status().state_hash, recomputed_hash(&apply));
         });
+    }
+}
+
+/// The floor rises through each entry.
+async fn check_indexes_while_trimming(apply: &ApplyHandle, entries: &[ApplyEntry]) {
+    let index_in = |name| {
+        let scope = Scope::Entry(namespace(name), key("missing"));
+        apply.view().read_branch(&scope, Detail::Nothing).unwrap().changed
+    };
+    for entry in entries {
+        let before = ["m", "n"].map(index_in);
+        trim(apply, entry.id).await;
+        let after = ["m", "n"].map(index_in);
+        assert!(before[0] <= after[0] && before[1] <= after[1], "{before:?} to {after:?} at the floor {}", entry.id);
+    }
+}
+
+#[tokio::test]
+async fn the_index_of_a_namespace_that_was_created_again_never_falls() {
+    for creation in ["ns new", "a=2"] {
+        let host = fake::host();
+        let script = format!("a=1; del a; blank; nsdel; blank; blank; {creation}; blank");
+        check_indexes_while_trimming(&applied(&host, &script, 9).await, &log(&script)).await;
     }
 }
 
