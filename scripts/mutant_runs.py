@@ -1,4 +1,4 @@
-"""Runs schedules with and without a mutant. Each result is kept, so that a second call continues the first."""
+"""Runs schedules with and without mutants. Each result is kept, so that a second call continues the first."""
 
 import argparse
 import collections
@@ -30,7 +30,8 @@ Result = TypeVar("Result")
 class Run:
     # The name of its file in the folder of the build.
     schedule: str
-    mutant: int | None
+    # Those that are on.
+    mutants: list[int]
     # The violated law, or why else the run has failed.
     failure: str | None
     report: str
@@ -45,7 +46,7 @@ class Runs:
     def __init__(self, build: Build, jobs: int) -> None:
         self.folder = build.folder.relative_to(ROOT)
         self.jobs = jobs
-        self.done: dict[tuple[str, int | None], Run] = {}
+        self.done: dict[tuple[str, tuple[int, ...]], Run] = {}
         self.results = self.folder / "runs.jsonl"
         self.results.touch()
         # A call that was killed may have left a part of a line.
@@ -53,7 +54,7 @@ class Runs:
         os.truncate(self.results, self.results.stat().st_size - len(lines.pop()))
         for line in lines:
             run = Run(**json.loads(line))
-            self.done[run.schedule, run.mutant] = run
+            self.done[run.schedule, tuple(run.mutants)] = run
         resource.setrlimit(resource.RLIMIT_DATA, (LIMIT_BYTES, LIMIT_BYTES))
 
     def of_corpus(self) -> list[str]:
@@ -72,17 +73,17 @@ class Runs:
         (self.folder / name).write_text(schedule)
         return name
 
-    def run(self, schedule: str, mutant: int | None = None) -> Run:
-        if (schedule, mutant) not in self.done:
-            run = self.execute(schedule, mutant)
+    def run(self, schedule: str, *mutants: int) -> Run:
+        if (schedule, mutants) not in self.done:
+            run = self.execute(schedule, list(mutants))
             with self.results.open("ab", buffering=0) as file:
                 file.write(json.dumps(vars(run), separators=(",", ":")).encode() + b"\n")
-            self.done[schedule, mutant] = run
-        return self.done[schedule, mutant]
+            self.done[schedule, mutants] = run
+        return self.done[schedule, mutants]
 
-    def execute(self, schedule: str, mutant: int | None) -> Run:
+    def execute(self, schedule: str, mutants: list[int]) -> Run:
         options = ["--json", f"--schedule={self.folder / schedule}", f"--limit-s={LIMIT_S}"]
-        environment = {**os.environ, mutations.SWITCH: "" if mutant is None else str(mutant)}
+        environment = {**os.environ, mutations.SWITCH: ",".join(map(str, mutants))}
         command = [str(self.folder / "sim"), "run", *options]
         ended = subprocess.run(command, env=environment, text=True, capture_output=True, check=False)
         if -ended.returncode in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
@@ -92,10 +93,10 @@ class Runs:
             summary = json.loads(ended.stdout.splitlines()[-1])
         except (IndexError, ValueError):
             why = f"the process ends with {ended.returncode}"
-            return Run(schedule, mutant, why, ended.stderr[-2000:], "", 0.0, reached, [])
+            return Run(schedule, mutants, why, ended.stderr[-2000:], "", 0.0, reached, [])
         failure = None if summary["verdict"] == "holds" else summary["law"] or summary["verdict"]
         checks = summary.get("checks", [])
-        return Run(schedule, mutant, failure, summary["conclusion"], summary["hash"], summary["cpuS"], reached, checks)
+        return Run(schedule, mutants, failure, summary["conclusion"], summary["hash"], summary["cpuS"], reached, checks)
 
     def without_mutant(self, schedules: list[str]) -> list[Run]:
         """All of these runs must hold."""
@@ -103,15 +104,6 @@ class Runs:
         if failures := [f"\n  {run.failure}: {self.command(run)}" for run in clean if run.failure]:
             raise Broken(f"runs fail without a mutant:{''.join(failures)}")
         return clean
-
-    def until_caught(self, mutant: int, schedules: Iterable[str]) -> list[Run]:
-        """The runs of a mutant, up to the first one that fails."""
-        tried = []
-        for schedule in schedules:
-            tried.append(self.run(schedule, mutant))
-            if tried[-1].failure:
-                break
-        return tried
 
     def each(self, noun: str, work: Callable[[Item], Result], items: list[Item]) -> list[Result]:
         """Does the work on all cores, and shows the progress."""
@@ -128,7 +120,7 @@ class Runs:
 
     def command(self, run: Run) -> str:
         """The command that repeats a run."""
-        switch = "" if run.mutant is None else f"{mutations.SWITCH}={run.mutant} "
+        switch = f"{mutations.SWITCH}={','.join(map(str, run.mutants))} " if run.mutants else ""
         return f"{switch}{self.folder / 'sim'} run --schedule {self.folder / run.schedule}"
 
 
@@ -163,6 +155,7 @@ def parser(description: str | None, mutants: int, sample: int) -> argparse.Argum
     options.add_argument("--since", metavar="COMMIT", help="draw only from the lines that have changed since then")
     options.add_argument("--mutants", type=positive, default=mutants, help="the size of the sample (%(default)s)")
     options.add_argument("--sample", type=int, default=sample, help="the seed of the sample (%(default)s)")
+    options.add_argument("--pool", type=positive, default=20, help="the most mutants that share a run (%(default)s)")
     options.add_argument("--jobs", type=positive, default=os.cpu_count(), help="runs at once (the number of cores)")
     return options
 

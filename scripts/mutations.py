@@ -23,20 +23,24 @@ TEST_ONLY = re.compile(r"#\[cfg\((any\(|all\()?test\b")
 OTHER_BOUND = {"<": "<=", "<=": "<", ">": ">=", ">=": ">"}
 EARLY_RESULT = {"": "", "bool": "false", "Result<()": "Ok(())", "io::Result<()": "Ok(())", "Option<": "None"}
 
-# For the root of each crate. A process has at most one mutant. Without one, it prints the switches that it passes.
+# For the root of each crate. A process prints the switches that it passes: those that are on, or all if none is.
 SWITCH, REACHED = "CONFMAN_MUTANT", "reached mutant "
 SWITCHES_OF_A_CRATE = 10_000
 SWITCHES = f"""
 #[inline(never)]
 pub(crate) fn mutant(number: usize) -> bool {{
-    use std::sync::atomic::{{AtomicBool, Ordering}};
-    static ON: std::sync::LazyLock<Option<usize>> = std::sync::LazyLock::new(|| std::env::var("{SWITCH}").ok()?.parse().ok());
-    static REACHED: [AtomicBool; 1 << 17] = [const {{ AtomicBool::new(false) }}; 1 << 17];
-    if ON.is_none() && !REACHED[number].load(Ordering::Relaxed) {{
-        REACHED[number].store(true, Ordering::Relaxed);
-        eprint!("{{}}", format!("{REACHED}{{number}}\\n"));
+    use std::sync::atomic::{{AtomicU8, Ordering}};
+    // For each switch: 0 until it is first passed, then 1 for off, and 2 for on.
+    static STATES: [AtomicU8; 1 << 17] = [const {{ AtomicU8::new(0) }}; 1 << 17];
+    if STATES[number].load(Ordering::Relaxed) == 0 {{
+        let numbers = std::env::var("{SWITCH}").unwrap_or_default();
+        let is_on = numbers.split(',').any(|it| it.parse() == Ok(number));
+        STATES[number].store(1 + u8::from(is_on), Ordering::Relaxed);
+        if is_on || numbers.is_empty() {{
+            eprint!("{{}}", format!("{REACHED}{{number}}\\n"));
+        }}
     }}
-    *ON == Some(number)
+    STATES[number].load(Ordering::Relaxed) == 2
 }}
 """
 
