@@ -1,6 +1,6 @@
 //! Finds the Raft group of a read, and calls its handler once that group is new enough.
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 
 use super::admit::Call;
@@ -15,6 +15,11 @@ use crate::http::response::stale;
 use crate::http::rest::diff::AGAINST;
 use crate::http::rest::watch::WATCH;
 use crate::model::Namespace;
+use crate::wire::Slug;
+
+/// The parameters with which a read asks for an earlier state.
+const OF_THE_PAST: [&str; 4] = ["at", "from", "to", "cursor"];
+const ATTEMPTS_MAX: usize = 3;
 
 /// Whether the endpoint reads one namespace, in the group that has it.
 pub(super) fn is_routed(endpoint: &Endpoint) -> bool {
@@ -59,13 +64,36 @@ pub(crate) async fn serve(
         Err(error) => Err(error.into()),
         // A watch follows splits by itself.
         Ok(()) if endpoint.path == WATCH => route(endpoint, state, asked.again(), redirect).await,
-        Ok(()) => groups.between_splits(move || route(endpoint, state, asked.again(), redirect)).await,
+        Ok(()) => route_until_stable(endpoint, state, asked, redirect).await,
     };
     // These tell something about the state without a read of the reader: a refusal, and members, groups or API keys.
     if outcome.is_err() || !(is_routed(endpoint) || endpoint.spans_groups) {
         call.reader(state).confirm_after_read()?;
     }
     outcome
+}
+
+/// A read of the current state can take several steps at one revision. It starts again if the history has lost that
+/// revision meanwhile, and any read does after a split.
+async fn route_until_stable(
+    endpoint: &Endpoint,
+    state: &HttpState,
+    call: &mut Call,
+    redirect: bool,
+) -> Result<Response, Problem> {
+    let mut attempts = 0;
+    loop {
+        attempts += 1;
+        let asked = &mut *call;
+        let outcome = state.groups().between_splits(move || route(endpoint, state, asked.again(), redirect)).await;
+        let is_lost = match &outcome {
+            Ok(relayed) => relayed.status() == StatusCode::GONE,
+            Err(problem) => problem.slug == Slug::Compacted,
+        };
+        if !is_lost || attempts == ATTEMPTS_MAX || OF_THE_PAST.iter().any(|name| call.query.get(name).is_some()) {
+            return outcome;
+        }
+    }
 }
 
 async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
