@@ -304,7 +304,7 @@ impl Schedule {
             item_indent = if lists == 0 { indent + 2 } else { item_indent };
             lists += usize::from(words.ends_with('['));
         }
-        format!("{}\n", text.trim_start())
+        fill_lines(text.trim_start())
     }
 
     /// The same schedule with an explicit list of the operations that a run has drawn.
@@ -327,4 +327,21 @@ impl Schedule {
     pub fn scheduler(&self) -> u64 {
         self.scheduler_seed.unwrap_or(self.seed)
     }
+}
+
+/// Lets the numbers of inner objects, like the weights of requests, share their lines.
+fn fill_lines(text: &str) -> String {
+    let is_inner_number =
+        |line: &str| line.starts_with("      \"") && line.trim_end_matches(',').ends_with(|c: char| c.is_ascii_digit());
+    let mut lines = Vec::<String>::new();
+    for line in text.lines() {
+        match lines.last_mut() {
+            Some(last) if is_inner_number(last) && is_inner_number(line) && last.len() + line.len() <= 120 => {
+                last.push(' ');
+                last.push_str(line.trim_start());
+            }
+            _ => lines.push(line.to_owned()),
+        }
+    }
+    lines.join("\n") + "\n"
 }
