@@ -395,7 +395,7 @@ impl Model {
             Op::Read(read) => read,
             Op::Write(_) => {
                 self.executions.check(exchange, told, self.excuses())?;
-                return self.check_disarming(exchange, told);
+                return self.check_write_warnings(exchange, told);
             }
         };
         let Model { logs, state, shown, learned, .. } = self;

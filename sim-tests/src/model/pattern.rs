@@ -9,6 +9,8 @@ use crate::lookup::Lookup;
 /// The first characters of gaps. No value of a client has them.
 const VARIABLE: char = '\u{1}';
 const OPTIONAL: char = '\u{2}';
+/// It separates the name of a variable from the words of which its text has one.
+const WITH: &str = " with ";
 
 /// Anything, also a missing member.
 pub fn any() -> Value {
@@ -28,6 +30,11 @@ pub fn optional(text: &str) -> Value {
 /// A text that is the same wherever this name stands.
 pub fn variable(name: impl Display) -> Value {
     format!("{VARIABLE}{name}").into()
+}
+
+/// The same, and the text has one of these parts, which `|` separates.
+pub fn variable_with(name: impl Display, parts: &str) -> Value {
+    variable(format_args!("{name}{WITH}{parts}"))
 }
 
 /// What the variables have stood for.
@@ -51,7 +58,10 @@ impl Variables {
                 None if text.ends_with('+') && found.as_str().is_none_or(str::is_empty) => differs(&"a text".into()),
                 _ => Ok(()),
             },
-            (Value::String(name), Value::String(_)) if name.starts_with(VARIABLE) => {
+            (Value::String(name), Value::String(text)) if name.starts_with(VARIABLE) => {
+                if name.split_once(WITH).is_some_and(|(_, parts)| !parts.split('|').any(|part| text.contains(part))) {
+                    return differs(expected);
+                }
                 let known = self.0.entry(name.clone()).or_insert_with(|| found.clone());
                 if known == found { Ok(()) } else { differs(known) }
             }

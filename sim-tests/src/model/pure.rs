@@ -42,8 +42,15 @@ pub fn new_value(content: &Content) -> NewValue {
 
 pub fn namespace(path: &str, parents: &[impl ToString]) -> Namespace {
     let parents = parents.iter().map(ToString::to_string).collect();
-    let (description, owner, created_at, revision) = Default::default();
-    Namespace { path: path.to_owned(), parents, description, owner, created_at, revision }
+    let path = path.to_owned();
+    Namespace {
+        path,
+        parents,
+        description: String::new(),
+        owner: String::new(),
+        created_at: String::new(),
+        revision: String::new(),
+    }
 }
 
 fn value_type(name: &str) -> ValueType {

@@ -12,9 +12,9 @@ use crate::model::state::{Cut, Id, State, text};
 use crate::model::{Answered, Exchange, Model};
 
 /// A node waits a second for the warnings of a write, by a clock that may run fast.
-const WAIT_MIN: Duration = Duration::from_millis(500);
+pub(super) const WAIT_MIN: Duration = Duration::from_millis(500);
 /// A header has this many warnings at most.
-const SHOWN_MAX: usize = 3;
+pub(super) const SHOWN_MAX: usize = 3;
 
 /// Whether the revert of a change request fails after an entry is set or deleted.
 fn disarms(change: &Value, name: &Name, is_set: bool) -> bool {
@@ -51,7 +51,7 @@ pub(super) fn check_draft(state: &State, draft: &Value, cuts: &[Cut]) -> Result<
 
 impl Model {
     /// Checks the warnings of a write that has changed entries.
-    pub(in crate::model) fn check_disarming(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+    pub(in crate::model) fn check_write_warnings(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
         let (Some(at), Some((_, response))) = (self.executions.effect_of(&exchange.id), &exchange.response) else {
             return Ok(());
         };
@@ -67,6 +67,10 @@ impl Model {
         if written.is_empty() || !told.status.is_success() {
             return Ok(());
         }
+        let names = Vec::from_iter(written.iter().map(|(name, _)| *name));
+        let cuts = self.states_since(&names[0].0, at, exchange.ended());
+        self.check_warnings(exchange, header.unwrap_or_default(), &names, &cuts)?;
+
         let cut = logs.cut(at.group(), at.index.0);
         let revision = at.to_string();
         let is_earlier = |change: &Value| change["publishedRevision"] != revision;

@@ -6,7 +6,7 @@
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
-//! | `disarming.rs` | the warnings for writes over an unconfirmed one |
+//! | `disarming.rs`, `warnings.rs` | the warnings for writes over an unconfirmed one, and the other warnings of writes |
 //! | `rollouts.rs`, `instances.rs` | its stages, and what its canaries get |
 //! | `canaries.rs` | the shares of its stages, and what its canaries have proved |
 //! | `endings.rs` | when the leader may abort or pass a stage |
@@ -35,6 +35,7 @@ mod required;
 mod rollouts;
 mod steps;
 mod violations;
+mod warnings;
 
 pub use canaries::Polls;
 pub(super) use changes::{obstacle_to_split, show_again};

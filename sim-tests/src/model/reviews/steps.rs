@@ -16,7 +16,7 @@ use super::{edits, items};
 use crate::exemptions::Exemption;
 use crate::model::Expected;
 use crate::model::access::key_id;
-use crate::model::pattern::{some_text, variable};
+use crate::model::pattern::{some_text, variable_with};
 use crate::model::request::{Draft, Ops, Role, Step, is_within};
 use crate::model::state::{Id, revision, text};
 use crate::model::writes::{Writing, with_parents};
@@ -35,6 +35,18 @@ pub(super) fn require(holds: bool, status: u16, slug: &str) -> Result<(), Expect
 
 fn must_be(change: &Value, states: &[&str]) -> Result<(), Expected> {
     require(is_in(change, states), 409, "change-conflict").map_err(|it| it.with("state", change["state"].clone()))
+}
+
+/// How the notice of a failed timer names its cause.
+fn words_for(refusal: &Expected) -> &'static str {
+    match text(&refusal.body["type"]).rsplit('/').next() {
+        Some("approval-missing") => "approvals that it needs",
+        Some("schema-violation") => "a schema refuses|a required key",
+        Some("change-stale") => "has changed",
+        Some("quota-exceeded") => "a quota",
+        Some("different-groups") => "different groups",
+        _ => "not published: |not reverted: ",
+    }
 }
 
 /// The state that follows ends the timer and the notice.
@@ -211,9 +223,9 @@ impl Writing<'_> {
         let action = match done {
             Ok(action) => action,
             Err(refusal) if refusal.status == Expected::UNCHECKED => return None,
-            Err(_) => {
+            Err(refusal) => {
                 enter(&mut change, if is_scheduled { "draft" } else { "published" });
-                change["notice"] = variable(format_args!("notice {}", self.stamp.at));
+                change["notice"] = variable_with(format_args!("notice {}", self.stamp.at), words_for(&refusal));
                 if is_scheduled { "change.publish-failed" } else { "change.revert-failed" }
             }
         };
