@@ -75,6 +75,13 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("apply::usage::CHANGES_SINCE_COUNT_MAX", &[0, 2]),
     ("node::retention::CHECK_INTERVAL", &[200]),
     ("node::shredder::LOOK_INTERVAL", &[700]),
+    ("api::groups::changes::IDLE_ROUNDS_MAX", &[1]),
+    ("apply::actor::upkeep::MEASURED_ROWS", &[5]),
+    ("apply::overlay::SMALL_BATCH_ROWS", &[0, 3]),
+    ("apply::overlay::KEPT_ROW_BYTES_MAX", &[0, 100]),
+    ("raft::apply_queue::AHEAD_MAX", &[50]),
+    ("raft::log_store::PREFETCHED_ENTRIES", &[1, 3]),
+    ("raft::log_store::PREFETCHED_VALUE_BYTES", &[0, 100]),
 ];
 
 /// Low values for the limits of reviews and environments.
