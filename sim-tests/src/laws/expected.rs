@@ -1,8 +1,8 @@
 use super::{
-    applications, audit, clients, clocks, cut_off, damage, deaths, drills, durable, emptied, expiry, failover, fleets,
-    handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text, progress,
-    prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts, rows,
-    secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable,
+    applications, audit, clients, clocks, culprit, cut_off, damage, deaths, drills, durable, emptied, expiry, failover,
+    fleets, handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text,
+    progress, prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts,
+    rows, secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable,
     undisturbed, upgrade, votes, waiting,
 };
 
@@ -70,6 +70,7 @@ pub fn expected(law: &'static str) -> &'static str {
         rows::NAME => "The rows of a node match its state hash and each other.",
         secrets::NAME => "A secret of an API key is accepted until its end, and not after it.",
         drills::SPREAD => "Ten minutes after a rolling restart, each node has a part of the instances.",
+        culprit::NAME => "The first page of recent revisions has failing instances, and the write that harmed them.",
         fleets::STOPS => "A harmful value is aborted, reaches at most twice the share of its stage, and is taken back.",
         fleets::PASSES => "A harmless value is published, although instances come and go.",
         fleets::SHARE => "The instances that run the value of a stage are its share of the fleet.",

@@ -5,6 +5,7 @@ pub mod applications;
 pub mod audit;
 pub mod clients;
 pub mod clocks;
+pub mod culprit;
 pub mod cut_off;
 pub mod damage;
 pub mod deaths;

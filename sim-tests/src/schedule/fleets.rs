@@ -61,6 +61,9 @@ pub struct Fleet {
     pub min_outcomes: u64,
     /// What the new value does.
     pub effect: Option<Effect>,
+    /// The value is written without stages. It makes all instances reject it, or crash.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_direct: bool,
 }
 
 /// What happens to a fleet on any value.
@@ -143,10 +146,12 @@ impl Schedule {
     }
 }
 
-/// Every other fleet gets a value without an effect.
+/// Every other fleet gets a value without an effect. For each five, one more gets a harmful value without stages.
 pub(super) fn draw(seed: u64, count: usize) -> Fleets {
-    let all = (0..count).map(|n| fleet(n, &mut stream(seed, &format!("schedule/fleet/{n}"))));
-    Fleets { all: all.collect(), ..Fleets::default() }
+    let rng = |number| stream(seed, &format!("schedule/fleet/{number}"));
+    let staged = (0..count).map(|n| fleet(n, &mut rng(n)));
+    let direct = (count..count + count.div_ceil(5)).map(|n| direct_fleet(n, &mut rng(n)));
+    Fleets { all: staged.chain(direct).collect(), ..Fleets::default() }
 }
 
 /// Replaces faults and clients with many fleets. Heartbeats are slow, so that minutes are cheap.
@@ -207,6 +212,20 @@ fn fleet(number: usize, rng: &mut StdRng) -> Fleet {
     fleet
 }
 
+fn direct_fleet(number: usize, rng: &mut StdRng) -> Fleet {
+    let crashes = (Harm::Crashes, *pick(rng, &[0, 2, 7, 15]));
+    let (harm, after) = *pick(rng, &[(Harm::Rejects, 0), crashes, crashes]);
+    Fleet {
+        name: number.to_string(),
+        instances: rng.random_range(2..=3),
+        restart_pause: *pick(rng, &[1, 3, 10]),
+        start_time: *pick(rng, &[0, 0, 3]),
+        effect: Some(Effect { harm, after, victims: Victims::All }),
+        is_direct: true,
+        ..Fleet::default()
+    }
+}
+
 /// At most one changes the instances, and one their requests.
 fn add_incidents(fleet: &mut Fleet, bake: u64, rng: &mut StdRng) {
     let length = bake * fleet.stages.len() as u64;
@@ -261,8 +280,11 @@ fn add_effect(fleet: &mut Fleet, rng: &mut StdRng) {
 pub(super) fn check(schedule: &Schedule) -> Result<(), String> {
     let mut names = BTreeSet::new();
     for fleet in schedule.fleets.iter().flat_map(|fleets| &fleets.all) {
-        if !names.insert(&fleet.name) || fleet.instances == 0 || fleet.stages.is_empty() {
-            return Err(format!("the fleet {:?} needs a name of its own, instances and stages", fleet.name));
+        if !names.insert(&fleet.name) || fleet.instances == 0 || fleet.stages.is_empty() != fleet.is_direct {
+            return Err(format!(
+                "the fleet {:?} needs a name of its own, instances, and stages or isDirect",
+                fleet.name
+            ));
         }
     }
     Ok(())

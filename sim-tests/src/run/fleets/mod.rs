@@ -1,5 +1,6 @@
 //! Rolls a value out to each fleet of a schedule, with the times of production. `laws/fleets.rs` judges the outcomes.
 
+mod direct;
 mod process;
 mod site;
 
@@ -8,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::config::format_duration;
-use futures_util::future::{join, join_all};
+use futures_util::future::{join_all, join3};
 use serde_json::{Value, json};
 use site::Site;
 
@@ -16,9 +17,10 @@ use super::Course;
 use crate::clients::Scan;
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
+use crate::laws::culprit::Accident;
 use crate::laws::fleets::{BACK_WITHIN, NEVER, Outcome, PASSES, SHARE, STOPS, time_limit};
 use crate::laws::rollouts::EVIDENCE;
-use crate::laws::served;
+use crate::laws::{culprit, served};
 use crate::plain::Plain;
 use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
@@ -45,13 +47,26 @@ struct Publisher<'a> {
 impl Course {
     pub(super) async fn rolls_out_to_fleets(&self, scan: Scan<'_>, fleets: &Fleets) -> Result<(), Stopped> {
         self.phase("fleets");
-        let rollouts = fleets.all.iter().zip(0..).map(|(fleet, number)| async move {
-            let publisher = Publisher { scan, fleet, site: Site::new(scan.cluster, fleet, number) };
+        let publisher = |(fleet, number)| Publisher { scan, fleet, site: Site::new(scan.cluster, fleet, number) };
+        let numbered = || fleets.all.iter().zip(0..);
+        let rollouts = numbered().filter(|(fleet, _)| !fleet.is_direct).map(|numbered| async move {
+            let publisher = publisher(numbered);
             let outcome = publisher.rolls_out().await;
             publisher.site.close();
             outcome
         });
-        let (outcomes, ()) = join(join_all(rollouts), crash_leader(scan.cluster, fleets.leader_crashes_at)).await;
+        // A node that fails loses its reports, and with them the last good values.
+        let is_calm = !self.schedule.disturbs_fleets();
+        let writes = numbered().filter(|(fleet, _)| fleet.is_direct && is_calm).map(|numbered| async move {
+            let publisher = publisher(numbered);
+            let accident = publisher.writes_directly().await;
+            publisher.site.close();
+            accident
+        });
+        let crash = crash_leader(scan.cluster, fleets.leader_crashes_at);
+        let (outcomes, accidents, ()) = join3(join_all(rollouts), join_all(writes), crash).await;
+        let accidents: Vec<Accident<'_>> = self.served(accidents.into_iter().collect())?;
+        self.laws.judge(elapsed(), culprit::NAME, accidents.iter().try_for_each(Accident::check));
         let outcomes: Vec<Outcome<'_>> = self.served(outcomes.into_iter().collect())?;
         for outcome in &outcomes {
             self.trace.count(outcome.class());

@@ -110,10 +110,12 @@ impl Running<'_> {
     }
 
     async fn receive(&self, update: &Update) {
-        if let Some(published) = update.published() {
+        let is_new = update.entries.iter().any(|entry| entry.value == NEW_VALUE);
+        // Like `confman run`, it keeps no published value on which it fails.
+        let is_usable = !(is_new && self.site.fleet.is_direct);
+        if let Some(published) = update.published().filter(|_| is_usable) {
             self.reporter.keep(published).await.expect("only a cache can fail");
         }
-        let is_new = update.entries.iter().any(|entry| entry.value == NEW_VALUE);
         let mark = update.mark_by_effect(|_| self.kind == Kind::Unaffected);
         if self.held().is_some_and(|held| held.is_new == is_new) {
             return self.reporter.continues(&mark);

@@ -1,0 +1,69 @@
+//! The law of a harmful value that is written without a rollout. It uses what the applications did, and no report.
+//!
+//! Source: the guide on the REST API, on recent revisions.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::schedule::{Fleet, Harm};
+
+pub const NAME: &str = "the recent revisions name a failing fleet and its cause, until that is mended";
+
+/// What has happened to a fleet. A harmless write comes before the harmful one, and another one after it.
+pub struct Accident<'a> {
+    pub fleet: &'a Fleet,
+    /// The revision of the harmful write.
+    pub culprit: String,
+    /// When the later write was sent.
+    pub later_write_at: Duration,
+    /// When the first process was harmed.
+    pub harmed_at: Duration,
+    /// The problems of each page while the value was in effect, with the time of its response.
+    pub problems: Vec<(Duration, Value)>,
+    /// Those that remain when all instances run a good value again.
+    pub remaining: Vec<Value>,
+}
+
+impl Accident<'_> {
+    pub fn check(&self) -> Result<(), String> {
+        let Fleet { name, instances, .. } = self.fleet;
+        for (at, problem) in &self.problems {
+            self.check_problem(*at, problem).map_err(|why| format!("fleet {name}, at {at:.1?}: {why}: {problem}"))?;
+        }
+        let all = format!("{instances} of {instances} instances ");
+        if !self.problems.iter().any(|(_, problem)| message(problem).starts_with(&all)) {
+            let last = self.problems.last().map(|(_, problem)| message(problem));
+            return Err(format!(
+                "fleet {name}: {all}fail on {}, and no page says so. The last: {last:?}",
+                self.culprit
+            ));
+        }
+        match self.remaining.first() {
+            Some(problem) => Err(format!("fleet {name} runs a good value again, and still has the problem {problem}")),
+            None => Ok(()),
+        }
+    }
+
+    fn check_problem(&self, at: Duration, problem: &Value) -> Result<(), String> {
+        let rejects = self.fleet.effect.is_some_and(|effect| effect.harm == Harm::Rejects);
+        let kind = if rejects { "rejecting" } else { "crashing" };
+        if at < self.harmed_at {
+            return Err("no instance has failed yet".to_owned());
+        }
+        if problem["kind"] != kind {
+            return Err(format!("the kind must be {kind}"));
+        }
+        // Nobody can tell which of two writes before the first harm has caused it.
+        let is_doubtful = self.later_write_at < self.harmed_at;
+        let is_mentioned = message(problem).split([' ', ')']).any(|word| word == self.culprit);
+        if problem["after"]["revision"] == self.culprit || (is_doubtful && is_mentioned) {
+            return Ok(());
+        }
+        Err(format!("the cause is revision {}", self.culprit))
+    }
+}
+
+fn message(problem: &Value) -> &str {
+    problem["message"].as_str().unwrap_or_default()
+}
