@@ -20,6 +20,7 @@ def hunt(runs: Runs, schedules: dict[int, list[str]], pool_size: int) -> dict[in
         caught |= found
 
     left = [(mutant, own[FIRST_RUNS:]) for mutant, own in schedules.items() if mutant not in caught]
+    left = [(mutant, rest) for mutant, rest in left if rest]
     pools = [dict(left[at : at + pool_size]) for at in range(0, len(left), pool_size)]
     for found in runs.each("pools", lambda pool: try_pool(runs, pool), pools):
         caught |= found
