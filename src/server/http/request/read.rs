@@ -8,6 +8,7 @@ use super::query::Query;
 use super::{consistency, relay};
 use crate::api::{Age, Freshness, Staleness, Wanted};
 use crate::base::GroupId;
+use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint};
 use crate::http::response::problem::Problem;
@@ -19,7 +20,11 @@ use crate::wire::Slug;
 
 /// The parameters with which a read asks for an earlier state.
 const OF_THE_PAST: [&str; 4] = ["at", "from", "to", "cursor"];
-const ATTEMPTS_MAX: usize = 3;
+
+limits! {
+    /// How often a read of the current state begins, if the history loses its revision each time.
+    ATTEMPTS_MAX: usize = 3;
+}
 
 /// Whether the endpoint reads one namespace, in the group that has it.
 pub(super) fn is_routed(endpoint: &Endpoint) -> bool {
@@ -90,7 +95,7 @@ async fn route_until_stable(
             Ok(relayed) => relayed.status() == StatusCode::GONE,
             Err(problem) => problem.slug == Slug::Compacted,
         };
-        if !is_lost || attempts == ATTEMPTS_MAX || OF_THE_PAST.iter().any(|name| call.query.get(name).is_some()) {
+        if !is_lost || attempts >= ATTEMPTS_MAX.get() || OF_THE_PAST.iter().any(|name| call.query.get(name).is_some()) {
             return outcome;
         }
     }
