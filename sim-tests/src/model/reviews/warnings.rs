@@ -55,7 +55,7 @@ impl Model {
             }
         }
         if header.contains(SKIPS) && !is_direct {
-            return Err("it is no direct write, and must not warn of skipped stages".to_owned());
+            return Err("it is not a direct write, so it must not warn of skipped stages".to_owned());
         }
 
         // With groups, the node may have no replica.
