@@ -7,8 +7,8 @@ use super::admit::Call;
 use super::query::Query;
 use super::{consistency, relay};
 use crate::api::{Age, Freshness, Staleness, Wanted};
-use crate::base::GroupId;
 use crate::base::limits::limits;
+use crate::base::{GroupId, Monotonic};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint};
 use crate::http::response::problem::Problem;
@@ -101,13 +101,15 @@ async fn route_until_stable(
     }
 }
 
-async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: bool) -> Result<Response, Problem> {
+async fn route(endpoint: &Endpoint, state: &HttpState, mut call: Call, redirect: bool) -> Result<Response, Problem> {
     let groups = state.groups();
+    let began = state.host().clock.now();
     if endpoint.spans_groups || call.query.get(AGAINST).is_some() {
         // The handler asks the quorum of each group.
         let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
         let of_main = Freshness { linearizable: call.reader(state).needs_newest_keys(), ..of_main };
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
+        shorten_timeout(state, &mut call.wanted, began);
         let (query, context) = (call.query.clone(), call.context.clone());
         let dated = dated_groups(endpoint, state, &call);
         let (outcome, age) = state.services().contacts.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
@@ -123,6 +125,7 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
     }
     let of_main = call.reader(state).of_main(group);
     consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
+    shorten_timeout(state, &mut call.wanted, began);
     match groups.local(group) {
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
         None => {
@@ -133,6 +136,12 @@ async fn route(endpoint: &Endpoint, state: &HttpState, call: Call, redirect: boo
             if is_eventual && age.staleness == Staleness::Stalled { stale::mark(outcome, age) } else { outcome }
         }
     }
+}
+
+/// Leaves the next step of a read only the rest of its timeout.
+fn shorten_timeout(state: &HttpState, wanted: &mut Wanted, began: Monotonic) {
+    let waited = state.host().clock.now().since(began);
+    wanted.timeout = wanted.timeout.map(|timeout| timeout.saturating_sub(waited));
 }
 
 /// The groups whose age is that of a read over several groups.
@@ -159,11 +168,11 @@ pub(crate) async fn on_replica(
     redirect: bool,
 ) -> Result<Response, Problem> {
     let freshness = freshness(endpoint, &call.headers, &call.query, &call.wanted, state.api().identity().group)?;
-    let deadline = call.wanted.timeout.map(|timeout| state.host().clock.now().after(timeout));
+    let began = state.host().clock.now();
     consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
     if !is_routed(endpoint) {
-        // Its handler may ask the leader again, within the same timeout.
-        call.wanted.timeout = deadline.map(|deadline| deadline.since(state.host().clock.now()));
+        // Its handler may ask the leader again.
+        shorten_timeout(&state, &mut call.wanted, began);
     }
     let age = if freshness.linearizable { Age::default() } else { state.api().age() };
     call.is_routed = is_routed(endpoint);

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join_all;
+use futures_util::FutureExt;
+use futures_util::future::{join_all, try_join};
 
 use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
@@ -32,8 +33,8 @@ impl Rollouts {
     ) -> Result<(LogId, InstancePage), ReadError> {
         // One more instance shows whether there is a next page.
         let query = ReportQuery { namespaces: [namespace.clone()].into(), after, limit: limit + 1 };
-        let collected = self.collect(query).await;
-        let position = self.position(namespace, wanted).await?;
+        // A silent node must not delay the refusal of a read that misses its timeout.
+        let (position, collected) = try_join(self.position(namespace, wanted), self.collect(query).map(Ok)).await?;
         let targets = self.targets(&collected).await?;
         let listing = Listing { collected: &collected, targets: &targets, limit };
         Ok((position.revision, listing.instances()))

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::{try_join, try_join_all};
 use serde::de::DeserializeOwned;
 
 use self::cause::Cause;
@@ -120,18 +120,21 @@ impl Recent {
 
     async fn read(&self, query: &RecentQuery, signed: &[u8], wanted: &Wanted) -> Result<RecentPage, ReadError> {
         let groups = self.groups.listed_groups("", &query.selected);
-        let responses = join_all(groups.iter().map(|group| self.ask(*group, wanted, query.clone())));
+        let ask = |group| async move {
+            match self.ask(group, wanted, query.clone()).await {
+                Err(error) if group == GroupId::MAIN || matches!(error, ReadError::UnknownVersion(_)) => Err(error),
+                response => Ok(response),
+            }
+        };
         let suspects =
-            async { if query.before.is_none() { self.rollouts.suspects().await } else { Suspects::default() } };
-        let (responses, suspects) = join(responses, suspects).await;
+            async { Ok(if query.before.is_none() { self.rollouts.suspects().await } else { Suspects::default() }) };
+        // A refusal does not wait for silent nodes.
+        let (responses, suspects) = try_join(try_join_all(groups.iter().copied().map(ask)), suspects).await?;
         let mut gaps = Gaps::default();
         let mut shares = Vec::new();
         for (group, response) in groups.into_iter().zip(responses) {
             match response {
                 Ok(share) => shares.push(share),
-                Err(error) if group == GroupId::MAIN || matches!(error, ReadError::UnknownVersion(_)) => {
-                    return Err(error);
-                }
                 Err(error) => drop(gaps.groups.insert(group, error)),
             }
         }
