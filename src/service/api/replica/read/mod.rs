@@ -218,7 +218,11 @@ impl ApiHandle {
 
     /// A view for the next page of a cursor. It includes the revision of the previous page, which must still be kept.
     pub(super) async fn view_of_page(&self, cursor: &Cursor) -> Result<StateView, ReadError> {
-        let view = self.view_with(cursor.furthest(), self.read_deadline()).await?;
+        let view = match self.view_with(cursor.furthest(), self.read_deadline()).await {
+            // The cluster has signed this revision for this group. So a restore has lost it, and a split has followed.
+            Err(ReadError::OtherGroup { revision, .. }) => return Err(ReadError::UnknownVersion(revision)),
+            view => view?,
+        };
         match (view.floor(), view.applied()) {
             (Some(oldest), Some(current)) if cursor.earliest().index < oldest.index => {
                 Err(ReadError::CursorExpired { current })
