@@ -1,20 +1,15 @@
 //! The warnings for a write or a draft on the entries of an unconfirmed change request.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
+use confman_core::base::LogId;
 use serde_json::Value;
 
 use super::reads::rows_of;
 use super::{changes, items};
 use crate::model::request::{Name, Ops};
 use crate::model::state::{Cut, Id, State, text};
-use crate::model::{Answered, Exchange, Model};
-
-/// A node waits a second for the warnings of a write, by a clock that may run fast.
-pub(super) const WAIT_MIN: Duration = Duration::from_millis(500);
-/// A header has this many warnings at most.
-pub(super) const SHOWN_MAX: usize = 3;
+use crate::model::{Exchange, Model};
 
 /// Whether the revert of a change request fails after an entry is set or deleted.
 fn disarms(change: &Value, name: &Name, is_set: bool) -> bool {
@@ -50,35 +45,23 @@ pub(super) fn check_draft(state: &State, draft: &Value, cuts: &[Cut]) -> Result<
 }
 
 impl Model {
-    /// Checks the warnings of a write that has changed entries.
-    pub(in crate::model) fn check_write_warnings(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
-        let (Some(at), Some((_, response))) = (self.executions.effect_of(&exchange.id), &exchange.response) else {
-            return Ok(());
-        };
+    /// Checks these warnings of the write at `at`, which has set or deleted each of the entries.
+    pub(super) fn check_disarming(
+        &self,
+        exchange: &Exchange,
+        header: &str,
+        at: LogId,
+        written: &[(&Name, bool)],
+    ) -> Result<(), String> {
         let Model { state, logs, .. } = self;
-        let header = response.headers().get("x-confman-warning").and_then(|it| it.to_str().ok());
-        let found = named(header.unwrap_or_default());
-        let mut written = Vec::new();
-        for change in state.between(at.group(), at.index.0 - 1, at.index.0) {
-            if let Id::Entry(name) = &change.id {
-                written.push((name, change.after.is_some()));
-            }
-        }
-        if written.is_empty() || !told.status.is_success() {
-            return Ok(());
-        }
-        let names = Vec::from_iter(written.iter().map(|(name, _)| *name));
-        let cuts = self.states_since(&names[0].0, at, exchange.ended());
-        self.check_warnings(exchange, header.unwrap_or_default(), &names, &cuts)?;
-
+        let found = named(header);
         let cut = logs.cut(at.group(), at.index.0);
         let revision = at.to_string();
         let is_earlier = |change: &Value| change["publishedRevision"] != revision;
         if let Some(id) = found.difference(&unconfirmed(state, &cut, is_earlier)).next() {
             return Err(format!("it must not warn of the revert of {id}"));
         }
-        // With groups, the node may have no replica, or a split may take the change request away.
-        if logs.has_groups() || found.len() == SHOWN_MAX || exchange.ended() >= exchange.began + WAIT_MIN {
+        if self.may_lack_warnings(exchange, found.len()) {
             return Ok(());
         }
         let is_disarmed =

@@ -1,17 +1,21 @@
-//! The warnings for a write that overrides a secret with a plain value, or that skips the stages of a policy.
+//! The warnings of a write: it overrides a secret with a plain value, skips the stages of a policy, or disarms a revert.
 //!
 //! A node finds them after the write, in any state until its response.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use super::disarming::{SHOWN_MAX, WAIT_MIN};
 use super::items;
 use super::policies::Policies;
 use crate::model::environments::is_secret;
 use crate::model::request::{Name, Op, Write};
 use crate::model::state::{Cut, Id, State, text};
-use crate::model::{Exchange, Model};
+use crate::model::{Answered, Exchange, Model};
 
+/// A node waits a second for the warnings of a write, by a clock that may run fast.
+const WAIT_MIN: Duration = Duration::from_millis(500);
+/// A header has this many warnings at most.
+const SHOWN_MAX: usize = 3;
 const EXPOSES: &str = " is plain, and overrides a secret of ";
 const SKIPS: &str = " has stages, and this direct write has skipped them";
 
@@ -34,17 +38,42 @@ fn optional_stages(state: &State, namespaces: &BTreeSet<&str>, cut: &Cut) -> Vec
 }
 
 impl Model {
-    /// Checks the header of a write that has changed these entries. `cuts` are the states in which a node can have looked.
-    pub(super) fn check_warnings(
+    /// Checks the warnings of a write that has changed entries.
+    pub(in crate::model) fn check_write_warnings(&self, exchange: &Exchange, told: &Answered) -> Result<(), String> {
+        let (Some(at), Some((_, response))) = (self.executions.effect_of(&exchange.id), &exchange.response) else {
+            return Ok(());
+        };
+        let header = response.headers().get("x-confman-warning").and_then(|it| it.to_str().ok()).unwrap_or_default();
+        let mut written = Vec::new();
+        for change in self.state.between(at.group(), at.index.0 - 1, at.index.0) {
+            if let Id::Entry(name) = &change.id {
+                written.push((name, change.after.is_some()));
+            }
+        }
+        if written.is_empty() || !told.status.is_success() {
+            return Ok(());
+        }
+        let names = Vec::from_iter(written.iter().map(|(name, _)| *name));
+        let cuts = self.states_since(&names[0].0, at, exchange.ended());
+        self.check_exposures(exchange, header, &names, &cuts)?;
+        self.check_skipped_stages(exchange, header, &names, &cuts)?;
+        self.check_disarming(exchange, header, at, &written)
+    }
+
+    /// With groups, the node may have no replica. `shown` warnings have a place in the header before a missing one.
+    pub(super) fn may_lack_warnings(&self, exchange: &Exchange, shown: usize) -> bool {
+        self.logs.has_groups() || shown >= SHOWN_MAX || exchange.ended() >= exchange.began + WAIT_MIN
+    }
+
+    /// `cuts` are the states in which a node can have looked.
+    fn check_exposures(
         &self,
         exchange: &Exchange,
         header: &str,
         written: &[&Name],
         cuts: &[Cut],
     ) -> Result<(), String> {
-        let state = &self.state;
-        let is_direct = !matches!(exchange.request.op, Op::Write(Write::Step(..) | Write::Propose(_)));
-        let exposures = |cut| BTreeSet::from_iter(written.iter().filter_map(|name| exposure(state, name, cut)));
+        let exposures = |cut| BTreeSet::from_iter(written.iter().filter_map(|name| exposure(&self.state, name, cut)));
         let true_ones = BTreeSet::from_iter(cuts.iter().flat_map(exposures));
         // A transaction can also name an entry without changing it.
         let is_of_written =
@@ -54,24 +83,39 @@ impl Model {
                 return Err(format!("it must not have the warning {warning:?}"));
             }
         }
-        if header.contains(SKIPS) && !is_direct {
-            return Err("it is not a direct write, so it must not warn of skipped stages".to_owned());
-        }
-
-        // With groups, the node may have no replica.
-        let is_full = header.split("; ").count() >= SHOWN_MAX;
-        if self.logs.has_groups() || is_full || exchange.ended() >= exchange.began + WAIT_MIN {
+        if self.may_lack_warnings(exchange, header.split("; ").count()) {
             return Ok(());
         }
         let is_certain = |start: &&String| cuts.iter().all(|cut| exposures(cut).contains(*start));
-        if let Some(start) = true_ones.iter().filter(is_certain).find(|start| !header.contains(*start)) {
-            return Err(format!("it must have the warning {start:?}"));
+        match true_ones.iter().filter(is_certain).find(|start| !header.contains(*start)) {
+            Some(start) => Err(format!("it must have the warning {start:?}")),
+            None => Ok(()),
+        }
+    }
+
+    fn check_skipped_stages(
+        &self,
+        exchange: &Exchange,
+        header: &str,
+        written: &[&Name],
+        cuts: &[Cut],
+    ) -> Result<(), String> {
+        let is_direct = !matches!(exchange.request.op, Op::Write(Write::Step(..) | Write::Propose(_)));
+        if header.contains(SKIPS) {
+            let names_policy = |prefix: &String| header.contains(&format!("the policy of {prefix}{SKIPS}"));
+            // A transaction can also name a namespace without changing it.
+            let has_stages = |cut| optional_stages(&self.state, &self.state.namespaces().collect(), cut);
+            let is_true = is_direct && cuts.iter().flat_map(has_stages).any(|prefix| names_policy(&prefix));
+            return if is_true { Ok(()) } else { Err("it has not skipped the stages of that policy".to_owned()) };
+        }
+        let may_lack = self.may_lack_warnings(exchange, header.split("; ").count());
+        if !is_direct || may_lack || self.has_older_indexes() || !self.is_upgraded(exchange) {
+            return Ok(());
         }
         let namespaces = BTreeSet::from_iter(written.iter().map(|name| name.0.as_str()));
-        let skips = is_direct && cuts.iter().all(|cut| !optional_stages(state, &namespaces, cut).is_empty());
-        if skips && !self.has_older_indexes() && self.is_upgraded(exchange) && !header.contains(SKIPS) {
-            let prefixes = optional_stages(state, &namespaces, &cuts[0]);
-            return Err(format!("it must warn that it has skipped the stages of one of {prefixes:?}"));
+        let skipped = |cut| optional_stages(&self.state, &namespaces, cut);
+        if cuts.iter().all(|cut| !skipped(cut).is_empty()) {
+            return Err(format!("it must warn that it has skipped the stages of one of {:?}", skipped(&cuts[0])));
         }
         Ok(())
     }
