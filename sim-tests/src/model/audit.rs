@@ -44,7 +44,7 @@ pub struct Audit<'a> {
     pub logs: &'a Logs,
     /// The state that the values are from, if that is known.
     pub version: Option<LogId>,
-    /// A restored cluster removes history by itself, and may have done so up to this index. Otherwise 0.
+    /// The history may be removed up to this index: during a search, or by a restored cluster. Otherwise 0.
     pub own_floor: u64,
     pub applied: &'a Applied,
 }
@@ -198,11 +198,12 @@ impl Reading<'_> {
             }
         };
         let applied = &self.applied();
-        let (audit, cut) = (
-            Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor: 0, applied },
-            position.cut.clone(),
-        );
         let filters = if let Read::Audit(_, filters) = read { &filters[..] } else { &[] };
+        // A search reads in several steps, and has the version of the first.
+        let is_search = !filters.is_empty() || heir.is_some();
+        let own_floor = if is_search { logs.floor_by(GroupId::MAIN, ended) } else { 0 };
+        let audit = Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor, applied };
+        let cut = position.cut.clone();
         let inheritance = inheritance(&cut);
         let is_shown = |number: usize| {
             let change = &state.changes[number];

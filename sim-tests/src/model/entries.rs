@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::Expected;
 use super::environments::shown;
-use super::pages::{Item, Place, Position};
+use super::pages::{Item, Place, Position, pages_may_end_early};
 use super::reads::Reading;
 use super::references::Resolved;
 use super::request::{Filter, Name, Read};
@@ -58,9 +58,9 @@ impl<'a> Reading<'a> {
         if self.told.body["items"].is_array() && self.told.body["ancestors"] != ancestors {
             return Err(format!("its ancestors must be {ancestors}"));
         }
-        // A page can end early, but has its first entry.
-        let count = self.told.items().len() + self.withheld().len();
-        entries.iter().take(count.max(1)).filter(|it| !it.may_be_withheld).try_for_each(Resolved::must_succeed)?;
+        // A page can end early. It has its first entry, unless it has skipped many rows.
+        let count = (self.told.items().len() + self.withheld().len()).max(usize::from(!pages_may_end_early()));
+        entries.iter().take(count).filter(|it| !it.may_be_withheld).try_for_each(Resolved::must_succeed)?;
 
         entries.extend(later.iter().take(1).map(|entry| Resolved::stored(entry)));
         let items = entries.iter().zip(position.next..).map(|(it, number)| self.item(number, it, filter, fields));

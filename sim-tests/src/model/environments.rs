@@ -134,7 +134,7 @@ impl Writing<'_> {
         let was_secret = self.state.changes(&id).any(|change| change.after.as_deref().is_some_and(is_secret));
         let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
         let is_sealed = match self.stamp.is_dry_run {
-            true => is_over_secret,
+            true => is_over_secret || self.stamp.seen_secrets.contains(&id),
             false => {
                 was_secret
                     && self

@@ -165,8 +165,11 @@ pub fn properties_with_nulls(entry: &Value) -> Map<String, Value> {
 
 /// Adds the properties of a value. A list with gaps is a mapping of numbers.
 pub fn flatten(key: &str, value: &Value, into: &mut Map<String, Value>) {
-    let member =
-        |name: &str| if name.parse::<u64>().is_ok() { format!("{key}[{name}]") } else { format!("{key}.{name}") };
+    let member = |name: &str| match name.parse::<u64>() {
+        Ok(_) => format!("{key}[{name}]"),
+        Err(_) if name.starts_with('[') => format!("{key}{name}"),
+        Err(_) => format!("{key}.{name}"),
+    };
     let scalar = match value {
         Value::Object(all) => return all.iter().for_each(|(name, it)| flatten(&member(name), it, into)),
         Value::Array(all) if !all.is_empty() => {

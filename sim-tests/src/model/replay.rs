@@ -8,6 +8,7 @@ use confman_core::model::Action;
 use serde_json::Value;
 
 use super::access::{Caller, Secrets};
+use super::environments::is_secret;
 use super::logs::{Checked, Does, Logged, Logs};
 use super::members::MemberAudit;
 use super::pattern::Variables;
@@ -99,9 +100,15 @@ impl Model {
     ) -> Result<Model, (Option<&'a Exchange>, String)> {
         let by_id: Lookup<&str, &Exchange> =
             exchanges.iter().map(|exchange| (exchange.id.as_str(), exchange)).collect();
-        let (state, executions, receipts, splits) = Default::default();
-        let secrets = Secrets::new(exchanges);
-        let mut replay = Replay { logs: &logs, audited, state, secrets, executions, receipts, splits };
+        let mut replay = Replay {
+            logs: &logs,
+            audited,
+            state: Default::default(),
+            secrets: Secrets::new(exchanges),
+            executions: Default::default(),
+            receipts: Default::default(),
+            splits: Default::default(),
+        };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
         let mut dry_runs: BTreeMap<LogId, Vec<&Exchange>> = BTreeMap::new();
@@ -122,6 +129,7 @@ impl Model {
                     actor: String::new(),
                     request: request.to_owned(),
                     is_dry_run: false,
+                    seen_secrets: Vec::new(),
                     asked: by_id.get(request).map(|exchange| exchange.began).unwrap_or_default(),
                 };
                 let checked = logged.checked.as_deref();
@@ -195,15 +203,34 @@ impl Model {
                     replay.executions.splitting.push((*at, logged.seen));
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
-                    replay.dry_run(exchange, Stamp { is_dry_run: true, ..stamp(&exchange.id) });
+                    let stamp = Stamp { is_dry_run: true, ..stamp(&exchange.id) };
+                    let seen_secrets = secrets_deleted_during(exchange, &replay.state, &by_id);
+                    if !seen_secrets.is_empty() {
+                        replay.dry_run(exchange, Stamp { seen_secrets, ..stamp.clone() });
+                    }
+                    replay.dry_run(exchange, stamp);
                 }
             }
         }
         let Replay { mut state, secrets, executions, .. } = replay;
         state.sort_by_time();
-        let (settings, shown, learned) = Default::default();
-        Ok(Model { settings, logs, state, secrets, executions, shown, learned })
+        Ok(Model {
+            logs,
+            state,
+            secrets,
+            executions,
+            settings: Default::default(),
+            shown: Default::default(),
+            learned: Default::default(),
+        })
     }
+}
+
+/// The secrets whose deletion had no response yet when a request began.
+fn secrets_deleted_during(exchange: &Exchange, state: &State, by_id: &Lookup<&str, &Exchange>) -> Vec<Id> {
+    let deletions = state.changes.iter().filter(|it| it.after.is_none() && it.before.as_deref().is_some_and(is_secret));
+    let is_during = |request: &str| by_id.get(request).is_some_and(|it| it.ended() >= exchange.began);
+    deletions.filter(|it| is_during(&it.stamp.request)).map(|it| it.id.clone()).collect()
 }
 
 /// With groups, a node tries an erasure as a dry run, before it erases the copies in the other groups.

@@ -41,6 +41,8 @@ pub struct Stamp {
     pub request: String,
     /// The time of a dry run is that of a clock, which the model does not know.
     pub is_dry_run: bool,
+    /// The deleted secrets that the leader has still seen when it prepared a dry run.
+    pub seen_secrets: Vec<Id>,
     /// When its request has reached a node. Zero if no client has sent it.
     pub asked: Duration,
 }

@@ -120,12 +120,18 @@ impl Obstacles<'_> {
         if target == node || self.current().iter().all(|it| leads(it, node)) {
             return false;
         }
-        if self.current().iter().any(|it| leads(it, target)) {
+        if self.current().iter().any(|it| leads(it, target)) || self.has_missed_a_term(group) {
             return true;
         }
         let past = self.run.samples.during(self.times(Duration::MAX));
         let may_be_outdated = self.of_node().or_else(|| self.of_groups(&[group].into(), false)).is_some();
         may_be_outdated && past.iter().rev().any(|it| it.is_followed(target, group))
+    }
+
+    /// Whether a term of the request began and ended between two samples, so that its leader is unknown.
+    fn has_missed_a_term(&self, group: GroupId) -> bool {
+        let terms = Vec::from_iter(self.current().iter().filter_map(|it| it.group(group).map(|it| it.term).max()));
+        terms.windows(2).any(|pair| pair[1] > pair[0] + 1)
     }
 
     /// `None` if the term or the members have changed around the request.

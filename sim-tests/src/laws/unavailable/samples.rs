@@ -53,7 +53,7 @@ pub struct Members {
 pub struct Samples {
     times: Vec<Duration>,
     samples: Vec<Sample>,
-    /// When all members of the new cluster were first in service.
+    /// When all members of the new cluster were first in service, or when the first fault struck before that.
     pub(super) formed: Option<Duration>,
 }
 
@@ -103,7 +103,8 @@ impl Sample {
 
 impl Samples {
     pub fn add(&mut self, at: Duration, sample: Sample) {
-        if self.formed.is_none() && sample.is_formed() {
+        let has_fault = sample.nodes.iter().any(|it| it.has_fault || it.lacks_space);
+        if self.formed.is_none() && (sample.is_formed() || has_fault) {
             self.formed = Some(at);
         }
         if self.samples.last() != Some(&sample) {

@@ -14,7 +14,8 @@ use crate::model::{Exchange, Model};
 impl Reading<'_> {
     /// The erasures that the node had applied when it read.
     pub(in crate::model) fn applied(&self) -> Applied {
-        let is_position = self.logs.has_groups() && matches!(self.read(), Some(Read::Watch { .. }));
+        // The version of a watch is its last position. It has read its events before that.
+        let is_position = matches!(self.read(), Some(Read::Watch { .. }));
         let own = self.told.version.filter(|_| !is_position);
         let versions = self.bounds.iter().map(|bound| bound.version).chain(own);
         Applied { least: Cut::from_iter(versions), until: self.exchange.ended() }
@@ -37,9 +38,9 @@ impl Reading<'_> {
     }
 
     /// Whether it shows an erased value as a secret. So do lists and diffs that want no values of secrets.
-    fn masks_erased(&self) -> bool {
+    pub(in crate::model) fn masks_erased(&self) -> bool {
         let has_many = matches!(self.read(), Some(Read::List { .. } | Read::Diff { .. } | Read::Comparison(_)));
-        has_many && self.request.is_masked && !self.request.resolves
+        has_many && self.request.is_masked
     }
 
     /// Replaces an erased value with one that no response has. A client may keep the copy that it has.

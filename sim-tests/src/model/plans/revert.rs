@@ -39,8 +39,15 @@ struct Sight<'a> {
     now: Option<&'a Value>,
     /// Whether its old values have read as secrets, because it was one then.
     is_veiled: bool,
-    /// Whether an erasure during the request came first.
-    sees_erasure: bool,
+    erasure: Erasure,
+}
+
+/// When an erasure during the request came. A plan reads the value before the revision first, and then the one after it.
+#[derive(Clone, Copy)]
+enum Erasure {
+    First,
+    Between,
+    Last,
 }
 
 impl Revert {
@@ -187,8 +194,9 @@ impl Reading<'_> {
         let veils = BTreeSet::from_iter(forms.iter().map(|it| it.is_some_and(is_secret)));
         let mut difference = String::new();
         for &now in &forms {
-            for (is_veiled, sees_erasure) in veils.iter().flat_map(|it| [(*it, false), (*it, true)]) {
-                let expected = match self.verdict_on(revert, write, &Sight { now, is_veiled, sees_erasure }) {
+            let erasures = [Erasure::First, Erasure::Between, Erasure::Last];
+            for (is_veiled, erasure) in veils.iter().flat_map(|it| erasures.map(|erasure| (*it, erasure))) {
+                let expected = match self.verdict_on(revert, write, &Sight { now, is_veiled, erasure }) {
                     Verdict::Step if !items(&plan["problems"]).is_empty() => Verdict::Unchanged,
                     verdict => verdict,
                 };
@@ -208,7 +216,12 @@ impl Reading<'_> {
         let (before, now) = (write.before.as_deref(), sight.now);
         let is_latest = is_latest(write, now);
         let after = write.after.as_deref().filter(|_| !is_latest && now.is_some());
-        let is_erased = |old: &Value| self.is_erased(old, || sight.sees_erasure);
+        let sees_erasure = |old: &Value| match sight.erasure {
+            Erasure::First => true,
+            Erasure::Between => Some(old) != before,
+            Erasure::Last => false,
+        };
+        let is_erased = |old: &Value| self.is_erased(old, || sees_erasure(old));
         let is_masked = |old: &Value| sight.is_veiled || is_secret(old) || is_erased(old);
         let is_secret_now = now.is_some_and(is_secret);
         if !revert.includes_secrets && (is_secret_now || before.is_some_and(is_masked)) {

@@ -26,12 +26,16 @@ impl Reading<'_> {
         let reader = if self.request.is_masked || !self.shows_values() { None } else { Some(self.caller) };
         let mut resolver = Resolver::new(sources.clone(), reader);
         for (key, entry) in sources {
-            if is_secret(&self.veiled_since(entry, self.told.version, || false)) {
+            let reads_as_secret = |if_in_doubt: bool| {
+                is_secret(&self.veiled_since(entry, self.told.version, || if_in_doubt))
+                    || self.masks_erased() && self.is_erased(entry, || if_in_doubt)
+            };
+            if reads_as_secret(false) {
                 resolver.secret.insert(key);
-            } else if is_secret(&self.veiled_since(entry, self.told.version, || true)) {
+            } else if reads_as_secret(true) {
                 resolver.maybe_secret.insert(key);
             }
-            if self.check_not_erased([entry]).is_err() {
+            if !self.masks_erased() && self.check_not_erased([entry]).is_err() {
                 resolver.erased.insert(key);
             }
         }
