@@ -28,21 +28,21 @@ impl Reading<'_> {
         for (key, entry) in sources {
             let reads_as_secret = |if_in_doubt: bool| {
                 is_secret(&self.veiled_since(entry, self.told.version, || if_in_doubt))
-                    || self.masks_erased() && self.is_erased(entry, || if_in_doubt)
+                    || reader.is_none() && self.is_erased(entry, || if_in_doubt)
             };
             if reads_as_secret(false) {
                 resolver.secret.insert(key);
             } else if reads_as_secret(true) {
                 resolver.maybe_secret.insert(key);
             }
-            if !self.masks_erased() && self.check_not_erased([entry]).is_err() {
+            if reader.is_some() && self.check_not_erased([entry]).is_err() {
                 resolver.erased.insert(key);
             }
         }
         entries.iter().map(|entry| resolver.resolved_as(entry, || self.shows_as_secret(entry))).collect()
     }
 
-    fn shows_values(&self) -> bool {
+    pub(in crate::model) fn shows_values(&self) -> bool {
         !matches!(&self.request.op, Op::Read(Read::List { fields: Some(fields), .. }) if !fields.contains("value"))
     }
 
