@@ -146,6 +146,9 @@ impl Model {
                         let exchange =
                             *by_id.get(id.as_str()).ok_or((None, format!("nobody has sent {id}, at {at}")))?;
                         let failed = |what| (Some(exchange), format!("{what}\n  {id}: {}", exchange.text));
+                        if time == WallTime::default() {
+                            return Err(failed(format!("its entry {at} has the time {time}")));
+                        }
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use smallvec::SmallVec;
@@ -54,11 +55,18 @@ pub struct MajorityClock {
     node: NodeId,
     machine: Arc<dyn Clock>,
     readings: watch::Sender<Readings>,
+    /// False in a new cluster, until its first write.
+    has_log_time: AtomicBool,
 }
 
 impl MajorityClock {
     pub fn new(node: NodeId, machine: Arc<dyn Clock>) -> MajorityClock {
-        MajorityClock { node, machine, readings: watch::Sender::default() }
+        MajorityClock { node, machine, readings: watch::Sender::default(), has_log_time: AtomicBool::new(false) }
+    }
+
+    /// Records that the log has a time, which writes can use while there are too few readings.
+    pub fn note_log_time(&self) {
+        self.has_log_time.store(true, Ordering::Relaxed);
     }
 
     /// Sets the voters, and forgets the clocks of nodes that are not members any more.
@@ -86,7 +94,8 @@ impl MajorityClock {
         known.count() > readings.voters.len() / 2
     }
 
-    /// Waits until the clocks of a majority have been read. Once that has taken too long, nobody waits for it again.
+    /// Waits until the clocks of a majority have been read. Once that has taken too long, nobody waits for it again,
+    /// unless the log has no time yet.
     pub async fn wait_until_known(&self, host: &Host) {
         let mut since = self.now();
         self.readings.send_if_modified(|readings| {
@@ -95,7 +104,11 @@ impl MajorityClock {
         });
         let mut readings = self.readings.subscribe();
         let known = async { readings.wait_for(|readings| self.has_majority(readings)).await.is_ok() };
-        host.until(since.after(READINGS_WAIT.get()), known).await;
+        if self.has_log_time.load(Ordering::Relaxed) {
+            host.until(since.after(READINGS_WAIT.get()), known).await;
+        } else {
+            known.await;
+        }
     }
 
     /// The latest time that the clocks of a majority have passed. `None` if too few have been read.
@@ -190,6 +203,11 @@ mod tests {
     async fn only_the_first_writes_wait_for_readings_that_do_not_come() {
         let host = fake::host().host;
         let clock = clock_of(NOW, &[], 3);
+        let in_new_cluster = tokio::time::timeout(Duration::from_secs(3_600), clock.wait_until_known(&host)).await;
+        assert!(in_new_cluster.is_err(), "a write would have the time 1970");
+
+        let clock = clock_of(NOW, &[], 3);
+        clock.note_log_time();
         let began = clock.now();
         for _ in 0..3 {
             clock.wait_until_known(&host).await;

@@ -70,6 +70,9 @@ impl Stamper {
         // its first reference, a leader would need another night to catch up.
         let is_held_back = self.seen.is_none() && log_time.after(AHEAD_MAX.get()) < clock.latest();
         self.observe(log_time, clock.now(), caught_up && !is_held_back);
+        if log_time > WallTime::default() {
+            clock.note_log_time();
+        }
     }
 
     fn observe(&mut self, log_time: WallTime, now: Monotonic, is_reference: bool) {
