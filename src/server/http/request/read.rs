@@ -105,13 +105,17 @@ async fn route(endpoint: &Endpoint, state: &HttpState, mut call: Call, redirect:
     let groups = state.groups();
     let began = state.host().clock.now();
     if endpoint.spans_groups || call.query.get(AGAINST).is_some() {
-        // The handler asks the quorum of each group.
+        // With one group, one round with its quorum serves all steps of the read. Otherwise the handler asks each quorum.
+        let asks_once = call.wanted.linearizable && groups.splits() == 0 && endpoint.path != WATCH;
         let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
-        let of_main = Freshness { linearizable: call.reader(state).needs_newest_keys(), ..of_main };
+        let of_main = Freshness { linearizable: asks_once || call.reader(state).needs_newest_keys(), ..of_main };
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
         shorten_timeout(state, &mut call.wanted, began);
         let (query, context) = (call.query.clone(), call.context.clone());
         let dated = dated_groups(endpoint, state, &call);
+        if asks_once && groups.splits() == 0 {
+            call.wanted.linearizable = false;
+        }
         let (outcome, age) = state.services().contacts.with_age(&dated, (endpoint.handler)(state.clone(), call)).await;
         let outcome = stale::mark(outcome, age);
         return consistency::or_redirect(state, outcome, redirect, &query, &context);
