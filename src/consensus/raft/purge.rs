@@ -40,8 +40,11 @@ impl Purges {
     /// See [`RaftHandle::purge`](super::RaftHandle::purge).
     pub async fn require<R: AsyncRuntime>(&self, raft: &openraft::Raft<Types<R>, StateMachine<R>>, upto: LogIndex) {
         let snapshot = raft.metrics().borrow_watched().snapshot;
+        let leads = raft.metrics().borrow_watched().state.is_leader();
         if snapshot.is_some_and(|last| last.index >= upto.0) {
-            raft.trigger().purge_log(upto.0).await.ok();
+            // openraft does not resume a purge that it has postponed as a leader, and ignores the same index. It takes
+            // a larger one as that of the snapshot.
+            raft.trigger().purge_log(if leads { upto.0 } else { u64::MAX }).await.ok();
             self.required.send_modify(|required| *required = Some(upto.0).max(*required));
         } else {
             raft.trigger().snapshot().await.ok();
