@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::Expected;
 use super::access::Caller;
 use super::reads::Reading;
-use super::request::{Content, Name, Ops, Role};
+use super::request::{Content, Name, Op, Ops, Read, Role};
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
 
@@ -201,12 +201,18 @@ impl Reading<'_> {
     /// The same for a read of a state.
     pub(super) fn veiled<'v>(&self, entry: &'v Value) -> Cow<'v, Value> {
         self.unless_erased(self.veiled_since(entry, self.told.version, || {
-            let body = &self.told.body;
-            let items = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
             matches!(self.told.status.as_u16(), 400 | 403)
-                || body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
-                || items.chain([body]).any(|it| may_show(it, entry) && is_secret(it))
+                || self.told.body["withheld"].as_array().is_some_and(|keys| keys.contains(&entry["key"]))
+                || self.has_as_secret(entry)
         }))
+    }
+
+    /// Whether the response has the entry as a secret. With `fields`, only a missing value may tell that.
+    pub(super) fn has_as_secret(&self, entry: &Value) -> bool {
+        let has_values = matches!(self.request.op, Op::Read(Read::List { .. })) && self.shows_values();
+        let lacks_value = self.told.items().iter().any(|it| may_show(it, entry) && it["value"].is_null());
+        let items = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
+        items.chain([&self.told.body]).any(|it| may_show(it, entry) && is_secret(it)) || (has_values && lacks_value)
     }
 }
 

@@ -46,11 +46,7 @@ impl Reading<'_> {
     /// Replaces an erased value with one that no response has. A client may keep the copy that it has.
     pub(in crate::model) fn unless_erased<'v>(&self, mut entry: Cow<'v, Value>) -> Cow<'v, Value> {
         if self.masks_erased() {
-            let is_shown_as_secret = || {
-                let mut shown = self.told.items().iter().flat_map(|it| [it, &it["before"], &it["after"]]);
-                shown.any(|it| it["key"] == entry["key"] && it["revision"] == entry["revision"] && it["secret"] == true)
-            };
-            if self.is_erased(&entry, is_shown_as_secret) {
+            if self.is_erased(&entry, || self.has_as_secret(&entry)) {
                 entry.to_mut()["secret"] = true.into();
             }
         } else if self.told.status == 200 && self.is_erased(&entry, || false) {

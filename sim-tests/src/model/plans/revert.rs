@@ -37,8 +37,10 @@ enum Verdict<'a> {
 /// One way in which a plan can have read an entry.
 struct Sight<'a> {
     now: Option<&'a Value>,
-    /// Whether its old values have read as secrets, because it was one then.
+    /// Whether its value before the revision has read as a secret, because it was one then.
     is_veiled: bool,
+    /// The same for its value after the revision.
+    is_veiled_after: bool,
     erasure: Erasure,
 }
 
@@ -193,10 +195,13 @@ impl Reading<'_> {
         let forms = self.current_forms(write);
         let veils = BTreeSet::from_iter(forms.iter().map(|it| it.is_some_and(is_secret)));
         let mut difference = String::new();
+        let veils = Vec::from_iter(veils.iter().flat_map(|before| veils.iter().map(|after| (*before, *after))));
         for &now in &forms {
             let erasures = [Erasure::First, Erasure::Between, Erasure::Last];
-            for (is_veiled, erasure) in veils.iter().flat_map(|it| erasures.map(|erasure| (*it, erasure))) {
-                let expected = match self.verdict_on(revert, write, &Sight { now, is_veiled, erasure }) {
+            for ((is_veiled, is_veiled_after), erasure) in veils.iter().flat_map(|it| erasures.map(|when| (*it, when)))
+            {
+                let sight = Sight { now, is_veiled, is_veiled_after, erasure };
+                let expected = match self.verdict_on(revert, write, &sight) {
                     Verdict::Step if !items(&plan["problems"]).is_empty() => Verdict::Unchanged,
                     verdict => verdict,
                 };
@@ -222,7 +227,8 @@ impl Reading<'_> {
             Erasure::Last => false,
         };
         let is_erased = |old: &Value| self.is_erased(old, || sees_erasure(old));
-        let is_masked = |old: &Value| sight.is_veiled || is_secret(old) || is_erased(old);
+        let is_veiled = |old: &Value| if Some(old) == before { sight.is_veiled } else { sight.is_veiled_after };
+        let is_masked = |old: &Value| is_veiled(old) || is_secret(old) || is_erased(old);
         let is_secret_now = now.is_some_and(is_secret);
         if !revert.includes_secrets && (is_secret_now || before.is_some_and(is_masked)) {
             return Verdict::Skipped(if is_latest && now.is_some() && !is_secret_now { "erased" } else { "secret" });
