@@ -393,8 +393,13 @@ impl Model {
         }
         let read = match &request.op {
             Op::Read(read) => read,
-            Op::Write(_) => {
+            Op::Write(write) => {
                 self.executions.check(exchange, told, self.excuses())?;
+                if let Write::SetPolicy { path, .. } = write
+                    && told.status.is_success()
+                {
+                    return self.check_policy_warnings(path, exchange, told);
+                }
                 return self.check_write_warnings(exchange, told);
             }
         };

@@ -3,6 +3,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `policies.rs` | which policies apply, their schemas, and what they allow a direct write |
+//! | `policy_warnings.rs` | the warnings of a new policy |
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
@@ -29,6 +30,7 @@ mod instances;
 mod leftovers;
 mod machines;
 mod policies;
+mod policy_warnings;
 mod reads;
 mod reports;
 mod required;
