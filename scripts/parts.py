@@ -135,7 +135,6 @@ REST = [
         "build-planted",
         COMPUTE,
     ),
-    Part("more-seeds", "the seeds up to 19", f"{SIM} swarm --from 3 --seeds 17 {PATIENT}", "build-planted", COMPUTE),
     Part(
         "corpus",
         "the schedules that reach the most",
