@@ -200,12 +200,16 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_the_first_writes_wait_for_readings_that_do_not_come() {
+    async fn the_writes_of_a_new_cluster_wait_for_readings_without_a_limit() {
         let host = fake::host().host;
         let clock = clock_of(NOW, &[], 3);
-        let in_new_cluster = tokio::time::timeout(Duration::from_secs(3_600), clock.wait_until_known(&host)).await;
-        assert!(in_new_cluster.is_err(), "a write would have the time 1970");
+        let waited = tokio::time::timeout(Duration::from_secs(3_600), clock.wait_until_known(&host)).await;
+        assert!(waited.is_err(), "a write would have the time 1970");
+    }
 
+    #[tokio::test(start_paused = true)]
+    async fn only_the_first_writes_wait_for_readings_that_do_not_come() {
+        let host = fake::host().host;
         let clock = clock_of(NOW, &[], 3);
         clock.note_log_time();
         let began = clock.now();
