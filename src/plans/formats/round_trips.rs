@@ -204,6 +204,15 @@ fn spring_gets_lists_where_indexes_have_no_gaps() {
     .assert_eq(&(yaml + &json));
 }
 
+#[test]
+fn a_value_that_looks_like_utf16_returns_from_an_export() {
+    let entries = [string("a", "\0!\0a"), string("b", "a\0b\0")];
+    for (name, format) in [("consul", StoreFormat::Consul), ("etcd", StoreFormat::Etcd)] {
+        let text = format.write("n", &entries).expect("base64 has any value");
+        assert_restores(&text, Source::named(name).expect("a reader"), &entries);
+    }
+}
+
 /// The name of a member of a JSON value can be longer than a key, and than a line of YAML allows.
 #[test]
 fn a_long_name_is_read_again() {

@@ -21,9 +21,11 @@ pub(super) fn decoded(encoded: &str) -> Result<String, String> {
     // Go's decoder skips line breaks.
     let encoded = encoded.trim().replace(['\n', '\r'], "");
     let bytes = STANDARD.decode(encoded).map_err(|error| format!("the value is not base64: {error}"))?;
-    // A byte order mark is a part of the value.
-    text(&bytes).map_err(|why| format!("the value is not text: {why}"))?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    // These are the exact bytes of a value, so a byte order mark and zeros are a part of it.
+    String::from_utf8(bytes).map_err(|error| {
+        let why = text(error.as_bytes()).expect_err("invalid UTF-8 is not text");
+        format!("the value is not text: {why}")
+    })
 }
 
 /// An item of an export.
