@@ -72,7 +72,7 @@ impl Courier {
                 self.advance(events[0].id.revision);
             }
             self.advance(new.end.unwrap_or(self.position));
-            if messages.is_empty() {
+            if messages.is_empty() && new.is_all {
                 return Some(());
             }
         }
