@@ -239,7 +239,8 @@ impl PageEncoder {
             (self.shown.as_deref(), || self.withheld.lock().expect("no holder of this lock can panic"));
         let shows_values = self.shows_values();
         for entry in &answer.entries {
-            let plain = if shows_values { Hidden::withheld(self.disclosure.plain_in_list(entry))? } else { Some(None) };
+            let plain =
+                if shows_values { Hidden::withheld(self.disclosure.plain_if_wanted(entry))? } else { Some(None) };
             let Some(plain) = plain else {
                 withheld().insert(entry.key.to_string());
                 continue;

@@ -143,8 +143,8 @@ impl Disclosure {
         Ok(Some(plain))
     }
 
-    /// Like [`Disclosure::plain`], for one of many entries. Without the values of secrets, it needs no erased one.
-    pub fn plain_in_list(&self, entry: &Entry) -> Result<Option<String>, Hidden> {
+    /// Like [`Disclosure::plain`], but an erased value is no error for a reader that wants no values of secrets.
+    pub fn plain_if_wanted(&self, entry: &Entry) -> Result<Option<String>, Hidden> {
         if self.audience.reveal { self.plain(entry) } else { Ok(None) }
     }
 
@@ -158,7 +158,7 @@ impl Disclosure {
 
     /// An entry as a client sees it in the namespace `heir`.
     pub fn show(&self, entry: Entry, heir: &Namespace) -> Result<wire::Entry, Hidden> {
-        let plain = self.plain_in_list(&entry)?;
+        let plain = self.plain_if_wanted(&entry)?;
         Ok(wire::Entry::from(entry).inherited_by(heir.as_str()).revealed(plain))
     }
 

@@ -78,14 +78,14 @@ pub(in crate::api) fn resolve(
             return Ok(None);
         };
         sources += &format!("{} {},", source.namespace, source.revision);
-        match disclosure.plain_in_list(&source) {
+        match disclosure.plain_if_wanted(&source) {
             Ok(plain) => Ok(Some(referent(&source, plain))),
             Err(hidden) => Err((key, hidden)),
         }
     });
     for mut entry in all {
         // A secret that the reader does not get, or does not want, remains unchanged.
-        let plain = if may_refer(&entry) { Hidden::withheld(disclosure.plain_in_list(&entry))? } else { None };
+        let plain = if may_refer(&entry) { Hidden::withheld(disclosure.plain_if_wanted(&entry))? } else { None };
         if let Some(plain) = plain.filter(|plain| plain.is_some() == entry.content.is_sealed) {
             let resolved = match resolver.resolve(entry.key.as_str(), referent(&entry, plain)) {
                 Ok(resolved) => resolved,
