@@ -1,6 +1,7 @@
 //! All requests that reach a node, with their responses. The transport records them, whichever client sends them.
 
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
@@ -104,6 +105,12 @@ impl History {
     pub fn applications(&self) -> (Vec<Life>, Option<Late>) {
         let inner = self.lock();
         (inner.lives.clone(), inner.late.clone())
+    }
+
+    /// The last requests that a node has received until a time, and has not responded to. The newest is first.
+    pub fn unanswered(&self, node: u64, until: Duration, count_max: usize) -> Vec<Exchange> {
+        let is_open = |it: &&Exchange| it.node == Some(node) && it.began <= until && it.response.is_none();
+        self.lock().exchanges.iter().rev().filter(is_open).take(count_max).cloned().collect()
     }
 
     /// The revisions of all acknowledged writes.

@@ -74,7 +74,7 @@ impl Observer {
         let claims = seen.iter().filter(|(_, seen)| seen.leads).max_by_key(|(_, seen)| seen.term);
         world.points.set_leader(claims.map(|(process, _)| process.node));
         self.laws.judge(elapsed(), damage::NAME, damage::check_deaths(&world));
-        self.laws.judge(elapsed(), deaths::NAME, deaths::check(&world));
+        self.laws.judge(elapsed(), deaths::NAME, deaths::check(&world, self.cluster.history()));
         damage::stopped(&world).into_iter().for_each(|node| self.cluster.give_up(node));
         let look = seen.into_iter().map(|(process, seen)| (process.node, process.number, seen));
         self.coverage.look(elapsed(), &look.collect::<Vec<_>>());

@@ -170,7 +170,7 @@ impl Scenes {
         let trace = &cluster.world().trace;
         if scene.is_drill() {
             let world = stage.cluster.world();
-            played = deaths::check(world).map_err(Into::into).and(played);
+            played = deaths::check(world, stage.cluster.history()).map_err(Into::into).and(played);
             stop_all(&stage.cluster);
             // The events of its nodes are kept apart. Twins still compare them.
             trace.of_run("drill", &[], format_args!("hash {}", short(world.trace.identity().0)));

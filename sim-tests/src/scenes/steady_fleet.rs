@@ -114,12 +114,22 @@ impl Fleet<'_> {
         self.until(&open, "ended", |list| list["items"] == json!([])).await?;
         let published = if value == GOOD { GOOD } else { "1" };
         let has_converged = |entry: &Value| entry["value"] == published && self.holding(published).count() == INSTANCES;
-        self.until(&Plain::get(format!("/api/v1/config/{FLEET}/k")), &format!("all hold {published}"), has_converged)
-            .await?;
+        let entry = Plain::get(format!("/api/v1/config/{FLEET}/k"));
+        if let Err((law, what)) = self.until(&entry, &format!("all hold {published}"), has_converged).await {
+            return Err((law, format!("{what}\n  {}", self.describe(&change).await)));
+        }
         match self.reached_by(value) {
             count if value != GOOD && count > canaries => Err((ENDS, format!("it has reached {count} instances"))),
             _ => Ok(()),
         }
+    }
+
+    /// What became of the change, and what the instances hold.
+    async fn describe(&self, change: &Plain) -> String {
+        let held = Value::from_iter(self.programs.iter().map(|it| it.value().map(|held| held["k"][1].clone())));
+        let told = change.send(self.scan.cluster, PLACE, self.scan.node, ADMIN_KEY).await;
+        let change = told.map(|it| it.body).unwrap_or_default();
+        format!("the instances hold {held}. The change is {}, with the notice {}", change["state"], change["notice"])
     }
 
     /// The canaries get the overlay before their polls end. A rejection aborts at once, and other reports write nothing.
