@@ -236,3 +236,18 @@ pub fn shown<'v>(entry: &'v Value, namespace: &str, is_masked: bool) -> Cow<'v, 
     }
     shown
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn an_item_shows_only_its_own_entry_of_a_revision() {
+        let entry = json!({ "namespace": "a", "key": "k", "revision": "1:5" });
+        assert!(may_show(&json!({ "key": "k" }), &entry));
+        assert!(may_show(&json!({ "namespace": "a/x", "from": "a", "key": "k", "revision": "1:5" }), &entry));
+        assert!(!may_show(&json!({ "namespace": "a/x", "key": "k", "revision": "1:5" }), &entry));
+    }
+}

@@ -37,6 +37,8 @@ pub struct Logged {
     pub lacks_instances: bool,
     /// The same for a publishing without stages.
     pub lacks_evidence: bool,
+    /// It has the URL or a signing key of a hook as plain text.
+    pub exposes_hook: bool,
 }
 
 /// What the leader says that it has checked against schemas. The model finds the violations itself.

@@ -361,6 +361,9 @@ impl Model {
             _ => {}
         }
         self.check_sealed(exchange)?;
+        if matches!(request.op, Op::Write(Write::SetHook(..) | Write::RotateHook(..))) {
+            self.check_hook_is_sealed(exchange)?;
+        }
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }

@@ -1,6 +1,6 @@
 //! The choices of the nodes about secrets that the log shows: which values they encrypt, and which rotations succeed.
 //!
-//! Source: the guide on environments, "Secrets", and that on deployment, "Master keys".
+//! Source: the guide on environments, "Secrets", that on deployment, "Master keys", and that on hooks.
 
 use confman_core::base::{GroupId, LogId};
 
@@ -35,6 +35,15 @@ impl Model {
             if delete.term == at.term && knows.reduce(|one, other| one && other) == Some(true) {
                 return Err(format!("it has encrypted {}, whose secret was deleted at {delete}", name.1));
             }
+        }
+        Ok(())
+    }
+
+    /// Checks that a hook reaches the log only with encrypted credentials. All nodes have a master key.
+    pub(super) fn check_hook_is_sealed(&self, exchange: &Exchange) -> Result<(), String> {
+        let Some(at) = self.last_entry_of(exchange) else { return Ok(()) };
+        if self.logs.entry(at).is_some_and(|logged| logged.exposes_hook) && self.is_upgraded(exchange) {
+            return Err(format!("its log entry {at} has the URL or the signing key of the hook as plain text"));
         }
         Ok(())
     }

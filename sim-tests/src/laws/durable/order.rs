@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use confman_core::base::{GroupId, LogId};
 use confman_core::model::{
-    ClusterEvent, Command, GroupOp, Key, Keyring, Namespace, Op, Qualifier, Requester, Resource, RolloutStep, Step,
-    TxnOp,
+    ClusterEvent, Command, GroupOp, Hook, Key, Keyring, Namespace, Op, Qualifier, Requester, Resource, RolloutStep,
+    SigningSecret, Step, TxnOp,
 };
 use confman_core::wire;
 
@@ -70,6 +70,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     let ops = if let Op::Txn(txn) = &write.op { txn.ops() } else { &[] };
     let deletes = ops.iter().filter(|op| matches!(op, TxnOp::Delete { .. }));
     let deleted = deletes.map(|op| name(op.name().0, op.name().1)).collect();
+    let exposes_hook = exposes_hook(&write.op);
     let does = match write.op {
         ref op if let Some(event) = ClusterEvent::of(op) => {
             Does::Event { event, actor, request: request_id.to_string() }
@@ -107,5 +108,30 @@ pub fn logged(payload: &[u8]) -> Logged {
         let policies = checked.policies.iter().map(|(prefix, revision)| (prefix.to_string(), *revision)).collect();
         Box::new(Checked { policies, source: checked.source, heirs: checked.heirs })
     });
-    Logged { stamp, seen: elapsed(), does, checked, sealed, restored, form, deleted, lacks_instances, lacks_evidence }
+    Logged {
+        stamp,
+        seen: elapsed(),
+        does,
+        checked,
+        sealed,
+        restored,
+        form,
+        deleted,
+        lacks_instances,
+        lacks_evidence,
+        exposes_hook,
+    }
+}
+
+fn exposes_hook(op: &Op) -> bool {
+    let is_plain = |secret: &SigningSecret| matches!(secret, SigningSecret::Plain(_));
+    match op {
+        Op::Resource(op) if op.id.kind == Hook::KIND.byte => {
+            let hook = op.set.as_ref().and_then(|(_, body)| Hook::read_body(&mut &body[..]));
+            let has_path = |hook: &Hook| hook.url.0.splitn(4, '/').nth(3).is_some_and(|path| !path.is_empty());
+            hook.is_some_and(|hook| has_path(&hook) || hook.signing_secrets().iter().any(is_plain))
+        }
+        Op::RotateHook { secret, .. } => is_plain(secret),
+        _ => false,
+    }
 }

@@ -107,11 +107,26 @@ impl Model {
             }
             let start = String::from_iter(value.chars().take(SEARCHED_BYTES));
             let is_sent_again = exchanges.iter().any(|it| self.may_bring_back(it, &start, erasure));
-            if !is_sent_again && !self.is_kept_elsewhere(&start, entry, erasure) {
+            if !is_sent_again
+                && !self.is_kept_elsewhere(&start, entry, erasure)
+                && !self.must_be_repeated(erasure, exchanges)
+            {
                 all.push(ErasedValue { text: start, erased_at: erasure.at });
             }
         }
         all
+    }
+
+    /// Whether a split has come between the steps of an erasure, and no attempt has succeeded. It lacks a group then.
+    fn must_be_repeated(&self, erasure: &Stamp, exchanges: &[Exchange]) -> bool {
+        let Some(first) = exchanges.iter().find(|it| self.executions.effect_of(&it.id) == Some(erasure.at)) else {
+            return false;
+        };
+        let logged = self.logs.entry(erasure.at).map_or(first.began, |it| it.seen);
+        let has_met_split = self.executions.splitting.iter().any(|(_, seen)| (first.began..=logged).contains(seen));
+        let attempts = exchanges.iter().filter(|it| it.operation == first.operation);
+        let mut responses = attempts.filter_map(|it| it.response.as_ref());
+        has_met_split && !responses.any(|(_, response)| response.status().is_success())
     }
 
     /// Whether a request has the value, and may be in a log after the erasure.

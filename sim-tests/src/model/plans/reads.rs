@@ -171,10 +171,12 @@ impl<'a> Snapshots<'a> {
             let id = id(namespace);
             let mut rows = Vec::from_iter(cuts.iter().map(|cut| state.row(&id, cut)));
             rows.dedup();
-            // Later pages are read at the revision of the first one. By then the entry can have become a secret.
+            // Later pages are read at the revision of the first one. By then the entry can have become a secret, or
+            // its value can have been erased.
             let last_secret = rows.iter().rposition(|row| row.is_some_and(is_secret)).unwrap_or(0);
-            let earlier = rows[..last_secret].iter().flatten().map(|row| Some(as_secret(row)));
-            let choices = Choices::from_iter(rows.iter().map(|row| row.map(Cow::Borrowed)).chain(earlier));
+            let erased = rows.iter().flatten().filter(|row| self.reading.is_erased(row, || true));
+            let hidden = rows[..last_secret].iter().flatten().chain(erased).map(|row| Some(as_secret(row)));
+            let choices = Choices::from_iter(rows.iter().map(|row| row.map(Cow::Borrowed)).chain(hidden));
             entries.insert(*namespace, choices);
         }
 

@@ -34,12 +34,7 @@ impl Model {
         if has(NO_PRINCIPALS) != lacks_principals {
             return Err(format!("it must warn {NO_PRINCIPALS:?} exactly if it requires stages without principals"));
         }
-        // The other warnings depend on states of several groups.
-        if self.logs.has_groups() {
-            return Ok(());
-        }
-        let least = self.shown.before(exchange.node, exchange.began).map(|version| version.index.0).max();
-        let cuts = self.state.states(&self.logs, self.logs.owner(path), least.unwrap_or(0), exchange.ended());
+        let cuts = self.states_of_request(path, exchange);
         let parent = path.rsplit_once('/').map(|(parent, _)| parent);
         let is_complete = !self.may_lack_warnings(exchange, 0);
 
@@ -55,7 +50,8 @@ impl Model {
 
         let is_open = |source: &str, cut: &Cut| self.is_less_protected(source, policy, cut);
         let named = Vec::from_iter(warnings.iter().filter(|it| it.contains(OF_SPRING)).flat_map(|it| open_sources(it)));
-        if let Some(source) = named.iter().find(|source| !cuts.iter().any(|cut| is_open(source, cut))) {
+        let was_open = |source: &str| self.states_of_request(source, exchange).iter().any(|cut| is_open(source, cut));
+        if let Some(source) = named.iter().find(|source| !was_open(source)) {
             return Err(format!("it warns of {source}, whose policies demand as much"));
         }
         let Some(application) = parent.filter(|_| is_complete && !self.has_setting("protocols.spring", "off")) else {
@@ -66,6 +62,13 @@ impl Model {
             return Err(format!("it must warn that Spring also reads {application}, whose policies demand less"));
         }
         Ok(())
+    }
+
+    /// The states of a namespace that a node can have read for a request. A replica on another node can lag.
+    fn states_of_request(&self, namespace: &str, exchange: &Exchange) -> Vec<Cut> {
+        let shown = self.shown.before(exchange.node, exchange.began).map(|version| version.index.0).max();
+        let least = if self.logs.has_groups() { 0 } else { shown.unwrap_or(0) };
+        self.state.states(&self.logs, self.logs.owner(namespace), least, exchange.ended())
     }
 
     fn is_less_protected(&self, namespace: &str, policy: &Value, cut: &Cut) -> bool {

@@ -68,7 +68,7 @@ pub fn admits(change: &Value, namespace: &str, principal: &str, state: &State, c
 }
 
 /// The plan by which a change request rolls, has rolled, or would roll.
-fn current_plan(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
+pub fn current_plan(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
     match text(&change["state"]) {
         "draft" => plan_of(change, state, cut),
         "scheduled" if !is_rolling(change) && change["skipped"] != true => plan_of(change, state, cut),

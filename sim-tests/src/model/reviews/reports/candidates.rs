@@ -12,7 +12,7 @@ use crate::model::Exchange;
 use crate::model::reviews::changes::is_in;
 use crate::model::reviews::instances::Selection;
 use crate::model::reviews::items;
-use crate::model::reviews::rollouts::{Decision, admits, fate, plan_of};
+use crate::model::reviews::rollouts::{Decision, admits, current_plan, fate};
 use crate::model::state::{Cut, Id, revision, text};
 
 /// An instance that a node can have found fit to be a canary.
@@ -80,7 +80,8 @@ impl<'a> Reports<'a> {
         let home = text(&latest["home"]);
         let mut states = model.shown.during(&model.state, &model.logs, home, exchange);
         states.retain(|cut| !cut.has(at));
-        let plan = |cut| plan_of(model.state.row(id, cut).filter(|it| it["skipped"] != true)?, &model.state, cut);
+        let unskipped = |cut| model.state.row(id, cut).filter(|it| it["skipped"] != true);
+        let plan = |cut| current_plan(unskipped(cut)?, &model.state, cut);
         // A node that has seen no stages has not looked for instances.
         let Some(plans) = states.iter().map(plan).collect::<Option<Vec<_>>>() else { return Ok(()) };
         let mut reached = self.members(exchange);
