@@ -51,6 +51,9 @@ impl Reading<'_> {
         if matches!(read, Read::Poll { report, .. } if report["leaving"] == true || report["crashed"] == true) {
             return self.check_status(204);
         }
+        if self.told.version.is_none() && self.told.status.is_client_error() {
+            return Err("nothing explains this refusal".to_owned());
+        }
         let version = self.told.version.filter(|version| self.logs.has(*version));
         let version = version.ok_or("it must have the version of a committed entry")?;
         if let Some(lost) =

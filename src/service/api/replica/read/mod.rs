@@ -168,14 +168,17 @@ impl ApiHandle {
         page: PageRequest<'_>,
     ) -> Result<ReadAnswer<AuditAnswer>, ReadError> {
         let query = Query::Audit { namespace: namespace.as_ref() }.encode();
-        let (before, revision) = match self.open_cursor(page.cursor, &query)? {
-            None => (None, None),
-            Some(Cursor { revision, position: Position::Before(id) }) => (Some(id), Some(revision)),
-            Some(_) => return Err(ReadError::InvalidCursor),
-        };
+        let cursor = self.open_cursor(page.cursor, &query)?;
+        let revision = cursor.as_ref().map(|cursor| cursor.revision);
+        // The wait comes first: the cursor may be from after a split that this node has not applied yet.
         if let Some(revision) = revision {
             self.view_with(revision, self.read_deadline()).await?;
         }
+        let before = match cursor.map(|cursor| cursor.position) {
+            None => None,
+            Some(Position::Before(id)) => Some(id),
+            Some(_) => return Err(ReadError::InvalidCursor),
+        };
         let found = self.shared.backend.audit.events(namespace, grants, before, page.limit);
         let found = self.shared.host.until(self.read_deadline(), found).await.ok_or(ReadError::Overloaded)??;
         let next = found.next.map(Position::Before);
