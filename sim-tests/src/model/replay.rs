@@ -131,6 +131,7 @@ impl Model {
                     is_dry_run: false,
                     seen_secrets: Vec::new(),
                     asked: by_id.get(request).map(|exchange| exchange.began).unwrap_or_default(),
+                    answered: by_id.get(request).and_then(|exchange| Some(exchange.response.as_ref()?.0)),
                 };
                 let checked = logged.checked.as_deref();
                 if *group == GroupId::MAIN {

@@ -45,6 +45,8 @@ pub struct Stamp {
     pub seen_secrets: Vec<Id>,
     /// When its request has reached a node. Zero if no client has sent it.
     pub asked: Duration,
+    /// When that node has responded, if it has.
+    pub answered: Option<Duration>,
 }
 
 #[derive(Clone, Debug)]

@@ -14,7 +14,7 @@ use crate::model::access::Caller;
 use crate::model::pattern::brief;
 use crate::model::reads::Reading;
 use crate::model::request::{Name, Write, is_within};
-use crate::model::state::{Cut, Id, State, text};
+use crate::model::state::{Cut, Id, Stamp, State, text};
 use crate::model::writes::{Writing, content_of};
 use crate::model::{Answered, Exchange, Model};
 
@@ -46,14 +46,16 @@ impl Writing<'_> {
     /// Whether a current entry forbids a new policy or new parents. `None` for a write without that check.
     pub(in crate::model) fn violated_by(&self, write: &Write) -> Option<bool> {
         let (state, cut, caller) = (&*self.state, &self.now(), self.caller);
-        let refused = match write {
+        let refused: BTreeSet<Name> = match write {
             Write::SetPolicy { path, policy, is_forced: false } => {
-                let (before, mut new) =
-                    (state.row(&Id::Policy(path.clone()), cut).unwrap_or(&Value::Null), policy.clone());
-                if let Some(schemas) = new["schemas"].as_object_mut() {
-                    schemas.retain(|pattern, schema| before["schemas"][pattern] != *schema);
-                }
-                of_policy(state, cut, caller, path, &new)
+                let mut violations = self.replaced_policies(path).into_iter().map(|before| {
+                    let mut new = policy.clone();
+                    if let Some(schemas) = new["schemas"].as_object_mut() {
+                        schemas.retain(|pattern, schema| before["schemas"][pattern] != *schema);
+                    }
+                    of_policy(state, cut, caller, path, &new)
+                });
+                return Some(violations.all(|names| !names.is_empty()));
             }
             Write::SetNamespace { path, parents: Some(parents), .. } => {
                 let known = state.sources(path, cut);
@@ -66,6 +68,17 @@ impl Writing<'_> {
             _ => return None,
         };
         Some(!refused.is_empty())
+    }
+
+    /// The policies whose schemas a new one need not check again. That includes one which is deleted during the request.
+    fn replaced_policies(&self, path: &str) -> Vec<&Value> {
+        let id = Id::Policy(path.to_owned());
+        if let Some(current) = self.state.row(&id, &self.now()) {
+            return vec![current];
+        }
+        let is_concurrent = |stamp: &Stamp| stamp.answered.is_none_or(|at| at >= self.stamp.asked);
+        let changes = self.state.changes(&id).filter(|it| self.took_effect && is_concurrent(&it.stamp));
+        changes.filter_map(|it| it.before.as_deref()).chain([&Value::Null]).collect()
     }
 }
 
