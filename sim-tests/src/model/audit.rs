@@ -194,7 +194,7 @@ impl Reading<'_> {
                 let inheritance = inheritance(&cut);
                 let is_inherited = |change: &Change| inheritance.as_ref().and_then(|it| it.has(change)) == Some(true);
                 self.check_fresh(&cut, |change| is_own(change) || is_inherited(change))?;
-                Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
+                Position { read: read.clone(), from: cut.clone(), cut, next: 0, passed: 0 }
             }
         };
         let applied = &self.applied();

@@ -28,6 +28,7 @@ impl<'a> Reading<'a> {
                 from: self.side("from", &sides[0])?,
                 cut: self.side("to", &sides[1])?,
                 next: 0,
+                passed: 0,
             },
         };
         let [(one, from), (other, to)] = sides;
@@ -58,7 +59,9 @@ impl<'a> Reading<'a> {
         let keys = BTreeSet::from_iter(before.keys().chain(after.keys()));
         let items = Vec::from_iter(keys.into_iter().enumerate().skip(position.next).filter_map(|(number, key)| {
             let [old, new] = [&before, &after].map(|all| all.get(key).copied().flatten());
-            self.difference(number, (namespaces, key), old, new)
+            let item = self.difference(number, (namespaces, key), old, new)?;
+            // Two equal values differ once one of them reads as a secret.
+            Some(if number < position.passed { Item::of_key(number, key, Place::Unknown) } else { item })
         }));
         self.check_page(position, items.into_iter())?;
         self.told.items().iter().try_for_each(patches::check)

@@ -26,6 +26,8 @@ pub struct Position {
     pub from: Cut,
     /// The number of the next candidate.
     pub next: usize,
+    /// The page before may have passed the candidates up to this one, because none of them was an item then.
+    pub passed: usize,
 }
 
 /// An item that a list may have.
@@ -117,7 +119,9 @@ impl Reading<'_> {
         }
         // Other lists also skip what their caller may not read, and what other groups have.
         let mut is_exact = matches!(position.read, Read::List { .. } | Read::Diff { .. } | Read::History(_));
-        match items.inspect(|item| is_exact &= item.place != Place::Unknown).find(|it| it.place != Place::Unknown) {
+        let next = items.inspect(|item| is_exact &= item.place != Place::Unknown).find(|it| it.place != Place::Unknown);
+        position.passed = next.as_ref().map_or(usize::MAX, |item| item.number);
+        match next {
             Some(item) if !more => return Err(format!("it lacks {}", super::brief(&item.json))),
             next if more && (next.is_none() || is_empty) && is_exact && !pages_may_end_early() => {
                 return Err("the page says that more items follow, but it is empty or the last one".to_owned());

@@ -176,7 +176,7 @@ impl Reading<'_> {
                 let to = if let Read::Diff { to, .. } = read { to.as_ref() } else { moments.first().copied() };
                 let (from, cut) =
                     (self.cut_of(group, moments.first().copied(), applied)?, self.cut_of(group, to, applied)?);
-                Position { read: read.clone(), cut, from, next: 0 }
+                Position { read: read.clone(), cut, from, next: 0, passed: 0 }
             }
         };
         let cut = &position.cut.clone();
@@ -228,7 +228,7 @@ impl Reading<'_> {
                     state.check_moment(&cut, |change| is_listed(&change.id))?;
                     self.note_etag_of_namespaces(&cut);
                 }
-                Position { read: read.clone(), from: cut.clone(), cut, next: 0 }
+                Position { read: read.clone(), from: cut.clone(), cut, next: 0, passed: 0 }
             }
         };
         let Position { cut, next, .. } = &position.clone();

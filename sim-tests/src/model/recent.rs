@@ -64,7 +64,7 @@ impl Reading<'_> {
             Some(Item::new(number, Cow::Owned(page.item(changes.collect())?)))
         });
         self.check_page(
-            Position { read: read.clone(), cut: page.cut.clone(), from: page.common.clone(), next },
+            Position { read: read.clone(), cut: page.cut.clone(), from: page.common.clone(), next, passed: 0 },
             expected,
         )
     }

@@ -56,6 +56,9 @@ impl Reading<'_> {
                 })
                 .take(self.request.limit + 1),
         );
-        self.check_page(Position { read: read.clone(), cut: cut.clone(), from: oldest, next }, items.into_iter())
+        self.check_page(
+            Position { read: read.clone(), cut: cut.clone(), from: oldest, next, passed: 0 },
+            items.into_iter(),
+        )
     }
 }
