@@ -397,12 +397,13 @@ impl FrameTap for Tap {
         let mut has_time = false;
         let Frame { kind, role, body, group, .. } = Frame::decode_with(frame.clone(), |_| has_time = true).ok()?;
         if has_time || group != GroupId::MAIN {
-            self.votes.laws().frame_of_groups(from, false);
+            let content = if has_time { "has a log time in its header" } else { "is for another group than 0" };
+            self.votes.laws().frame_of_groups(from, content, false);
         } else if (kind, role) == (FrameKind::Group, FrameRole::Request) {
             // Only a node that has sent such a request gets a response of this kind.
             match &body[..] {
                 MASTER_KEYS_REQUEST => self.votes.laws().master_keys_requested(from),
-                _ => self.votes.laws().frame_of_groups(from, true),
+                _ => self.votes.laws().frame_of_groups(from, "asks another replica", true),
             }
         }
         if (kind, role) == (FrameKind::Group, FrameRole::Request) {

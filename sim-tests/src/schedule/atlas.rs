@@ -38,6 +38,10 @@ use crate::workload::kind_named;
 /// The maximum duration of the faults, in milliseconds.
 const DISTURBED_MS_MAX: u64 = 300_000;
 
+/// A call of a disk does not end with its fault. It may last this much longer, in milliseconds: the cluster must have
+/// the time to recover after it.
+const LATE_CALL_MS_MAX: u64 = 15_000;
+
 /// The maximum number of machines.
 pub const MACHINES_MAX: u64 = 12;
 
@@ -59,6 +63,11 @@ pub fn check(schedule: &Schedule) -> Result<(), String> {
     for share in [disk.store_breaks, disk.store_empties, disk.store_breaks + disk.store_empties] {
         if !(0.0..=1.0).contains(&share) {
             return Err(format!("stores are lost with probability {share}"));
+        }
+    }
+    for (name, (from, to)) in [("network.delayUs", schedule.network.delay_us), ("disk.syncUs", disk.sync_us)] {
+        if from > to {
+            return Err(format!("{name} goes from {from} down to {to}"));
         }
     }
     limits::check(&schedule.knobs.limits)?;
@@ -108,7 +117,16 @@ fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {
     if let Some(stranger) = named.into_iter().find(|node| !known(*node)) {
         return Err(format!("it names node {stranger}, and there are {} nodes", schedule.machines()));
     }
+    let begins_ms = if let When::AtMs(ms) = fault.when { ms } else { schedule.disturbed_ms };
     match fault.what {
+        What::HungCall { ms } if ms > schedule.disturbed_ms.saturating_sub(begins_ms) + LATE_CALL_MS_MAX => {
+            Err(format!("the call would hang for more than {LATE_CALL_MS_MAX} ms after disturbedMs: lower ms"))
+        }
+        What::SlowSyncs { factor } | What::SlowIo { factor }
+            if schedule.disk.sync_us.1.saturating_mul(factor.into()) / 1_000 > LATE_CALL_MS_MAX =>
+        {
+            Err(format!("one sync could take more than {LATE_CALL_MS_MAX} ms: lower the factor, or use hungCall"))
+        }
         What::TransferLeader | What::Restore { .. } if !matches!(&fault.who, Who::Nodes(nodes) if nodes.len() == 1) => {
             Err("it is about one node".to_owned())
         }
@@ -245,8 +263,14 @@ fn operations(schedule: &Schedule) -> Result<(), String> {
     if let Some(unknown) = kinds.find(|kind| kind_named(kind).is_none()) {
         return Err(format!("{unknown:?} is not a kind of request"));
     }
-    if mix.values().all(|weight| *weight == 0) || *keys == 0 || !(1..=NAMESPACES.len()).contains(namespaces) {
-        return Err(format!("a workload needs a kind of request, a key, and 1 to {} namespaces", NAMESPACES.len()));
+    if mix.values().all(|weight| *weight == 0) || *keys == 0 {
+        return Err("a workload needs a kind of request in its mix, and a key".to_owned());
+    }
+    if !(1..=NAMESPACES.len()).contains(namespaces) {
+        return Err(format!("{namespaces} namespaces, where 1 to {} can be", NAMESPACES.len()));
+    }
+    if let Some((option, percent)) = schedule.workload.shares.iter().find(|(_, percent)| **percent > 100) {
+        return Err(format!("the share of {option:?} is {percent} percent"));
     }
     let mut ids = BTreeSet::new();
     for operation in operations.iter().flatten() {
@@ -298,6 +322,8 @@ mod tests {
         refused(&with(vec![fault(1, Who::All, What::Crash), fault(1, Who::All, What::Pause)]), "id 1");
         refused(&with(vec![fault(1, Who::There, What::Crash)]), "at a time nobody is");
         refused(&with(vec![fault(1, Who::All, What::Loss { percent: 101 })]), "101 percent");
+        refused(&with(vec![fault(1, Who::All, What::HungCall { ms: 400_000 })]), "after disturbedMs");
+        refused(&with(vec![fault(1, Who::All, What::SlowSyncs { factor: 300_000 })]), "one sync");
         let at = |nth| When::At(At { point: Point::Boot, node: Where::One(Whose::Any), nth, from_ms: 0, during: None });
         check(&with(vec![Fault { when: at(1), ..fault(1, Who::There, What::Crash) }])).unwrap();
         refused(&with(vec![Fault { when: at(0), ..fault(1, Who::There, What::Crash) }]), "from 1");

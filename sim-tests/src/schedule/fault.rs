@@ -95,7 +95,7 @@ pub enum Who {
 
 /// The kinds of faults, and the actions of operators. "These nodes" are the nodes that the fault affects.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
+#[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum What {
     /// A partition between these nodes and the others, and also the clients if `clients`. Messages are lost, or held
     /// until the end.

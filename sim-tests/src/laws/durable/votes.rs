@@ -28,7 +28,12 @@ impl DurableState {
         }
         let on_disk = machine.vote().map_or("no vote".to_owned(), |vote| format!("a vote for {vote}"));
         let what = format!("node {node} says that it voted for node {candidate} in term {term}");
-        Err((NAME, format!("{what}, but its disk has {on_disk}")))
+        Err((
+            NAME,
+            format!(
+                "{what}, but after a power loss its log would have {on_disk}. A sync of a segment, or of the folder `log`, is missing"
+            ),
+        ))
     }
 }
 
