@@ -11,6 +11,7 @@ pub mod logging;
 #[cfg(any(test, feature = "testing"))]
 pub mod low_limits;
 mod packed;
+mod pauses;
 #[cfg(any(test, feature = "testing"))]
 pub mod pins;
 mod session;
@@ -18,6 +19,7 @@ mod sha256;
 mod text;
 mod time;
 mod trace;
+mod trouble;
 mod versioned;
 
 #[cfg(feature = "node")]
@@ -27,9 +29,11 @@ pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;
 pub use literal::{Fields, literal};
 pub use packed::{PackedRows, RowRef};
+pub use pauses::Pauses;
 pub use session::{SessionToken, VersionVector};
 pub use sha256::sha256;
 pub use text::{NotText, text, with_short_quotes};
 pub use time::{HeardTime, Monotonic, SteadyTime, WallTime};
 pub use trace::TraceContext;
+pub use trouble::{Raised, RaisedTroubles, Subject, Trouble};
 pub use versioned::encode_versioned;

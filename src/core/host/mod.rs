@@ -9,6 +9,8 @@ pub mod contract;
 pub mod fake;
 
 mod cache;
+#[cfg(feature = "node")]
+mod disk_work;
 mod files;
 mod net;
 #[cfg(feature = "node")]
@@ -27,6 +29,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use cache::CacheFile;
+#[cfg(feature = "node")]
+pub use disk_work::DiskWork;
 pub use files::{File, Files};
 pub use net::{Link, LinkReceiver, LinkSender, PeerNet};
 #[cfg(feature = "node")]

@@ -94,6 +94,16 @@ pub trait Store: Send + Sync {
     fn reclaim(&self, _state_bytes: u64, _spare_bytes: u64) -> Result<bool, StoreError> {
         Ok(true)
     }
+
+    /// Sets `storage.reserveBytes` for the work that the store does by itself. This call never waits.
+    #[doc(hidden)]
+    fn set_reserve(&self, _reserve_bytes: u64) {}
+
+    /// The free disk space for which a merge waits, if one does. This call never waits.
+    #[doc(hidden)]
+    fn merge_needs_bytes(&self) -> Option<u64> {
+        None
+    }
 }
 
 /// A readable state of a store. Reads are short and bounded.

@@ -16,7 +16,9 @@ use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
 
 pub use durations::Durations;
-pub use troubles::{Subject, Trouble, WeakChecks};
+pub use troubles::WeakChecks;
+
+pub use crate::base::{Subject, Trouble};
 
 /// The metrics of one node. Cheap to clone.
 #[derive(Clone, Default)]

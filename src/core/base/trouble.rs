@@ -1,0 +1,68 @@
+//! What is wrong with a node, in its own words.
+
+use std::sync::{Arc, Mutex, Weak};
+
+use serde::{Deserialize, Serialize};
+
+use super::NodeId;
+
+/// A condition of one node that needs an operator. It becomes a warning of `GET /api/v1/cluster` on every node.
+///
+/// It is sent between nodes, so the order of fields is fixed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trouble {
+    /// Like `disk-full`. Each kind has a runbook in monitoring.md.
+    pub kind: String,
+    /// The cause and the next step. It continues a sentence that begins with "node 3 ".
+    pub detail: String,
+    pub subject: Subject,
+}
+
+/// The nodes that a [`Trouble`] names. It is sent between nodes, so the order of variants is fixed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Subject {
+    /// The node that reports it.
+    Own,
+    /// That node and this one.
+    Link(NodeId),
+    /// Only this other node, with which the sentence begins.
+    Member(NodeId),
+    /// No node. The detail is a whole sentence.
+    Cluster,
+}
+
+impl Trouble {
+    pub fn new(kind: &'static str, detail: impl Into<String>) -> Trouble {
+        Trouble { kind: kind.to_owned(), detail: detail.into(), subject: Subject::Own }
+    }
+
+    pub fn about(self, subject: Subject) -> Trouble {
+        Trouble { subject, ..self }
+    }
+}
+
+/// The troubles of tasks that wait or keep failing. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct RaisedTroubles(Arc<Mutex<Vec<Weak<Trouble>>>>);
+
+/// A trouble that is reported until this is dropped.
+#[must_use]
+pub struct Raised {
+    _trouble: Arc<Trouble>,
+}
+
+impl RaisedTroubles {
+    pub fn raise(&self, trouble: Trouble) -> Raised {
+        let trouble = Arc::new(trouble);
+        let mut all = self.0.lock().expect("no holder of this lock panics");
+        all.retain(|other| other.strong_count() > 0);
+        all.push(Arc::downgrade(&trouble));
+        Raised { _trouble: trouble }
+    }
+
+    /// The oldest one first.
+    pub fn current(&self) -> Vec<Trouble> {
+        let all = self.0.lock().expect("no holder of this lock panics");
+        all.iter().filter_map(Weak::upgrade).map(Arc::unwrap_or_clone).collect()
+    }
+}
