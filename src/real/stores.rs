@@ -8,6 +8,7 @@ mod recent;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod views;
 
 use std::collections::BTreeMap;
 use std::io;

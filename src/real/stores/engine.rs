@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
-use fjall::{AbstractTree, Database, Keyspace, Readable, Snapshot};
+use fjall::{AbstractTree, Keyspace, Readable, Snapshot};
 
 use super::recent::{RecentRows, order};
 use super::tables::{Tables, UNUSED_KEY};
@@ -51,14 +51,8 @@ pub(super) struct Engine {
 #[derive(Clone)]
 struct Latest {
     recent: RecentRows,
-    /// The tables that were complete when `recent` was changed last. See [`tables`].
+    /// The tables that were complete when `recent` was changed last. `None` before the first one.
     tables: Option<Arc<Snapshot>>,
-}
-
-/// The current tables, or `None` before the first one. While a snapshot with the sequence number 0 exists, fjall can
-/// overlook other snapshots and discard their tables (fjall 3.1, `SnapshotTracker::gc`). Such a snapshot has no rows.
-fn tables(database: &Database) -> Option<Arc<Snapshot>> {
-    Some(Arc::new(database.snapshot())).filter(|snapshot| snapshot.seqno() > 0)
 }
 
 /// How many commits are in tables.
@@ -86,12 +80,13 @@ impl Engine {
     ) -> Result<Engine, StoreError> {
         let (database, keyspace) = folder::open_engine(name, &folder)?;
         let progress = Progress { commits: u64::from(!unwritten.is_empty()), ..Progress::default() };
-        let latest = Latest { recent: unwritten, tables: tables(&database) };
+        let files = Tables::start(database, keyspace).map_err(|error| failed(name, error))?;
+        let latest = Latest { recent: unwritten, tables: files.view() };
         Ok(Engine {
             name: name.to_owned(),
             folder,
             latest: Mutex::new(Some(Arc::new(latest))),
-            files: Some(Tables::start(database, keyspace).map_err(|error| failed(name, error))?),
+            files: Some(files),
             progress: Mutex::new(progress),
             table_ended: Condvar::new(),
             is_removed: AtomicBool::new(false),
@@ -199,47 +194,56 @@ impl Engine {
 
     /// A merge keeps the old rows that a view may need, and the merged tables stay for the views from before it.
     fn shred(self: &Arc<Engine>) -> Result<bool, StoreError> {
-        self.persist()?;
-        Ok(self.outlast_views()? && self.merge_all()?)
-    }
-
-    fn merge_all(self: &Arc<Engine>) -> Result<bool, StoreError> {
+        if !self.settle()? {
+            return Ok(false);
+        }
         self.files().merge_all().map_err(|error| failed(&self.name, error))?;
         // Only old versions of Confman have written it. Each new table begins by moving its rows to another.
         folder::empty_journals(&self.folder).map_err(|error| failed(&self.name, error))?;
         self.outlast_views()
     }
 
+    /// Writes a table only if that leads to free space. Nothing merges such tables on a full disk.
     fn reclaim(self: &Arc<Engine>, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
-        // A table that does not fit would fail the store.
-        if self.files().free_bytes() <= self.latest().recent.bytes() as u64 + spare_bytes / 4 {
+        let recent_bytes = self.latest().recent.bytes() as u64;
+        let Some(free_bytes) = self.files().free_bytes().checked_sub(recent_bytes + spare_bytes / 4) else {
+            // A table that does not fit would fail the store.
             return Ok(false);
-        }
-        self.persist()?;
-        if !self.outlast_views()? {
-            return Ok(false);
-        }
-        let merged_bytes = (state_bytes + state_bytes / 8).min(self.keyspace().tree.disk_space());
-        if merged_bytes + spare_bytes <= self.files().free_bytes() {
-            return self.merge_all();
+        };
+        let stored_bytes = self.keyspace().tree.disk_space() + recent_bytes;
+        if (state_bytes + state_bytes / 8).min(stored_bytes) + spare_bytes <= free_bytes {
+            return self.shred();
         }
         self.shrink(spare_bytes).map(|()| false)
     }
 
     pub fn shrink(self: &Arc<Engine>, spare_bytes: u64) -> Result<(), StoreError> {
-        self.files().shrink(spare_bytes).map_err(|error| failed(&self.name, error))?;
+        let recent = self.latest().recent.clone();
+        let can_shrink = self.files().can_shrink(&recent, spare_bytes).map_err(|error| failed(&self.name, error))?;
+        if can_shrink && self.settle()? {
+            self.files().shrink(spare_bytes).map_err(|error| failed(&self.name, error))?;
+        }
         self.outlast_views().map(drop)
     }
 
-    /// Whether all current views end soon. Then it deletes the tables that only they have needed. Fjall looks for the
-    /// oldest view only after a new table (fjall 3.1, `Ingestion`).
-    fn outlast_views(self: &Arc<Engine>) -> Result<bool, StoreError> {
-        let tracker = &self.files().database().supervisor.snapshot_tracker;
-        let now = tracker.get();
+    /// Writes all commits to a table, and waits for the views from before it. Writes nothing if a view lasts.
+    fn settle(self: &Arc<Engine>) -> Result<bool, StoreError> {
+        if !self.outlast_views()? {
+            return Ok(false);
+        }
+        self.commit(Batch { puts_and_removals: vec![(Bytes::from_static(UNUSED_KEY), None)] })?;
+        self.persist()?;
+        self.outlast_views()
+    }
+
+    /// Whether all current views end soon. Then it deletes the tables that only they have needed.
+    fn outlast_views(&self) -> Result<bool, StoreError> {
+        let now = self.files().view().map_or(0, |tables| tables.seqno());
         for _ in 0..SHRED_TRIES {
-            self.commit(Batch { puts_and_removals: vec![(Bytes::from_static(UNUSED_KEY), None)] })?;
-            self.persist()?;
-            if tracker.get_seqno_safe_to_gc() > now {
+            let progress = self.progress()?;
+            self.publish(Latest { tables: self.files().view(), ..self.draft() });
+            drop(progress);
+            if self.files().oldest_view() >= now {
                 self.files().remove_replaced();
                 return Ok(true);
             }
@@ -260,7 +264,7 @@ impl Engine {
 
     fn write_table(&self, rows: &RecentRows) {
         let written = self.files().write(rows);
-        let tables = tables(self.files().database());
+        let tables = self.files().view();
         // If a commit has panicked, the node is stopping.
         let Ok(mut progress) = self.progress() else { return };
         let upto = progress.writing.take().expect("set until the table has ended");
@@ -338,6 +342,14 @@ impl Store for FjallStore {
 
     fn reclaim(&self, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
         self.0.reclaim(state_bytes, spare_bytes)
+    }
+
+    fn set_reserve(&self, reserve_bytes: u64) {
+        self.0.files().set_reserve(reserve_bytes);
+    }
+
+    fn merge_needs_bytes(&self) -> Option<u64> {
+        self.0.files().merge_needs_bytes()
     }
 }
 

@@ -1,32 +1,49 @@
 //! Writes and merges the tables of a store.
 //!
 //! The threads of fjall do not run. If one of their merges fills the disk, they leave its files there, and the store
-//! accepts nothing more. Here the files are deleted, and the merge waits for space.
+//! accepts nothing more. Here a merge begins only if it fits, and its files are deleted if it fills the disk all the same.
+//!
+//! So this file keeps the limits that fjall would keep. It limits the unmerged tables, and deletes the replaced ones. The
+//! other limits of fjall 3.1 are those of its journal and its rows in memory, which stay empty.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::mpsc::RecvTimeoutError;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, mpsc};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use fjall::{AbstractTree, Database, Keyspace, Slice};
+use fjall::{AbstractTree, Database, Keyspace, Slice, Snapshot};
 use lsm_tree::Table;
-use lsm_tree::compaction::PullDown;
+use lsm_tree::compaction::{Choice, CompactionStrategy, PullDown};
+use lsm_tree::merge::Merger;
 
 use super::folder::{MERGED_TABLE_BYTES, merge_strategy};
 use super::recent::RecentRows;
+use super::views::Views;
+use crate::base::Pauses;
+use crate::host::DiskWork;
 use crate::real::files::free_bytes;
 
-/// The number of tables that may wait to be merged. Each read searches all of them.
+/// From this number of unmerged tables on, a new one waits for a running merge. Each read searches all of them.
 const UNMERGED_TABLES_MAX: usize = 24;
-/// A merge that has filled the disk is repeated after this time, or once the free space has grown by half.
-const MERGE_RETRY: Duration = Duration::from_secs(60);
+/// No table is added to so many unmerged ones. The engine saves their number in one byte, and could not open the store
+/// after it has passed 255 (lsm-tree 3.1, `Version::encode_into`).
+pub(super) const RUNS_MAX: usize = 200;
+/// A merge that does not fit is tried again once the space is free, or else after a pause between these.
+const MERGE_RETRY_MIN: Duration = Duration::from_secs(60);
+const MERGE_RETRY_MAX: Duration = Duration::from_secs(3600);
+const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Tables are rewritten only to free at least this much, because that adds unmerged tables.
+const GAIN_BYTES_MIN: u64 = 64 << 10;
 /// What a table needs for a row besides its key and its value.
 const ROW_OVERHEAD_BYTES: u64 = 16;
 /// Removing it makes a table, and changes nothing.
 pub(super) const UNUSED_KEY: &[u8] = b"\xff\xff unused";
+
+type Keys = BTreeSet<Slice>;
 
 /// The tables of an open store, with the thread that merges them. Dropping it waits for the current merge.
 pub(super) struct Tables {
@@ -39,8 +56,9 @@ struct Shared {
     /// Dropped before the database.
     keyspace: Keyspace,
     database: Database,
+    views: Views,
     /// Locked while tables are replaced, and before `writing`.
-    merging: Mutex<Option<Shortage>>,
+    merging: Mutex<()>,
     /// Locked while a table is added.
     writing: Mutex<()>,
     /// The merges that were requested and have not ended.
@@ -48,32 +66,53 @@ struct Shared {
     /// Why a merge has failed, unless it lacked space.
     failed: OnceLock<String>,
     is_closing: AtomicBool,
-}
-
-/// The last merge that has filled the disk.
-struct Shortage {
-    at: Instant,
-    free_bytes: u64,
+    reserve_bytes: AtomicU64,
+    /// The free space for which a merge waits. Zero if none does.
+    needed_bytes: AtomicU64,
 }
 
 impl Tables {
     pub fn start(database: Database, keyspace: Keyspace) -> io::Result<Tables> {
-        let (merging, writing, pending, failed, is_closing) = Default::default();
-        let shared = Arc::new(Shared { keyspace, database, merging, writing, pending, failed, is_closing });
+        let shared = Arc::new(Shared {
+            keyspace,
+            database,
+            views: Views::default(),
+            merging: Mutex::default(),
+            writing: Mutex::default(),
+            pending: AtomicUsize::new(0),
+            failed: OnceLock::new(),
+            is_closing: AtomicBool::new(false),
+            reserve_bytes: AtomicU64::new(0),
+            needed_bytes: AtomicU64::new(0),
+        });
         let (requests, inbox) = mpsc::channel();
         let of_thread = shared.clone();
         let thread = std::thread::Builder::new().name("merge".to_owned()).spawn(move || of_thread.serve(&inbox))?;
-        let tables = Tables { shared, merger: Some((requests, thread)) };
-        tables.request_merge();
-        Ok(tables)
+        Ok(Tables { shared, merger: Some((requests, thread)) })
+    }
+
+    /// Also begins the merge that is due since the store was last open.
+    pub fn set_reserve(&self, reserve_bytes: u64) {
+        self.shared.reserve_bytes.store(reserve_bytes, Ordering::SeqCst);
+        self.request_merge();
+    }
+
+    pub fn merge_needs_bytes(&self) -> Option<u64> {
+        Some(self.shared.needed_bytes.load(Ordering::SeqCst)).filter(|bytes| *bytes > 0)
     }
 
     pub fn keyspace(&self) -> &Keyspace {
         &self.shared.keyspace
     }
 
-    pub fn database(&self) -> &Database {
-        &self.shared.database
+    /// See [`Views::open`].
+    pub fn view(&self) -> Option<Arc<Snapshot>> {
+        self.shared.views.open(&self.shared.database)
+    }
+
+    /// See [`Views::oldest`].
+    pub fn oldest_view(&self) -> u64 {
+        self.shared.oldest_view()
     }
 
     pub fn free_bytes(&self) -> u64 {
@@ -98,6 +137,9 @@ impl Tables {
         if let Some(why) = self.shared.failed.get() {
             return Err(io::Error::other(why.clone()).into());
         }
+        if self.free_bytes() < rows.bytes() as u64 {
+            return Err(io::Error::from(io::ErrorKind::StorageFull).into());
+        }
         let first_id = self.keyspace().tree.next_table_id();
         let writing = lock(&self.shared.writing);
         let written = self.shared.ingest(rows.all().map(|(key, value)| Ok((key.into(), value.map(Slice::from)))));
@@ -117,15 +159,30 @@ impl Tables {
     pub fn merge_all(&self) -> fjall::Result<()> {
         let Shared { keyspace, merging, .. } = &*self.shared;
         let _merging = lock(merging);
-        self.shared.replace(|| Ok(keyspace.tree.major_compact(MERGED_TABLE_BYTES, self.shared.oldest_view())?))
+        self.shared.replace(|| Ok(keyspace.tree.major_compact(MERGED_TABLE_BYTES, self.shared.oldest_view())?))?;
+        self.shared.needed_bytes.store(0, Ordering::SeqCst);
+        Ok(())
+    }
+
+    /// Whether [`Tables::shrink`] would free something if these rows were in a table.
+    pub fn can_shrink(&self, recent: &RecentRows, spare_bytes: u64) -> fjall::Result<bool> {
+        if self.shared.keys_if_worthwhile(&self.shared.unmerged(), recent, spare_bytes)?.is_some() {
+            return Ok(true);
+        }
+        for table in self.keyspace().tree.current_version().iter_tables() {
+            if self.shared.keys_to_rewrite(table, recent, spare_bytes)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Frees what is possible in small steps: merges the new tables with each other, and replaces single old ones.
     pub fn shrink(&self, spare_bytes: u64) -> fjall::Result<()> {
         let _merging = lock(&self.shared.merging);
         let tree = &self.keyspace().tree;
-        let new: Vec<Table> = tree.current_version().l0().iter().flat_map(|run| run.iter()).cloned().collect();
-        if !new.is_empty() && self.shared.keys_if_worthwhile(&new, spare_bytes)?.is_some() {
+        let none = RecentRows::default();
+        if self.shared.keys_if_worthwhile(&self.shared.unmerged(), &none, spare_bytes)?.is_some() {
             self.shared.replace(|| {
                 // The result counts as the newest table.
                 let _writing = lock(&self.shared.writing);
@@ -134,9 +191,7 @@ impl Tables {
         }
         let version = tree.current_version();
         for table in version.iter_tables() {
-            if self.shared.is_alone_in_its_range(table)
-                && let Some(keys) = self.shared.keys_if_worthwhile(std::slice::from_ref(table), spare_bytes)?
-            {
+            if let Some(keys) = self.shared.keys_to_rewrite(table, &none, spare_bytes)? {
                 self.shared.replace(|| self.shared.rewrite(table, keys))?;
             }
         }
@@ -166,39 +221,95 @@ impl Drop for Tables {
 
 impl Shared {
     fn oldest_view(&self) -> u64 {
-        self.database.supervisor.snapshot_tracker.get_seqno_safe_to_gc()
+        self.views.oldest(&self.database)
     }
 
+    /// An unknown free space stops no work.
     fn free_bytes(&self) -> u64 {
-        free_bytes(self.keyspace.path()).unwrap_or_default()
+        free_bytes(self.keyspace.path()).unwrap_or(u64::MAX / 2)
+    }
+
+    fn unmerged(&self) -> Vec<Table> {
+        self.keyspace.tree.current_version().l0().iter().flat_map(|run| run.iter()).cloned().collect()
     }
 
     fn serve(&self, requests: &mpsc::Receiver<()>) {
-        while requests.recv().is_ok() && !self.is_closing.load(Ordering::SeqCst) {
-            // The engine panics for some kinds of damage.
-            if let Err(error) = catch_unwind(AssertUnwindSafe(|| self.merge())).unwrap_or(Err(fjall::Error::Poisoned)) {
-                self.failed.get_or_init(|| format!("cannot merge tables: {error}"));
+        let (mut pauses, mut retry_at) = (Pauses::new(MERGE_RETRY_MIN, MERGE_RETRY_MAX), Instant::now());
+        loop {
+            let waits = self.needed_bytes.load(Ordering::SeqCst) > 0;
+            let request = match waits {
+                true => requests.recv_timeout(SPACE_CHECK_INTERVAL),
+                false => requests.recv().map_err(RecvTimeoutError::from),
+            };
+            if request == Err(RecvTimeoutError::Disconnected) || self.is_closing.load(Ordering::SeqCst) {
+                return;
             }
-            self.pending.fetch_sub(1, Ordering::SeqCst);
+            if Instant::now() >= retry_at || self.free_bytes() >= self.needed_bytes.load(Ordering::SeqCst) {
+                // The engine panics for some kinds of damage.
+                match catch_unwind(AssertUnwindSafe(|| self.merge())).unwrap_or(Err(fjall::Error::Poisoned)) {
+                    Ok(true) => pauses.reset(),
+                    Ok(false) => retry_at = Instant::now() + pauses.after_failure(),
+                    Err(error) => {
+                        self.failed.get_or_init(|| format!("cannot merge tables: {error}"));
+                        self.needed_bytes.store(0, Ordering::SeqCst);
+                    }
+                }
+            }
+            if request.is_ok() {
+                self.pending.fetch_sub(1, Ordering::SeqCst);
+            }
         }
     }
 
-    /// Merges some tables, if that is due.
-    fn merge(&self) -> fjall::Result<()> {
-        let mut shortage = lock(&self.merging);
-        let lasts = |it: &Shortage| it.at.elapsed() < MERGE_RETRY && self.free_bytes() <= it.free_bytes / 2 * 3;
-        if shortage.as_ref().is_some_and(lasts) {
-            return Ok(());
-        }
-        match self.replace(|| Ok(self.keyspace.tree.compact(merge_strategy(), self.oldest_view())?)) {
-            Err(error) if is_full(&error) => {
-                let free_bytes = self.free_bytes();
-                crate::warn!(free_bytes, "the disk is too full to merge the tables of the store");
-                *shortage = Some(Shortage { at: Instant::now(), free_bytes });
-                Ok(())
+    /// Merges some tables, if that is due. Returns false if the merge waits for space.
+    fn merge(&self) -> fjall::Result<bool> {
+        let _merging = lock(&self.merging);
+        let mut needed_bytes = self.needs_of_merge()?;
+        if self.free_bytes() >= needed_bytes {
+            match self.replace(|| Ok(self.keyspace.tree.compact(merge_strategy(), self.oldest_view())?)) {
+                Err(error) if is_full(&error) => needed_bytes = needed_bytes.max(self.free_bytes().saturating_mul(2)),
+                merged => {
+                    self.needed_bytes.store(0, Ordering::SeqCst);
+                    return merged.map(|()| true);
+                }
             }
-            merged => merged,
         }
+        if self.needed_bytes.swap(needed_bytes.max(1), Ordering::SeqCst) == 0 {
+            crate::warn!(
+                free = self.free_bytes(),
+                needed = needed_bytes,
+                "the disk is full: {} waits for space",
+                DiskWork::Merge
+            );
+        }
+        Ok(false)
+    }
+
+    /// The free space that the next merge needs. The caller has locked `merging`.
+    fn needs_of_merge(&self) -> fjall::Result<u64> {
+        let (tree, reserve_bytes) = (&self.keyspace.tree, self.reserve_bytes.load(Ordering::SeqCst));
+        let version = tree.current_version();
+        let Choice::Merge(input) = merge_strategy().choose(&version, tree.tree_config(), &Default::default()) else {
+            return Ok(0);
+        };
+        let tables = Vec::from_iter(version.iter_tables().filter(|table| input.table_ids.contains(&table.id())));
+        let stored_bytes = tables.iter().map(|table| table.metadata.file_size).sum();
+        // Close to the limit of the engine, commits depend on this merge.
+        let work = if tree.l0_run_count() < RUNS_MAX / 2 { DiskWork::Merge } else { DiskWork::Commit };
+        let at_most = work.needed_bytes(stored_bytes, reserve_bytes);
+        if at_most <= self.free_bytes() {
+            return Ok(at_most);
+        }
+        // A merge keeps the newest row of each key, which comes first.
+        let (mut kept_bytes, mut last_key) = (0, None);
+        for row in Merger::new(tables.into_iter().map(Table::iter).collect()) {
+            let row = row?;
+            if last_key.as_ref() != Some(&row.key.user_key) {
+                kept_bytes += ROW_OVERHEAD_BYTES + (row.key.user_key.len() + row.value.len()) as u64;
+                last_key = Some(row.key.user_key);
+            }
+        }
+        Ok(work.needed_bytes(kept_bytes.min(stored_bytes), reserve_bytes))
     }
 
     /// Runs work that replaces tables, and deletes its files if it fills the disk. The caller has locked `merging`.
@@ -228,6 +339,10 @@ impl Shared {
 
     /// The caller has locked `writing`.
     fn ingest(&self, rows: impl Iterator<Item = fjall::Result<(Slice, Option<Slice>)>>) -> fjall::Result<()> {
+        if self.keyspace.tree.l0_run_count() >= RUNS_MAX {
+            let why = "the disk has no space to merge the tables, and there are too many to add another";
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why).into());
+        }
         let mut table = self.keyspace.start_ingestion()?;
         for row in rows {
             match row? {
@@ -245,15 +360,33 @@ impl Shared {
         !range.contains_key(UNUSED_KEY) && within.all(|other| other.id() == table.id())
     }
 
+    /// The keys of a table, if it should be rewritten alone. That leaves half of the runs to the rows of commits.
+    fn keys_to_rewrite(&self, table: &Table, recent: &RecentRows, spare_bytes: u64) -> fjall::Result<Option<Keys>> {
+        if self.keyspace.tree.l0_run_count() >= RUNS_MAX / 2 || !self.is_alone_in_its_range(table) {
+            return Ok(None);
+        }
+        self.keys_if_worthwhile(std::slice::from_ref(table), recent, spare_bytes)
+    }
+
     /// The keys of tables, if their current rows fit on the disk, and save a quarter of the space or more.
-    fn keys_if_worthwhile(&self, tables: &[Table], spare_bytes: u64) -> fjall::Result<Option<BTreeSet<Slice>>> {
+    fn keys_if_worthwhile(
+        &self,
+        tables: &[Table],
+        recent: &RecentRows,
+        spare_bytes: u64,
+    ) -> fjall::Result<Option<Keys>> {
         let old_bytes: u64 = tables.iter().map(|table| table.metadata.file_size).sum();
-        let bytes_max = self.free_bytes().saturating_sub(spare_bytes).min(old_bytes / 4 * 3);
+        let Some(worthwhile_bytes) = old_bytes.checked_sub(GAIN_BYTES_MIN.max(old_bytes / 4)) else { return Ok(None) };
+        let bytes_max = self.free_bytes().saturating_sub(spare_bytes).min(worthwhile_bytes);
         let (mut keys, mut bytes) = (BTreeSet::new(), 0);
         for row in tables.iter().flat_map(Table::iter) {
             let key = row?.key.user_key;
             if keys.insert(key.clone()) {
-                bytes += ROW_OVERHEAD_BYTES + key.len() as u64 + u64::from(self.keyspace.size_of(&key)?.unwrap_or(0));
+                let value_bytes = match recent.get(&key) {
+                    Some(value) => value.map_or(0, <[u8]>::len) as u64,
+                    None => self.keyspace.size_of(&key)?.unwrap_or(0).into(),
+                };
+                bytes += ROW_OVERHEAD_BYTES + key.len() as u64 + value_bytes;
             }
             if bytes > bytes_max {
                 return Ok(None);
@@ -263,7 +396,7 @@ impl Shared {
     }
 
     /// Writes the current state of all keys of a table to a new one, which hides all its rows. Then drops the table.
-    fn rewrite(&self, table: &Table, mut keys: BTreeSet<Slice>) -> fjall::Result<()> {
+    fn rewrite(&self, table: &Table, mut keys: Keys) -> fjall::Result<()> {
         // No newer row may come between reading a row and writing it again.
         let _writing = lock(&self.writing);
         keys.insert(UNUSED_KEY.into());

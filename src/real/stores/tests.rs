@@ -164,6 +164,51 @@ async fn shrink_beside(current_bytes: u64) {
     assert_rows(&*stores.open("main").await.unwrap().view(), &rows);
 }
 
+fn count_tables(dir: &Path) -> usize {
+    fs::read_dir(dir.join("stores/main/engine/keyspaces/1/tables")).unwrap().count()
+}
+
+#[tokio::test]
+async fn a_merge_waits_for_space_and_the_store_still_opens_at_its_limit() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    let store = stores.open("main").await.unwrap();
+    store.set_reserve(u64::MAX / 2);
+    let add_table = |store: &Arc<dyn Store>| store.commit(put("k", "v")).and_then(|()| store.persist());
+    let added = (0..300).take_while(|_| add_table(&store).is_ok()).count();
+    // The first table moves to the last level without a merge.
+    assert!((tables::RUNS_MAX..=tables::RUNS_MAX + 1).contains(&added), "{added} tables");
+    assert!(store.merge_needs_bytes().is_some_and(|bytes| bytes > u64::MAX / 32));
+    drop(store);
+
+    let store = stores.open("main").await.unwrap();
+    assert_rows(&*store.view(), &Rows::from([("k".into(), "v".into())]));
+    store.set_reserve(0);
+    add_table(&store).unwrap();
+    assert_eq!(store.merge_needs_bytes(), None);
+}
+
+#[tokio::test]
+async fn attempts_that_free_nothing_write_no_table() {
+    let temp = tempfile::tempdir().unwrap();
+    let stores = stores_in(temp.path());
+    let store = stores.open("main").await.unwrap();
+    let engine = lock(&stores.registry).open["main"].upgrade().unwrap();
+    store.commit(put("large", Bytes::from_iter(Rng::seed_from_u64(1).random_iter().take(200_000)))).unwrap();
+    store.persist().unwrap();
+    for _ in 0..3 {
+        store.commit(put("k", "v")).unwrap();
+        engine.shrink(0).unwrap();
+    }
+    let view = store.view();
+    engine.wait_for_merges();
+    store.commit(put("large", "small")).unwrap();
+    store.persist().unwrap();
+    assert_eq!((store.shred(), count_tables(temp.path())), (Ok(false), 2));
+    drop(view);
+    assert_eq!((store.shred(), count_tables(temp.path())), (Ok(true), 1));
+}
+
 #[tokio::test]
 async fn a_scan_by_bytes_ends_after_the_row_that_exceeds_them() {
     let temp = tempfile::tempdir().unwrap();
