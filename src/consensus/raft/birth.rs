@@ -20,7 +20,7 @@ use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, DiskSpace, Fork};
 use crate::base::limits::limits;
 use crate::base::limits::{APPEND_BYTES, BATCH_ENTRIES};
 use crate::base::{LogId, LogIndex};
-use crate::host::{Host, Work};
+use crate::host::{DiskWork, Host, Work};
 use crate::log::{LogEntry, SnapshotMeta, Wal};
 
 limits! {
@@ -59,9 +59,9 @@ pub async fn derive_replica<R: AsyncRuntime>(
             main.report_damage(store, what.clone()).await;
         }
         let (rows, range, bytes) = rows.map_err(io::Error::other)?;
-        // The snapshot and the store must leave the reserve alone, or group 0 would refuse writes.
-        let disk_space = DiskSpace::new(host.clone(), reserve_bytes);
-        disk_space.wait_for(reserve_bytes.saturating_add(2 * bytes), "the copy for a new group").await;
+        let disk_space = DiskSpace::new(host.clone(), reserve_bytes).reporting_to(main);
+        // Once for the snapshot, and once for the store.
+        disk_space.wait_until_fits(DiskWork::Split, 2 * bytes).await;
         let snapshot = snapshots.build(meta, rows, range).await.map_err(io::Error::other)?;
         let machine = StateMachine::<R>::new(host.clone(), reserve_bytes, storage.clone());
         machine.install_rows(&snapshot, &Arc::default()).await.map_err(io::Error::other)?;

@@ -1,26 +1,23 @@
-//! A leader that cannot commit gives way, if another node may do better.
+//! A leader watches its own results, and goes if `succession.rs` says so.
 //!
-//! While its heartbeats reach enough followers, they elect no other leader. So the leader watches its own results. If a
-//! majority of fit voters has its log, it transfers the leadership. Otherwise it is silent for the time of an election,
-//! and leads on if nobody was elected. Afterwards it holds back: it does not campaign while others can lead. It also gets
-//! more patient each time, so that a fault of all nodes does not keep the leadership moving.
-//!
-//! A voter whose own disk is slow enough to explain the trouble is not fit. So a slow majority keeps its leader.
+//! While its heartbeats reach enough followers, they elect no other leader. If a majority of fit voters has its log, it
+//! transfers the leadership. Otherwise a leader that cannot commit is silent for the time of an election, and leads on if
+//! nobody was elected. Afterwards it holds back: it does not campaign while others can lead.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{AsyncRuntime, Instant, RaftMetrics, ServerState};
 use tokio::sync::watch;
 
-use super::health::SLOW_SYNC;
 use super::network::Network;
-use super::ping::{Pong, large_frames_pass, ping};
+use super::ping::{Pong, declines, large_frames_pass, ping};
 use super::state_machine::StateMachine;
+use super::succession::{Attempts, Follower, HOLD_BACK, Handicap, Handicaps, Trouble, is_fit, successor};
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
 use crate::base::limits::limits;
@@ -37,11 +34,8 @@ limits! {
     SLOW_FACTOR: u32 = 4;
     /// In the longest election timeouts: the lease, a timeout, and the extra wait of a candidate with a shorter log.
     SILENT_FOR: u32 = 5;
-    /// How long a leader that has given way leaves elections to others, and stays more patient.
-    HOLD_BACK: Duration = Duration::from_secs(60);
-    /// A slow disk explains a wait of this many of its syncs. The first commit of a term needs up to five.
-    SYNCS_PER_WAIT: u32 = 6;
-    PATIENCE_MAX: u32 = 4;
+    /// A report of handicaps is valid for this time, and so is the alarm that follows from it.
+    REPORT_AGE_MAX: Duration = Duration::from_secs(3);
     CHECK_INTERVAL: Duration = Duration::from_millis(200);
 }
 
@@ -65,20 +59,23 @@ impl Silence {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-enum Trouble {
-    #[error("the disk of this node hangs")]
-    DiskHangs,
-    #[error("the disk of this node is nearly full")]
-    DiskFull,
-    #[error("the store of this node hangs")]
-    StoreHangs,
-    #[error("no majority responds to this node in time")]
-    NoQuorum,
-    #[error("the log entries of this node do not reach a majority")]
-    NoCommit,
-    #[error("large frames do not pass between this node and a majority")]
-    LargeFrames,
+/// What the tasks of a replica share about the changes of its leader.
+#[derive(Default)]
+pub(super) struct Succession(Mutex<SuccessionState>);
+
+#[derive(Default)]
+pub(super) struct SuccessionState {
+    pub attempts: Attempts,
+    /// The last report, with its time.
+    pub handicaps: Option<(Monotonic, Handicaps)>,
+    /// The end of the alarm, the handicap of this leader, and the voter that would do better.
+    pub postponed: Option<(Monotonic, Handicap, NodeId)>,
+}
+
+impl Succession {
+    pub fn lock(&self) -> MutexGuard<'_, SuccessionState> {
+        self.0.lock().expect("no holder of this lock can panic")
+    }
 }
 
 /// A log index, and since when it has had its meaning.
@@ -140,13 +137,11 @@ pub(super) struct GiveWay<R: AsyncRuntime> {
 impl<R: AsyncRuntime> GiveWay<R> {
     /// Runs until consensus stops.
     pub async fn run(mut self) {
-        let (mut patience, mut calm_at) = (1, Monotonic::default());
         while self.status.wait_for(|status| status.role == RaftRole::Leader).await.is_ok() {
             let vote = self.raft.metrics().borrow_watched().vote;
-            if self.lead(vote, |now| if now < calm_at { patience } else { 1 }).await.is_some() {
-                patience = if self.now() < calm_at { PATIENCE_MAX.get().min(patience * 2) } else { 2 };
-                calm_at = self.now().after(HOLD_BACK.get());
-                self.hold_back(calm_at).await;
+            if let Some(trouble) = self.lead(vote).await {
+                self.network.succession.lock().attempts.gave_way(self.network.node, trouble, self.now());
+                self.hold_back(self.now().after(HOLD_BACK.get())).await;
             }
         }
     }
@@ -165,15 +160,17 @@ impl<R: AsyncRuntime> GiveWay<R> {
         (seen.state == ServerState::Leader && seen.vote == vote).then_some(seen)
     }
 
-    /// Returns when this leader has given way, or with `None` when its term has ended for another reason.
-    async fn lead(&self, vote: Vote, patience: impl Fn(Monotonic) -> u32) -> Option<()> {
+    /// Returns the trouble for which this leader has given way, or `None` when its term has ended for another reason.
+    async fn lead(&self, vote: Vote) -> Option<Trouble> {
         let mut progress = Progress::new(self.now());
         loop {
             self.pause().await;
-            let (before, patience) = (self.metrics(vote)?, patience(self.now()));
-            let Some(trouble) = self.trouble(&before, &mut progress, patience) else {
+            let before = self.metrics(vote)?;
+            let Some(trouble) = self.trouble(&before, &mut progress) else {
                 if self.has_complaint.swap(false, Ordering::Relaxed) {
                     progress.loses_large_frames = !self.passes_large_frames(&before).await;
+                } else {
+                    self.hand_over_if_handicapped(&before, &mut progress).await;
                 }
                 continue;
             };
@@ -185,36 +182,69 @@ impl<R: AsyncRuntime> GiveWay<R> {
             }
             let seen = self.metrics(vote)?;
             let is_only_slow = trouble == Trouble::NoQuorum && seen.last_quorum_acked != before.last_quorum_acked;
-            if is_only_slow || self.trouble(&seen, &mut progress, patience) != Some(trouble) {
+            if is_only_slow || self.trouble(&seen, &mut progress) != Some(trouble) {
                 continue;
             }
-            let is_fit = |node: &NodeId| is_fit(others[node], trouble, self.waited(trouble, &seen, &progress, *node));
-            let fit = BTreeSet::from_iter(others.keys().copied().filter(is_fit));
-            let can_lead = |node: &&NodeId| !matches!(others[*node], Pong::Health(health) if health.store_hangs());
-            let successor = fit.iter().filter(can_lead).max_by_key(|node| progress.of(**node).0);
-            let end = before.local_committed.map(|id| id.index);
-            let is_up_to_date = |node| fit.contains(&node) && progress.of(node).0 >= end;
+            let mut fit = followers(&others, &before, &progress);
+            fit.retain(|node, it| is_fit(it.pong, Some(trouble), self.waited(trouble, &seen, &progress, *node)));
+            let successor = successor(&fit);
+            let is_up_to_date = |node| fit.get(&node).is_some_and(|it| it.is_up_to_date);
             // A node whose store hangs still votes and stores entries.
             let follows = |node| is_up_to_date(node) || (node == seen.id && trouble == Trouble::StoreHangs);
             if !is_of_replication
                 && is_majority(&seen, follows)
-                && let Some(to) = successor.filter(|to| is_up_to_date(**to))
+                && let Some(to) = successor.filter(|to| is_up_to_date(*to))
             {
                 crate::warn!(to = to.0, "{trouble}: handing the leadership over");
-                self.raft.trigger().transfer_leader(*to).await.ok()?;
-                self.wait_for_successor(vote, |_| {}).await;
-                return Some(());
+                self.transfer(vote, to).await;
+                return Some(trouble);
             }
             // The silent voters may reach each other. If all are silent, they do not hear this node either.
-            let may_vote = |node| node != seen.id && (fit.contains(&node) || !others.contains_key(&node));
+            let may_vote = |node| node != seen.id && (fit.contains_key(&node) || !others.contains_key(&node));
             let may_be_replaced = successor.is_some() || (is_of_replication && !fit.is_empty());
             if may_be_replaced && is_majority(&seen, may_vote) {
                 crate::warn!("{trouble}: pausing, so that the others can elect a leader");
                 self.wait_for_successor(vote, |end| *self.network.silence.lock() = Some((vote, end))).await;
-                return Some(());
+                return Some(trouble);
             }
             progress.began = self.now();
             progress.loses_large_frames = false;
+        }
+    }
+
+    /// Hands over to the best voter that shows no sign of being unable to commit.
+    async fn hand_over_if_handicapped(&self, before: &RaftMetrics<Types<R>>, progress: &mut Progress) {
+        let Network { host, peers, succession, .. } = &*self.network;
+        let Some((reported, handicaps)) = succession.lock().handicaps.take() else { return };
+        let better = handicaps.better();
+        if better.is_empty() || self.now().since(reported) > REPORT_AGE_MAX.get() || self.status.borrow().joint {
+            return;
+        }
+        let others = self.ask_others(before).await;
+        let Some(seen) = self.metrics(before.vote) else { return };
+        progress.observe(&seen, self.now());
+        let mut fit = followers(&others, before, progress);
+        fit.retain(|_, it| is_fit(it.pong, None, None) && it.is_up_to_date);
+        let mut postponed = None;
+        for to in better {
+            let Some(follower) = fit.get(&to).filter(|it| it.can_lead()) else { continue };
+            let Some(target) = other_voters(&seen).into_iter().find(|it| it.node == to) else { continue };
+            if !follower.declines && !succession.lock().attempts.is_barred(to, self.now()) {
+                succession.lock().attempts.bar(to, self.now());
+                if large_frames_pass(host, peers, &target).await && self.metrics(before.vote).is_some() {
+                    crate::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);
+                    succession.lock().postponed = None;
+                    return self.transfer(before.vote, to).await;
+                }
+            }
+            postponed.get_or_insert(to);
+        }
+        succession.lock().postponed = postponed.map(|to| (self.now().after(REPORT_AGE_MAX.get()), handicaps.own, to));
+    }
+
+    async fn transfer(&self, vote: Vote, to: NodeId) {
+        if self.raft.trigger().transfer_leader(to).await.is_ok() {
+            self.wait_for_successor(vote, |_| {}).await;
         }
     }
 
@@ -235,47 +265,57 @@ impl<R: AsyncRuntime> GiveWay<R> {
         }
     }
 
-    fn trouble(&self, seen: &RaftMetrics<Types<R>>, progress: &mut Progress, patience: u32) -> Option<Trouble> {
+    fn trouble(&self, seen: &RaftMetrics<Types<R>>, progress: &mut Progress) -> Option<Trouble> {
         let (Network { wal, peers, store, .. }, now) = (&*self.network, self.now());
         progress.observe(seen, now);
         let stuck = self.election_timeout_max * STUCK_AFTER.get();
         let commit_wait = stuck.max(COMMIT_WAIT_MIN.get());
-        let has_lasted = |since: Monotonic, time: Duration| now.since(since.max(progress.began)) >= time * patience;
+        let patience = |trouble| self.network.succession.lock().attempts.patience(trouble, now);
+        let has_lasted = |trouble, since: Monotonic, time: Duration| {
+            now.since(since.max(progress.began)) >= time * patience(trouble)
+        };
         let is_overdue = |(index, since): Mark| {
             let receives = |node| {
                 let (matched, at) = progress.of(node);
                 matched >= index || now.since(at.max(peers.transfers(node).to_peer.unwrap_or(at))) < commit_wait / 2
             };
-            has_lasted(since, commit_wait * if is_majority(seen, receives) { SLOW_FACTOR.get() } else { 1 })
+            let factor = if is_majority(seen, receives) { SLOW_FACTOR.get() } else { 1 };
+            has_lasted(Trouble::NoCommit, since, commit_wait * factor)
         };
-        let has_lease = seen.last_quorum_acked.is_some_and(|at| at.elapsed() < self.election_timeout_max * patience);
+        let lease = self.election_timeout_max * patience(Trouble::NoQuorum);
+        let has_lease = seen.last_quorum_acked.is_some_and(|at| at.elapsed() < lease);
         // Apply also waits for the log, for disk space, and while a store is opened again.
         let store_hangs = progress.applied.is_some_and(|(_, since)| {
-            has_lasted(since, commit_wait * if store.wait(now) >= commit_wait { 1 } else { SLOW_FACTOR.get() })
+            let factor = if store.wait(now) >= commit_wait { 1 } else { SLOW_FACTOR.get() };
+            has_lasted(Trouble::StoreHangs, since, commit_wait * factor)
         });
+        // The first loss of large frames counts at once.
+        let waits_for_large_frames = commit_wait * (patience(Trouble::LargeFrames) - 1);
         if !is_majority(seen, |node| node != seen.id) {
             store_hangs.then_some(Trouble::StoreHangs)
-        } else if wal.busy_since().is_some_and(|since| has_lasted(since, stuck)) {
+        } else if wal.busy_since().is_some_and(|since| has_lasted(Trouble::DiskHangs, since, stuck)) {
             Some(Trouble::DiskHangs)
         } else if progress.uncommitted.is_some_and(is_overdue) {
             Some(Trouble::NoCommit)
-        } else if !has_lease && has_lasted(progress.began, self.election_timeout_max) {
+        } else if !has_lease && has_lasted(Trouble::NoQuorum, progress.began, self.election_timeout_max) {
             Some(Trouble::NoQuorum)
-        } else if progress.loses_large_frames {
+        } else if progress.loses_large_frames && now.since(progress.elected) >= waits_for_large_frames {
             Some(Trouble::LargeFrames)
-        } else if self.status.borrow().storage_full && has_lasted(progress.began, stuck) {
+        } else if self.status.borrow().storage_full && has_lasted(Trouble::DiskFull, progress.began, stuck) {
             Some(Trouble::DiskFull)
         } else {
             store_hangs.then_some(Trouble::StoreHangs)
         }
     }
 
-    /// What the other voters say about themselves, if they respond.
-    async fn ask_others(&self, seen: &RaftMetrics<Types<R>>) -> BTreeMap<NodeId, Pong> {
+    /// What the other voters say about themselves, if they respond, and whether they decline to lead.
+    async fn ask_others(&self, seen: &RaftMetrics<Types<R>>) -> BTreeMap<NodeId, (Pong, bool)> {
         let Network { peers, group, .. } = &*self.network;
         let ask = |to: PeerTarget| async move {
             let deadline = self.now().after(self.election_timeout_max / 2 + peers.round_trip(to.node) * 5);
-            Some((to.node, ping(peers, &to, *group, deadline).await?))
+            let (pong, declines) =
+                join(ping(peers, &to, *group, deadline), declines(peers, &to, *group, deadline)).await;
+            Some((to.node, (pong?, declines)))
         };
         join_all(other_voters(seen).into_iter().map(ask)).await.into_iter().flatten().collect()
     }
@@ -326,17 +366,18 @@ impl<R: AsyncRuntime> GiveWay<R> {
     }
 }
 
-/// Whether a voter would store the entries of another leader. See [`GiveWay::waited`].
-fn is_fit(pong: Pong, trouble: Trouble, waited: Option<Duration>) -> bool {
-    match pong {
-        Pong::Unfit => false,
-        // A node of an older version does not say whether its disk is full.
-        Pong::Unknown => trouble != Trouble::DiskFull,
-        Pong::Health(health) => {
-            let explains = |waited: Duration| health.sync_time() >= SLOW_SYNC.get().max(waited / SYNCS_PER_WAIT.get());
-            !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
-        }
-    }
+/// The voters that have responded. `before` are the metrics from before they were asked.
+fn followers<R: AsyncRuntime>(
+    responses: &BTreeMap<NodeId, (Pong, bool)>,
+    before: &RaftMetrics<Types<R>>,
+    progress: &Progress,
+) -> BTreeMap<NodeId, Follower> {
+    let committed = before.local_committed.map(|id| id.index);
+    let follower = |(&node, &(pong, declines)): (&NodeId, &(Pong, bool))| {
+        let (matched, _) = progress.of(node);
+        (node, Follower { pong, declines, is_up_to_date: matched >= committed, matched })
+    };
+    responses.iter().map(follower).collect()
 }
 
 fn other_voters<R: AsyncRuntime>(seen: &RaftMetrics<Types<R>>) -> Vec<PeerTarget> {

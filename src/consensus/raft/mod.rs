@@ -13,7 +13,7 @@
 //! | `voter` | responds to the requests of an election |
 //! | `rivals`, `abstention` | elections on slow networks, and on slow disks |
 //! | `health`, `apply_queue` | how fast logs and stores are; the work that waits for a store |
-//! | `give_way`, `ping` | a leader that cannot commit gives way; what it asks the others first |
+//! | `succession`, `give_way`, `ping` | when a leader should go, and to whom; how it goes; what it asks the others first |
 //! | `age` | how long ago a replica was last sure to be current |
 //! | `server` | passes frames of other nodes to openraft |
 //! | `read_index` | finds the entry that a linearizable read must see |
@@ -72,6 +72,7 @@ mod start;
 mod state_machine;
 mod status;
 mod stored;
+mod succession;
 mod symptoms;
 #[cfg(test)]
 mod test_cluster;
@@ -98,6 +99,7 @@ pub use start::{GroupStorage, RaftSettings, start};
 pub use state_machine::apply_log;
 pub use status::{Member, RaftRole, RaftStatus, Standing};
 pub use stored::{MembershipContent, VoteContent, membership_of_one, read_membership, read_vote, vote_for_itself};
+pub use succession::{Candidate, Handicap, Handicaps};
 pub use timing::Timing;
 pub(crate) use type_config::type_config;
 pub(crate) use types::{EntryOf, LeaderId, PayloadOf, Reply};

@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::abstention::Abstention;
 use super::codec::{self, Coded};
-use super::give_way::Silence;
+use super::give_way::{Silence, Succession};
 use super::health::{CHECK_INTERVAL, SYNC_MAX, SlowDisks, StoreTimer};
 use super::pipeline;
 use super::publish::LeaderContact;
@@ -65,6 +65,7 @@ pub(super) struct Network {
     pub(super) abstention: Arc<Abstention>,
     pub(super) leader_contact: Arc<LeaderContact>,
     pub(super) store: Arc<StoreTimer>,
+    pub(super) succession: Succession,
     pub(super) slow_disks: SlowDisks,
     pub(super) rollbacks: Rollbacks,
     pub(super) purges: Purges,

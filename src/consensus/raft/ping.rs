@@ -23,6 +23,9 @@ limits! {
 const PING: &[u8] = b"?";
 /// Asks for the [`Health`]. Version 0.4.0 sends it back, like any longer ping.
 const HEALTH: &[u8] = b"?h";
+/// Asks whether the replica has given way a short time ago. Older versions respond with other bytes than [`DECLINES`].
+pub(super) const WILL_LEAD: &[u8] = b"?l";
+const DECLINES: &[u8] = b"!l";
 const FIT: &[u8] = b"+";
 const UNFIT: &[u8] = b"-";
 
@@ -31,6 +34,8 @@ const UNFIT: &[u8] = b"-";
 pub(super) enum Pong {
     /// The node has no replica, or runs version 0.4.0 and cannot accept writes.
     Unfit,
+    /// It runs version 0.4.0, which says nothing about its store.
+    Fit,
     /// It runs a version before 0.4.0.
     Unknown,
     Health(Health),
@@ -60,11 +65,22 @@ pub(super) async fn ping(peers: &PeerHandle, to: &PeerTarget, group: GroupId, de
         response = call(PING).await;
     }
     match response.as_deref() {
-        Ok(FIT) => Some(Pong::Health(Health::default())),
+        Ok(FIT) => Some(Pong::Fit),
         Ok(UNFIT) | Err(PeerError::Remote(_)) => Some(Pong::Unfit),
         Ok(body) => Some(codec::decode(body).map_or(Pong::Unknown, Pong::Health)),
         Err(_) => None,
     }
+}
+
+/// The response to [`WILL_LEAD`].
+pub(super) fn answer_will_lead(declines: bool) -> Bytes {
+    Bytes::from_static(if declines { DECLINES } else { WILL_LEAD })
+}
+
+/// Whether a voter says that it should not lead now.
+pub(super) async fn declines(peers: &PeerHandle, to: &PeerTarget, group: GroupId, deadline: Monotonic) -> bool {
+    let response = peers.call(to, Lane::Control, group, FrameKind::Probe, Bytes::from_static(WILL_LEAD), deadline);
+    matches!(response.await.as_deref(), Ok(DECLINES))
 }
 
 /// Whether large frames pass to a node and back.

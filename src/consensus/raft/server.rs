@@ -1,4 +1,5 @@
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::future::{Either, select};
@@ -20,9 +21,9 @@ use super::types::{AppendResponse, Types, Vote};
 use super::voter::Voter;
 use super::{RaftStatus, clock_readings, ping};
 use crate::apply::DiskSpace;
-use crate::base::LogId;
-use crate::base::limits::COMPUTE_HERE_BYTES;
-use crate::host::{BoxFuture, Host};
+use crate::base::limits::{COMPUTE_HERE_BYTES, limits};
+use crate::base::{LogId, Pauses, RaisedTroubles, Trouble};
+use crate::host::{BoxFuture, DiskWork, Host};
 use crate::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
 use crate::peer::FrameKind;
 
@@ -62,7 +63,15 @@ pub(super) struct Server<R: AsyncRuntime> {
     pub incoming: Mutex<Option<Incoming>>,
     /// The snapshot of the last chunk, accepted or not.
     pub offered: watch::Sender<LogId>,
+    pub failed_snapshots: Mutex<Pauses>,
+    pub troubles: RaisedTroubles,
     pub reserve: Arc<Reserve>,
+}
+
+limits! {
+    /// The pauses after snapshots that this node could not store.
+    pub(super) SNAPSHOT_RETRY_MIN: Duration = Duration::from_millis(50);
+    pub(super) SNAPSHOT_RETRY_MAX: Duration = Duration::from_secs(300);
 }
 
 /// See [`RaftSettings::votes_from`](super::RaftSettings::votes_from).
@@ -94,6 +103,10 @@ impl<R: AsyncRuntime> Serve for Server<R> {
                 FrameKind::Probe if body == reserve::REQUEST => Ok(self.reserve.response().await),
                 FrameKind::Probe if body == clock_readings::REQUEST => {
                     Ok(clock_readings::response(self.host.clock.uncorrected_wall()))
+                }
+                FrameKind::Probe if body == ping::WILL_LEAD => {
+                    let Network { node, succession, .. } = &*self.network;
+                    Ok(ping::answer_will_lead(succession.lock().attempts.is_barred(*node, self.host.clock.now())))
                 }
                 FrameKind::Probe => Ok(ping::answer(body, Health::of(&self.network, &self.status.borrow()))),
                 FrameKind::Vote | FrameKind::PreVote | FrameKind::TransferLeader if !(self.may_vote)() => {
@@ -154,12 +167,30 @@ impl<R: AsyncRuntime> Server<R> {
         // The lock is held while a snapshot waits for disk space, and while openraft installs it. Chunks that arrive in
         // the meantime (repeated ones, or those of a new leader) must not queue up; the sender tries again.
         let mut incoming = self.incoming.try_lock().map_err(|_| "this node is busy with a snapshot: try again")?;
+        let last = chunk.last;
         let response = self.receive_next(&mut incoming, vote, chunk).await;
-        if response.is_err() {
-            // A partial file must not occupy a full disk. The leader starts again.
-            *incoming = None;
+        match &response {
+            Ok(ChunkResponse::Continue { .. }) => {}
+            Ok(_) => self.failed_snapshots.lock().await.reset(),
+            Err(why) => {
+                // A partial file must not occupy a full disk. The leader starts again.
+                *incoming = None;
+                if *self.offered.borrow() == last {
+                    self.pause_after_failed_snapshot(why).await;
+                }
+            }
         }
         response
+    }
+
+    /// The leader would send the whole file again at once.
+    async fn pause_after_failed_snapshot(&self, why: &str) {
+        let pause = self.failed_snapshots.lock().await.after_failure();
+        crate::warn!(why, "cannot store the snapshot of the leader");
+        let detail =
+            format!("cannot store the snapshot of its leader: {why}. It keeps trying. Check its disk and its log");
+        let _alarm = self.troubles.raise(Trouble::new("snapshot-failing", detail));
+        self.host.sleep(pause).await;
     }
 
     async fn receive_next(
@@ -209,7 +240,7 @@ impl<R: AsyncRuntime> Server<R> {
     async fn wait_for_space(&self, snapshot: LogId, bytes: u64) -> Result<(), String> {
         let mut offered = self.offered.subscribe();
         let replaced = Box::pin(async { drop(offered.wait_for(|offered| *offered != snapshot).await) });
-        match select(Box::pin(self.disk_space.wait_for(bytes, "receiving a snapshot")), replaced).await {
+        match select(Box::pin(self.disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, bytes)), replaced).await {
             Either::Left(_) => Ok(()),
             Either::Right(_) => Err("the disk of this node is full".to_owned()),
         }

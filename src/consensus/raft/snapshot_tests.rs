@@ -421,6 +421,7 @@ async fn a_snapshot_damaged_on_the_sender_stops_the_sender() {
             abstention: Arc::default(),
             leader_contact: Arc::default(),
             store: Arc::default(),
+            succession: Default::default(),
             slow_disks: Default::default(),
             rollbacks: Default::default(),
             purges: Default::default(),

@@ -14,7 +14,7 @@ use super::give_way::GiveWay;
 use super::network::Network;
 use super::read_index::{ReadIndexHandle, ReadIndexSettings};
 use super::reserve::Reserve;
-use super::server::Server;
+use super::server::{SNAPSHOT_RETRY_MAX, SNAPSHOT_RETRY_MIN, Server};
 use super::state_machine::StateMachine;
 use super::voter::Voter;
 use super::{
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::apply::{ApplyHandle, DiskSpace};
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, NodeId};
+use crate::base::{GroupId, LogId, NodeId, Pauses};
 use crate::config::{RaftConfig, StorageConfig};
 use crate::host::Host;
 use crate::log::{Snapshots, Wal};
@@ -86,6 +86,7 @@ pub async fn start<R: AsyncRuntime>(
         abstention: log_store.abstention.clone(),
         leader_contact: Arc::default(),
         store: state_machine.timer.clone(),
+        succession: Default::default(),
         slow_disks: Default::default(),
         rollbacks: Default::default(),
         purges: Default::default(),
@@ -147,6 +148,8 @@ pub async fn start<R: AsyncRuntime>(
         host.spawn("pings", clock_readings::run(host.clone(), peers.clone(), status.clone()));
     }
 
+    let troubles = storage.apply.raised_troubles();
+    let disk_space = DiskSpace::new(host.clone(), settings.storage.reserve_bytes).reporting_to(&storage.apply);
     let (inbox, messages) = mpsc::channel(RAFT_INBOX_MAX.get());
     // There is one change at a time.
     let (change_ended, completions) = mpsc::channel(1);
@@ -185,7 +188,7 @@ pub async fn start<R: AsyncRuntime>(
         raft,
         snapshots: storage.snapshots,
         host: host.clone(),
-        disk_space: DiskSpace::new(host.clone(), settings.storage.reserve_bytes),
+        disk_space,
         reads: reads.clone(),
         may_vote: Box::new(move || wal.last() >= votes_from),
         network: network.clone(),
@@ -194,6 +197,8 @@ pub async fn start<R: AsyncRuntime>(
         turns: Default::default(),
         incoming: Default::default(),
         offered: Default::default(),
+        failed_snapshots: Pauses::new(SNAPSHOT_RETRY_MIN.get(), SNAPSHOT_RETRY_MAX.get()).into(),
+        troubles,
         reserve,
     });
     let (host, reads, config) = (host.clone().into(), reads.into(), config.into());
@@ -258,8 +263,11 @@ async fn watch_joint(host: Host, mut status: watch::Receiver<RaftStatus>, inbox:
 
 /// Publishes the free disk space, and refuses writes while it is below the reserve.
 async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<RaftStatus>>) {
+    let mut has_failed = false;
     while !publish.is_closed() {
-        match host.files.free_bytes().await {
+        let free = host.files.free_bytes().await;
+        let is_repeated = std::mem::replace(&mut has_failed, free.is_err());
+        match free {
             Ok(free) => {
                 let full = free < reserve_bytes;
                 publish.send_if_modified(|status| {
@@ -278,6 +286,7 @@ async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<R
                     std::mem::replace(&mut status.storage_full, full) != full
                 });
             }
+            Err(_) if is_repeated => {}
             Err(e) => crate::warn!(error = %e, "cannot read the free disk space"),
         }
         host.sleep(DISK_CHECK_INTERVAL.get()).await;

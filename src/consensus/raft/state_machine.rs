@@ -18,7 +18,7 @@ use super::{GroupStorage, codec};
 use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, DiskSpace, RowSource};
 use crate::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES, TXN_OPS_MAX};
 use crate::base::{LogId, LogIndex};
-use crate::host::{BoxFuture, Host, Row, StoreError};
+use crate::host::{BoxFuture, DiskWork, Host, Row, StoreError};
 use crate::log::{LogError, SnapshotFile, SnapshotMeta, SnapshotRows, Snapshots, Step, Wal};
 use crate::model::{Applied, Op};
 
@@ -31,7 +31,6 @@ pub(super) struct StateMachine<R> {
     apply: ApplyHandle,
     snapshots: Snapshots,
     host: Host,
-    reserve_bytes: u64,
     disk_space: DiskSpace,
     /// There is one build at a time. openraft requests the next one after the last has ended, or when it is forced.
     building: Arc<AtomicBool>,
@@ -42,14 +41,13 @@ impl<R> StateMachine<R> {
     pub(super) fn new(host: Host, reserve_bytes: u64, storage: GroupStorage) -> StateMachine<R> {
         let GroupStorage { wal, apply, snapshots } = storage;
         StateMachine {
+            disk_space: DiskSpace::new(host.clone(), reserve_bytes).reporting_to(&apply),
             log: LogStore::new(host.clone(), wal.clone()),
             timer: Arc::default(),
             wal,
             apply,
             snapshots,
-            disk_space: DiskSpace::new(host.clone(), reserve_bytes),
             host,
-            reserve_bytes,
             building: Arc::new(AtomicBool::new(false)),
             runtime: PhantomData,
         }
@@ -121,7 +119,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
         snapshot: &SnapshotFile,
         io_failed: &Arc<AtomicBool>,
     ) -> Result<(), ApplyError> {
-        self.disk_space.wait_for(snapshot.bytes(), "installing a snapshot").await;
+        self.disk_space.wait_until_fits(DiskWork::InstallSnapshot, snapshot.bytes()).await;
         let rows = snapshot.rows().await.map_err(|error| {
             io_failed.store(matches!(error, LogError::Io { .. }), Ordering::Release);
             bad_snapshot(snapshot, &error)
@@ -259,7 +257,7 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
             wal: self.wal.clone(),
             apply: self.apply.clone(),
             snapshots: self.snapshots.clone(),
-            disk_space: DiskSpace::new(self.host.clone(), self.reserve_bytes),
+            disk_space: self.disk_space.clone(),
             host: self.host.clone(),
             building: self.building.clone(),
             runtime: PhantomData,
@@ -347,10 +345,11 @@ impl<R> SnapshotBuilder<R> {
     /// consensus on this node.
     async fn build(&self) -> io::Result<(SnapshotMeta, SnapshotFile)> {
         let expected_bytes = self.snapshots.current().map_or(0, |file| file.bytes()) + 2 * self.wal.bytes_after(None);
-        let mut is_tight = self.disk_space.room_bytes().await <= expected_bytes;
+        let mut is_tight = !self.disk_space.fits(DiskWork::BuildSnapshot, expected_bytes).await;
+        let mut retries = self.disk_space.retries();
         loop {
             if is_tight {
-                self.disk_space.wait_for_snapshot(&self.apply).await;
+                self.disk_space.wait_until_state_fits(DiskWork::BuildSnapshot, &self.apply).await;
             }
             let (parts, view, range) = match self.apply.snapshot_view() {
                 Ok(taken) => taken,
@@ -372,7 +371,7 @@ impl<R> SnapshotBuilder<R> {
                 Err(error) if error.is_disk_full() => {
                     crate::warn!(%error, "the disk is full: building a snapshot waits for space");
                     is_tight = true;
-                    self.disk_space.pause().await;
+                    retries.wait_after_shortage(DiskWork::BuildSnapshot).await;
                 }
                 Err(error) => {
                     let Some(what) = parts.damage.get() else { return Err(io::Error::other(error)) };

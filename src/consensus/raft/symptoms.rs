@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::RaftHandle;
-use crate::base::NodeId;
+use super::{Handicaps, RaftHandle};
+use crate::base::{NodeId, Trouble};
 
 /// The times of the calls of a disk or a store.
 #[derive(Clone, Copy)]
@@ -29,6 +29,23 @@ impl RaftHandle {
     #[doc(hidden)]
     pub fn store_hangs(&self) -> bool {
         self.network.store.hangs(self.host.clock.now())
+    }
+
+    /// Tells a leader why it should hand over. It must be repeated each second.
+    #[doc(hidden)]
+    pub fn report_handicaps(&self, handicaps: Handicaps) {
+        self.network.succession.lock().handicaps = Some((self.host.clock.now(), handicaps));
+    }
+
+    /// The alarm of a leader that keeps its role in spite of a handicap, because earlier handovers have not helped.
+    #[doc(hidden)]
+    pub fn postponed_handover(&self) -> Option<Trouble> {
+        let (until, handicap, node) = self.network.succession.lock().postponed?;
+        let detail = format!(
+            "leads although it {handicap}, because node {node} could not lead a short time ago. It tries again at ever \
+             longer intervals. Repair either node, or use `confman cluster transfer`"
+        );
+        (self.host.clock.now() < until).then(|| Trouble::new("handover-postponed", detail))
     }
 
     /// The followers that have lost entries which they had acknowledged.

@@ -49,7 +49,8 @@ impl<R: AsyncRuntime> Voter<R> {
         &self,
         request: TransferLeaderRequest<Types<R>>,
     ) -> Result<TransferLeaderResponse<Types<R>>, String> {
-        let Network { host, node, wal, store, .. } = &*self.network;
+        let Network { host, node, wal, store, succession, .. } = &*self.network;
+        succession.lock().attempts.transferred_by(request.from_leader().leader_id.voted_for);
         if request.to_node_id() == node {
             if store.hangs(host.clock.now()) {
                 return Err("the store of this node hangs".to_owned());

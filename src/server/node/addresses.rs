@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 
 use super::identity;
 use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic, NodeId};
+use crate::base::{LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
 use crate::config::MemberConfig;
 use crate::host::{Clock, Host};
 use crate::peer::{Addresses, PeerError, PeerHandle, Refusal, RefusalCode};
@@ -237,11 +237,13 @@ pub(super) struct AddressUpdater {
     pub raft: RaftHandle,
     pub address_book: Arc<AddressBook>,
     pub wakeups: mpsc::Receiver<()>,
+    pub troubles: RaisedTroubles,
 }
 
 impl AddressUpdater {
     pub async fn run(mut self) {
         let mut searched = self.host.clock.now();
+        let mut alarm = None;
         loop {
             let look_at = self.host.clock.now().after(CHECK_INTERVAL.get());
             self.host.until(look_at, self.wakeups.recv()).await;
@@ -265,11 +267,13 @@ impl AddressUpdater {
                 self.search(&status).await;
                 searched = self.host.clock.now();
             }
+            let mut wrong = None;
             match status.leader {
-                Some(_) if leads => self.update_membership(&status).await,
+                Some(_) if leads => wrong = self.update_membership(&status).await,
                 Some(leader) => self.report_to_leader(&status, leader).await,
                 None => {}
             }
+            alarm = wrong.map(|address| alarm.take().unwrap_or_else(|| self.raise_wrong_address(&address)));
         }
     }
 
@@ -355,8 +359,9 @@ impl AddressUpdater {
         response.is_ok_and(|response| response.storage == member.storage)
     }
 
-    /// On the leader: updates the addresses in the membership.
-    async fn update_membership(&self, status: &RaftStatus) {
+    /// On the leader: updates the addresses in the membership. Returns its own address if that does not work.
+    async fn update_membership(&self, status: &RaftStatus) -> Option<String> {
+        let mut wrong = None;
         for (node, member) in status.members.iter() {
             let reached =
                 if *node == self.node { Some(self.address_book.own.clone()) } else { self.address_book.reached(*node) };
@@ -366,7 +371,7 @@ impl AddressUpdater {
             }
             // The other members were probed at their address.
             if *node == self.node && peer != member.peer && !self.is_reachable_at(&peer).await {
-                crate::warn!(address = peer, "this node cannot be reached at its peer.address: correct the setting");
+                wrong = Some(peer);
                 continue;
             }
             let change = MemberChange::Move { node: *node, peer, url };
@@ -376,6 +381,14 @@ impl AddressUpdater {
                 crate::debug!(member = node.0, %why, "cannot update the address of a member yet");
             }
         }
+        wrong
+    }
+
+    fn raise_wrong_address(&self, address: &str) -> Raised {
+        crate::warn!(address, "this node cannot be reached at its peer.address: correct the setting");
+        let detail =
+            format!("cannot be reached at its new peer.address {address}. Correct the setting, and restart it");
+        self.troubles.raise(Trouble::new("address-wrong", detail))
     }
 
     async fn is_reachable_at(&self, address: &str) -> bool {

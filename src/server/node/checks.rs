@@ -1,6 +1,6 @@
 //! What a node reports about its disks, its stores and its links.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -8,9 +8,10 @@ use futures_util::FutureExt;
 use futures_util::future::join;
 
 use super::groups::Replicas;
+use crate::apply::ApplyHandle;
 use crate::base::NodeId;
 use crate::base::limits::limits;
-use crate::host::{Host, Pace, Work};
+use crate::host::{DiskWork, Host, Pace, Work};
 use crate::metrics::{Metrics, Subject, Trouble};
 use crate::peer::{PeerHandle, PeerTarget};
 use crate::raft::{self, RaftHandle, Staleness};
@@ -33,6 +34,7 @@ pub(super) struct Checks {
     host: Host,
     peers: PeerHandle,
     raft: RaftHandle,
+    apply: ApplyHandle,
     others: Replicas,
     reads: Pace,
     /// The leaders to which only small frames pass.
@@ -40,12 +42,13 @@ pub(super) struct Checks {
 }
 
 impl Checks {
-    /// `raft` is that of group 0.
-    pub fn new(host: &Host, peers: &PeerHandle, raft: &RaftHandle, others: &Replicas) -> Checks {
+    /// `raft` and `apply` are those of group 0.
+    pub fn new(host: &Host, peers: &PeerHandle, raft: &RaftHandle, apply: &ApplyHandle, others: &Replicas) -> Checks {
         Checks {
             host: host.clone(),
             peers: peers.clone(),
             raft: raft.clone(),
+            apply: apply.clone(),
             others: others.clone(),
             reads: Pace::default(),
             narrow_links: Mutex::default(),
@@ -56,7 +59,8 @@ impl Checks {
         let checks = Arc::new(self);
         checks.host.spawn("checks", join(checks.clone().probe_reads(), checks.clone().probe_links()).map(drop));
         metrics.register_check(move || {
-            checks.of_storage().into_iter().chain(checks.of_lag()).chain(checks.of_other_members())
+            let own = checks.of_storage().into_iter().chain(checks.of_waiting_work()).chain(checks.of_lag());
+            own.chain(checks.of_other_members())
         });
     }
 
@@ -94,6 +98,21 @@ impl Checks {
         } else if usual >= SLOW_APPLY.get() {
             add("store-slow", format!("has a slow store: it takes {} ms to apply a write", usual.as_millis()));
         }
+        troubles
+    }
+
+    /// The work that waits or keeps failing, in any replica. Of each kind, only the first is reported.
+    fn of_waiting_work(&self) -> Vec<Trouble> {
+        let free_bytes = self.raft.subscribe().borrow().disk_free;
+        let others = Vec::from_iter(self.others.all().iter().map(|other| other.storage.apply.clone()));
+        let mut troubles = Vec::new();
+        for apply in [&self.apply].into_iter().chain(&others) {
+            troubles.extend(apply.raised_troubles().current());
+            troubles.extend(apply.merge_needs_bytes().map(|needed| DiskWork::Merge.trouble(needed, free_bytes)));
+        }
+        troubles.extend(self.replicas().iter().filter_map(RaftHandle::postponed_handover));
+        let mut kinds = BTreeSet::new();
+        troubles.retain(|trouble| kinds.insert(trouble.kind.clone()));
         troubles
     }
 

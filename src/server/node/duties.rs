@@ -7,8 +7,7 @@ use rand::RngExt;
 
 use super::{deliveries, retention, timers, upgrade};
 use crate::api::{
-    ApiHandle, Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError,
-    hand_over_if_handicapped,
+    ApiHandle, Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError, report_handicaps,
 };
 use crate::apply::{ApplyHandle, model_view};
 use crate::base::limits::limits;
@@ -54,7 +53,7 @@ impl Duties {
         );
         host.spawn("timers", timers::run(self.clone()));
         host.spawn("rollouts", self.services.rollouts.clone().drive(self.clone(), CHECK_INTERVAL.get()));
-        host.spawn("handover", hand_over_if_handicapped(api.clone(), self.services.main().clone()));
+        host.spawn("handicaps", report_handicaps(api.clone(), self.services.main().clone(), raft.clone()));
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 

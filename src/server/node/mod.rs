@@ -229,7 +229,7 @@ impl Node {
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
         services.register(metrics);
-        checks::Checks::new(&host, &peers, &raft, &service.replicas).start(metrics);
+        checks::Checks::new(&host, &peers, &raft, &stores.apply, &service.replicas).start(metrics);
         service.bind_api(services.clone());
         host.spawn("state-comparison", api.clone().watch_states());
         host.spawn("health", services.clone().watch_health());
@@ -273,6 +273,7 @@ impl Node {
             raft: raft.clone(),
             address_book,
             wakeups,
+            troubles: stores.apply.raised_troubles(),
         };
         host.spawn("addresses", updater.run());
         let initializing =

@@ -12,7 +12,7 @@ use crate::apply::DiskSpace;
 use crate::base::limits::limits;
 use crate::base::{LogIndex, Monotonic};
 use crate::config::StorageConfig;
-use crate::host::{Host, StoreError};
+use crate::host::{DiskWork, Host, StoreError};
 use crate::raft::{GroupStorage, RaftHandle};
 
 limits! {
@@ -41,7 +41,7 @@ pub(super) struct Reclaimer {
 struct Conditions {
     history_bytes: u64,
     audit_events: u64,
-    room_bytes: u64,
+    free_bytes: u64,
 }
 
 impl Reclaimer {
@@ -62,11 +62,11 @@ impl Reclaimer {
             if !is_needed || self.storage.apply.status().alarm.is_some() {
                 continue;
             }
-            let room_bytes = self.space().room_bytes().await;
+            let free_bytes = self.space().free_bytes().await;
             let now =
-                Conditions { history_bytes: summary.history_bytes, audit_events: summary.audit_events, room_bytes };
+                Conditions { history_bytes: summary.history_bytes, audit_events: summary.audit_events, free_bytes };
             let has_changed = (now.history_bytes, now.audit_events) != (last.history_bytes, last.audit_events)
-                || now.room_bytes > last.room_bytes + self.config.reserve_bytes / 16;
+                || now.free_bytes > last.free_bytes + self.config.reserve_bytes / 16;
             if !has_changed && self.host.clock.now() < retry_at {
                 continue;
             }
@@ -77,7 +77,7 @@ impl Reclaimer {
                 false
             });
             drop(turn);
-            let freed_bytes = self.space().room_bytes().await.saturating_sub(room_bytes);
+            let freed_bytes = self.space().free_bytes().await.saturating_sub(free_bytes);
             let has_freed = freed_bytes > self.config.reserve_bytes / 16;
             if has_freed {
                 crate::info!(group = %self.storage.apply.group(), freed_bytes, "freed disk space");
@@ -111,7 +111,8 @@ impl Reclaimer {
         }
         let state_bytes = apply.measure(&self.host).await?;
         self.replace_snapshot(state_bytes).await;
-        let is_done = apply.reclaim(&self.host, state_bytes, self.config.reserve_bytes / 16).await?;
+        let spare_bytes = DiskWork::Reclaim.needed_bytes(0, self.config.reserve_bytes);
+        let is_done = apply.reclaim(&self.host, state_bytes, spare_bytes).await?;
         self.replace_snapshot(state_bytes).await;
         Ok(is_done)
     }
@@ -120,7 +121,7 @@ impl Reclaimer {
     async fn replace_snapshot(&self, state_bytes: u64) {
         let old_bytes = self.snapshot_bytes() + self.storage.wal.bytes_after(None);
         if old_bytes > state_bytes + state_bytes.max(self.config.reserve_bytes) / 16
-            && state_bytes <= self.space().room_bytes().await
+            && self.space().fits(DiskWork::BuildSnapshot, state_bytes).await
             && let Some(applied) = self.storage.apply.status().applied
         {
             self.purge(applied.index).await;

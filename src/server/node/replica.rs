@@ -7,8 +7,10 @@ use openraft::AsyncRuntime;
 use super::duties::Duties;
 use super::groups::Context;
 use super::reclaimer::{Reclaimer, Turns};
+use super::shredder::Shredder;
 use super::{StartError, backup};
 use crate::api::{self, ApiHandle, Journal, Services};
+use crate::apply::DiskSpace;
 use crate::audit::AuditHandle;
 use crate::base::LogId;
 use crate::config::NodeConfig;
@@ -106,7 +108,13 @@ impl Replica {
             services: services.clone(),
             main,
         };
-        host.spawn("shredder", super::shredder::run(duties.clone(), storage.wal.clone()));
+        let shredder = Shredder {
+            duties: duties.clone(),
+            wal: storage.wal.clone(),
+            disk_space: DiskSpace::new(host.clone(), config.storage.reserve_bytes).reporting_to(&storage.apply),
+            turns: Turns::clone(&reclaiming),
+        };
+        host.spawn("shredder", shredder.run());
         host.spawn("journal", journal.clone().follow(api.clone()));
         duties.start(config);
         Ok(Replica { api, services, raft, server, audit, storage, reclaiming })

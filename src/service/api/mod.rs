@@ -29,7 +29,7 @@ pub use replica::actor::{ApiHandle, Identity};
 pub use replica::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
 pub use replica::backup::{Backup, OpenBackupAt};
 pub use replica::cluster::group_view::GroupView;
-pub use replica::cluster::handover::hand_over_if_handicapped;
+pub use replica::cluster::handicaps::report_handicaps;
 pub use replica::cluster::timers::{OVERDUE_AFTER, Obstacle};
 pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
 pub use replica::cluster::{

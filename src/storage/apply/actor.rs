@@ -16,7 +16,7 @@ use super::published::{self, Published, SnapshotView, lock};
 use super::waiters::Waiters;
 use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, ForkBase, Stopped, scrub};
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex, WallTime};
+use crate::base::{GroupId, LogId, LogIndex, RaisedTroubles, WallTime};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::meta::Summary;
 use crate::keys::{CurrentRows, StateView, Views};
@@ -54,8 +54,13 @@ impl ApplyHandle {
         let waiters = Waiters::new(summary.applied.map(|applied| applied.index));
         let time_waiters = Waiters::new(Some(summary.log_time));
         let (state, store) = (machine.state(), Some(machine.store().clone()));
-        let published =
-            Arc::new(Mutex::new(Published { state, store, membership: membership.clone(), listener: None }));
+        let published = Arc::new(Mutex::new(Published {
+            state,
+            store,
+            membership: membership.clone(),
+            listener: None,
+            troubles: RaisedTroubles::default(),
+        }));
         let handle = ApplyHandle {
             group,
             inbox: sender,

@@ -150,7 +150,7 @@ impl StoreSet {
         // Opening deletes the files of an interrupted merge, which may be what fills the disk.
         let early = if self.disk_space.is_sufficient().await { None } else { self.host.stores.open(name).await.ok() };
         let store = match early {
-            Some(store) => Arc::new(OpenStore { name: name.to_owned(), store }),
+            Some(store) => self.opened(name, store),
             None => self.open_store(name).await?,
         };
         self.load(store).await
@@ -161,11 +161,16 @@ impl StoreSet {
         loop {
             self.disk_space.wait().await;
             match self.host.stores.open(name).await {
-                Ok(store) => return Ok(Arc::new(OpenStore { name: name.to_owned(), store })),
+                Ok(store) => return Ok(self.opened(name, store)),
                 Err(_) if !self.disk_space.is_sufficient().await => {}
                 Err(error) => return Err(error),
             }
         }
+    }
+
+    fn opened(&self, name: &str, store: Arc<dyn Store>) -> Arc<OpenStore> {
+        store.set_reserve(self.settings.reserve_bytes);
+        Arc::new(OpenStore { name: name.to_owned(), store })
     }
 
     pub async fn load(&self, store: Arc<OpenStore>) -> Result<Loaded, Unusable> {

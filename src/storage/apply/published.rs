@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::checked::CheckedView;
 use super::open::OpenStore;
 use super::{ApplyError, SnapshotMetaParts};
-use crate::base::LogId;
+use crate::base::{LogId, RaisedTroubles};
 use crate::host::{KeyRange, StoreView};
 use crate::keys::meta::Summary;
 use crate::keys::{StateView, everything};
@@ -22,6 +22,7 @@ pub(super) struct Published {
     pub store: Option<Arc<OpenStore>>,
     pub membership: Option<(LogId, Bytes)>,
     pub listener: Option<Listener>,
+    pub troubles: RaisedTroubles,
 }
 
 /// See [`ApplyHandle::listen`](super::ApplyHandle::listen).

@@ -8,8 +8,8 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use super::LogError;
 use super::error::is_full;
 use super::record::salt;
-use crate::base::GroupId;
 use crate::base::limits::limits;
+use crate::base::{GroupId, Pauses};
 use crate::host::{File, Files, Host};
 
 /// The directory of the segments.
@@ -27,6 +27,8 @@ pub const PIECE_BYTES: usize = 1 << 20;
 limits! {
     /// The interval between checks for free space while the disk is full.
     SPACE_RETRY: Duration = Duration::from_millis(200);
+    /// The longest pause if a segment does not fit although the disk has space, as with a quota.
+    QUOTA_RETRY_MAX: Duration = Duration::from_secs(10);
 }
 
 /// One open segment file.
@@ -128,7 +130,9 @@ impl Segment {
     ) -> Result<Option<Segment>, LogError> {
         let path = path(group, seq);
         let mut warned = false;
+        let mut pauses = Pauses::new(SPACE_RETRY.get(), QUOTA_RETRY_MAX.get());
         while wanted() {
+            let mut pause = SPACE_RETRY.get();
             let free = host.files.free_bytes().await.map_err(LogError::io(LOG_DIR))?;
             if free >= reserve_bytes / 2 {
                 match create(host, group, seq, bytes, &path).await {
@@ -138,7 +142,7 @@ impl Segment {
                         }
                         return Ok(Some(Segment { seq, path, file, bytes, salt: salt(group, seq) }));
                     }
-                    Err(LogError::Io { source, .. }) if is_full(&source) => {}
+                    Err(LogError::Io { source, .. }) if is_full(&source) => pause = pauses.after_failure(),
                     Err(other) => return Err(other),
                 }
             }
@@ -146,7 +150,7 @@ impl Segment {
                 warned = true;
                 crate::warn!(%group, file = path, free, needed = bytes, reserve_bytes, "the disk is full: the log waits for space");
             }
-            host.sleep(SPACE_RETRY.get()).await;
+            host.sleep(pause).await;
         }
         Ok(None)
     }

@@ -65,6 +65,10 @@ const ALARMS: Record<
 /** The titles of the warnings whose detail has the next step. */
 const TITLES = new Map([
   ["disk-full", "Disk full"],
+  ["disk-tight", "Work waits for disk space"],
+  ["erasure-unfinished", "Erasure unfinished"],
+  ["snapshot-failing", "Cannot store a snapshot"],
+  ["replica-failing", "Cannot make a replica"],
   ["disk-slow", "Slow disk"],
   ["disk-stuck", "Stuck disk"],
   ["store-slow", "Slow store"],
@@ -74,6 +78,12 @@ const TITLES = new Map([
   ["link-unstable", "Unstable link"],
   ["link-mtu", "Large packets are lost"],
   ["log-time-ahead", "Log time is ahead"],
+  ["log-time-stopped", "Log time stands still"],
+  ["handover-postponed", "Handover postponed"],
+  ["split-waits", "A split waits"],
+  ["move-waits", "A move waits"],
+  ["address-wrong", "Wrong peer address"],
+  ["hooks-failing", "A hook keeps failing"],
   ["hooks-paused", "Hooks are paused"],
   ["certificate-expires", "A certificate expires"],
   ["log-dropped", "Log lines dropped"],

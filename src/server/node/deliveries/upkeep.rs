@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use super::courier::{BACKOFF_MIN, bare};
-use crate::base::LogIndex;
 use crate::base::limits::limits;
+use crate::base::{LogIndex, Pauses};
 use crate::hooks::{self, Message};
 use crate::host::Work;
 use crate::model::{EndedHook, Hook, Op, Record};
@@ -14,6 +15,8 @@ use crate::node::duties::{CHECK_INTERVAL, Duties};
 limits! {
     /// A hook is often deleted because its receiver is gone.
     LAST_MESSAGE_ATTEMPTS: usize = 4;
+    /// The longest pause while its record cannot be deleted, as on a full disk.
+    DELETE_RETRY_MAX: Duration = Duration::from_secs(10);
 }
 
 pub(super) async fn run(duties: Duties) {
@@ -56,5 +59,13 @@ async fn end(duties: Duties, ended: Arc<Record>) {
         }
         host.sleep(BACKOFF_MIN.get() * (1 << number)).await;
     }
-    drop(duties.write(api, Op::delete_resource::<EndedHook>(&ended.id.name)).await);
+    // A new task would send the message again.
+    let mut pauses = Pauses::new(CHECK_INTERVAL.get(), DELETE_RETRY_MAX.get());
+    while duties.write(api, Op::delete_resource::<EndedHook>(&ended.id.name)).await.is_err() {
+        host.sleep(pauses.after_failure()).await;
+        let all = duties.records::<EndedHook>(main, usize::MAX).await;
+        if !duties.leads() || !all.is_some_and(|all| all.contains(&ended)) {
+            return;
+        }
+    }
 }

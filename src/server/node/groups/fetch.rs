@@ -15,7 +15,7 @@ use super::Context;
 use crate::api::{OpenState, SentState};
 use crate::apply::DiskSpace;
 use crate::base::{GroupId, LogId, NodeId};
-use crate::host::Host;
+use crate::host::DiskWork;
 use crate::log::SnapshotMeta;
 use crate::node::backup;
 use crate::raft::{GroupStorage, read_vote};
@@ -37,7 +37,9 @@ pub(super) fn sender(storage: &GroupStorage, reserve_bytes: u64) -> OpenState {
     Arc::new(move || {
         let GroupStorage { wal, apply, snapshots } = storage.clone();
         Box::pin(async move {
-            let bytes = snapshots.current().map_or(0, |file| file.bytes());
+            let current = snapshots.current();
+            let log_bytes = wal.bytes_after(current.as_ref().map(|file| file.meta().last.index));
+            let bytes = current.map_or(0, |file| file.bytes()) + log_bytes;
             let (SnapshotMeta { last, membership }, snapshot) = backup::open(apply, snapshots, reserve_bytes).await?;
             let head = Head { last, membership, vote: wal.vote().expect("a replica is created with a vote"), bytes };
             let head = postcard::to_stdvec(&head).expect("plain data into memory always encodes").into();
@@ -94,9 +96,8 @@ impl Offer {
     /// After an error the storage is useless.
     pub(super) async fn receive<R: AsyncRuntime>(
         self,
-        host: &Host,
         storage: &GroupStorage,
-        reserve_bytes: u64,
+        disk_space: DiskSpace,
         own_vote: Option<Bytes>,
     ) -> Result<LogId, Box<dyn std::error::Error + Send + Sync>> {
         let (Head { last, membership, vote, bytes }, mut snapshot) = (self.head, self.sent.snapshot);
@@ -105,7 +106,7 @@ impl Offer {
             Some(own) if rank(&own)? >= rank(&vote)? => own,
             _ => vote,
         };
-        DiskSpace::new(host.clone(), reserve_bytes).wait_for(bytes, "receiving a snapshot").await;
+        disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, bytes).await;
         let mut receiver = storage.snapshots.receive(SnapshotMeta { last, membership }).await?;
         while let Some(bytes) = snapshot.try_next().await? {
             receiver.write(receiver.received(), bytes).await?;

@@ -8,25 +8,30 @@ use std::time::Duration;
 
 use super::Context;
 use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId};
+use crate::base::{GroupId, NodeId, Subject, Trouble};
 use crate::model::{GroupMembers, GroupOp, Registry};
 use crate::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
 
 limits! {
     /// How long a change may take, including a learner's catching up. The next attempt goes on from there.
     CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
+    /// After steps have failed for this time, a move has an alarm, and a longer pause between two attempts.
+    ALARM_AFTER: Duration = Duration::from_secs(60);
+    LATE_PAUSE: Duration = Duration::from_secs(15);
     /// The status of a group shows a change a moment after it has ended.
     STEP_PAUSE: Duration = Duration::from_millis(10);
 }
 
 pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
     let Context { host, services, .. } = &*context;
+    let (mut failing_since, mut alarm) = (None, None);
     for round in 0.. {
         let next =
             || next_step(group, &services.groups.registry(), &services.main().members().members, &raft.status(), round);
         let pause = context.next_check();
         // The registry of this node may be old.
         let step = if next().is_some() && services.main().catch_up().await.is_ok() { next() } else { None };
+        let has_step = step.is_some();
         let is_done = match step {
             Some(Step::Report(members)) => {
                 context.change_registry(context.request(GroupOp::Report { group, members })).await
@@ -42,8 +47,26 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
             }
             None => false,
         };
-        if is_done { host.sleep(STEP_PAUSE.get()).await } else { pause.await }
+        let now = host.clock.now();
+        failing_since = (has_step && !is_done).then(|| failing_since.unwrap_or(now));
+        let is_late = failing_since.is_some_and(|since| now.since(since) >= ALARM_AFTER.get());
+        alarm = is_late.then(|| alarm.take().unwrap_or_else(|| context.main.raised_troubles().raise(trouble(group))));
+        if is_done {
+            host.sleep(STEP_PAUSE.get()).await;
+        } else if is_late {
+            host.until(now.after(LATE_PAUSE.get()), services.groups.registry_changed()).await;
+        } else {
+            pause.await;
+        }
     }
+}
+
+fn trouble(group: GroupId) -> Trouble {
+    let detail = format!(
+        "the move of group {group} waits for a node, and goes on by itself. If that node is not just catching up, repair \
+         it, or choose other nodes with `confman group move`"
+    );
+    Trouble::new("move-waits", detail).about(Subject::Cluster)
 }
 
 enum Step {

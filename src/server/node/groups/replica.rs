@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::AsyncRuntime;
+use tokio::sync::Mutex;
 
 use super::fetch::{NoOffer, Offer, Sources};
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
 use crate::api::Readied;
+use crate::apply::DiskSpace;
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Term};
+use crate::base::{GroupId, LogId, Pauses, Term, Trouble};
 use crate::log::{LOG_DIR, LogError};
 use crate::model::GroupState;
 use crate::node::replica::{Joining, Surroundings};
@@ -22,6 +24,8 @@ use crate::raft::{GroupStorage, RaftHandle, RaftRole};
 limits! {
     /// The pause after a copy has failed, while the disk is full, and between requests for the state.
     RETRY_PAUSE: Duration = Duration::from_secs(1);
+    /// The longest pause after copies that keep failing.
+    COPY_RETRY_MAX: Duration = Duration::from_secs(300);
     /// One voter of a new group campaigns at this interval, while the others start. Then the election timeouts take
     /// over.
     CAMPAIGN_INTERVAL: Duration = Duration::from_millis(30);
@@ -30,7 +34,8 @@ limits! {
 
 /// Keeps the replica as the registry wants it, for as long as the node runs.
 pub(super) async fn run<R: AsyncRuntime>(context: Arc<Context>, group: GroupId) {
-    if let Err(error) = (Keeper { context: context.clone(), group, sources: Sources::default() }).run::<R>().await {
+    let keeper = Keeper { context: context.clone(), group, sources: Sources::default(), failure: Mutex::default() };
+    if let Err(error) = keeper.run::<R>().await {
         context.host.fatal(&format!("group {group}: {error}"));
     }
 }
@@ -39,6 +44,8 @@ struct Keeper {
     context: Arc<Context>,
     group: GroupId,
     sources: Sources,
+    /// Why the last copy has failed, until the pause after it.
+    failure: Mutex<Option<String>>,
 }
 
 /// The storage of a replica whose record says that it runs.
@@ -53,6 +60,7 @@ impl Keeper {
     async fn run<R: AsyncRuntime>(&self) -> Result<(), StartError> {
         let Context { host, services, .. } = &*self.context;
         let mut offer = None;
+        let mut pauses = Pauses::new(RETRY_PAUSE.get(), COPY_RETRY_MAX.get());
         loop {
             let record = ReplicaRecord::read(&*host.files, self.group).await?;
             if record.is_some() {
@@ -69,6 +77,7 @@ impl Keeper {
                         // The split was cancelled.
                         return Ok(());
                     }
+                    self.pause_after_failure(&mut pauses).await;
                     match (offer.take(), record) {
                         (Some(offer), Some(ReplicaRecord::Removed { vote, votes_from })) => {
                             self.receive::<R>(offer, Some(vote), votes_from).await?
@@ -78,6 +87,7 @@ impl Keeper {
                 }
             };
             if let Some(opened) = opened {
+                pauses.reset();
                 offer = self.serve::<R>(opened).await?;
             }
         }
@@ -180,7 +190,8 @@ impl Keeper {
         votes_from: LogId,
     ) -> Result<Option<Opened>, StartError> {
         let ((scope, storage), from) = (self.open::<R>().await?, offer.from.0);
-        match offer.receive::<R>(&scope.host, &storage, self.context.config.storage.reserve_bytes, vote).await {
+        let disk_space = DiskSpace::new(scope.host.clone(), self.context.config.storage.reserve_bytes);
+        match offer.receive::<R>(&storage, disk_space.reporting_to(&self.context.main), vote).await {
             Ok(last) => {
                 self.write(ReplicaRecord::Running { votes_from }).await?;
                 crate::info!(from, %last, "fetched the state of a group");
@@ -193,12 +204,26 @@ impl Keeper {
         }
     }
 
-    /// Closes an unfinished copy, and pauses before the next attempt.
+    /// Closes an unfinished copy.
     async fn give_up(&self, scope: Scope, storage: GroupStorage, error: &str) {
         crate::warn!(error, "the copy for a new group has ended: it begins again if it is still needed");
         storage.apply.stop().await;
         scope.close().await;
-        self.context.host.sleep(RETRY_PAUSE.get()).await;
+        *self.failure.lock().await = Some(error.to_owned());
+    }
+
+    /// Each copy writes the whole state of the group.
+    async fn pause_after_failure(&self, pauses: &mut Pauses) {
+        let Some(why) = self.failure.lock().await.take() else { return };
+        let detail = format!(
+            "cannot make its replica of group {}: {why}. It keeps trying. Check its disk and its log",
+            self.group
+        );
+        let pause = pauses.after_failure();
+        let is_repeated = pause > RETRY_PAUSE.get();
+        let trouble = Trouble::new("replica-failing", detail);
+        let _alarm = is_repeated.then(|| self.context.main.raised_troubles().raise(trouble));
+        self.context.host.sleep(pause).await;
     }
 
     /// Makes an empty replica, which gets a snapshot from the group's leader.

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use super::Context;
 use crate::api::{LeaderRequest, Readied};
 use crate::base::limits::limits;
+use crate::base::{GroupId, NodeId, Subject, Trouble};
 use crate::model::{GroupOp, Phase};
 use crate::raft::RaftRole;
 
@@ -17,12 +18,16 @@ limits! {
     /// Once a majority is ready, the split waits for other voters that respond: as long again as it has taken so far,
     /// and at least this. Until they are ready too, the new group survives fewer failures.
     STRAGGLER_WAIT_MIN: Duration = Duration::from_secs(10);
+    /// After this time, a split has an alarm, and the voters are asked less often.
+    ALARM_AFTER: Duration = Duration::from_secs(60);
+    LATE_POLL_INTERVAL: Duration = Duration::from_secs(1);
     /// Each pause between two parts of a sweep is as long as the part, and at least this.
     SWEEP_PAUSE_MIN: Duration = Duration::from_millis(5);
 }
 
 pub(super) async fn run(context: Arc<Context>) {
     let (Context { host, services, .. }, mut split_since, mut majority_since) = (&*context, None, None);
+    let mut alarm = None;
     loop {
         let (pause, status, registry) = (context.next_check(), services.main().members(), services.groups.registry());
         let (leads, main) = (status.role == RaftRole::Leader && status.caught_up, status.settled_members());
@@ -30,7 +35,7 @@ pub(super) async fn run(context: Arc<Context>) {
             context.change_registry(context.request(GroupOp::Follow { main })).await;
         }
         let Some(split) = registry.split.as_ref().filter(|_| leads) else {
-            (split_since, majority_since) = (None, None);
+            (split_since, majority_since, alarm) = (None, None, None);
             pause.await;
             continue;
         };
@@ -44,7 +49,7 @@ pub(super) async fn run(context: Arc<Context>) {
                 Some((registry.groups[&group].members.voters.clone(), Readied::Made, GroupOp::Born { group }))
             }
             (Phase::Sweeping { .. }, _) => {
-                split_since = None;
+                (split_since, alarm) = (None, None);
                 context.change_registry(context.request(GroupOp::Sweep)).await;
                 host.sleep(host.clock.now().since(began).max(SWEEP_PAUSE_MIN.get())).await;
                 continue;
@@ -55,6 +60,9 @@ pub(super) async fn run(context: Arc<Context>) {
             let ready = answers.iter().filter(|answer| **answer >= Some(needed)).count();
             majority_since = (ready > voters.len() / 2).then(|| majority_since.unwrap_or(began));
             let first = *split_since.get_or_insert(began);
+            let late = voters.iter().zip(&answers).filter(|(_, answer)| **answer < Some(needed)).map(|(node, _)| *node);
+            let is_late = began.since(first) >= ALARM_AFTER.get() && ready < voters.len();
+            alarm = is_late.then(|| context.main.raised_troubles().raise(trouble(group, late)));
             let is_due = |since| {
                 ready == answers.iter().flatten().count()
                     || began.since(since) >= since.since(first).max(STRAGGLER_WAIT_MIN.get())
@@ -67,6 +75,15 @@ pub(super) async fn run(context: Arc<Context>) {
                 }
             }
         }
-        host.sleep(POLL_INTERVAL.get()).await;
+        host.sleep(if alarm.is_some() { LATE_POLL_INTERVAL.get() } else { POLL_INTERVAL.get() }).await;
     }
+}
+
+fn trouble(group: GroupId, late: impl Iterator<Item = NodeId>) -> Trouble {
+    let late = Vec::from_iter(late.map(|node| format!("node {node}"))).join(", ");
+    let detail = format!(
+        "the split for group {group} waits for {late}. Until it ends, no history is removed. If the copy is just large, \
+         wait. Otherwise repair what the other alarms name, or use `confman group cancel`"
+    );
+    Trouble::new("split-waits", detail).about(Subject::Cluster)
 }

@@ -25,6 +25,8 @@ use crate::metrics::{Metrics, Subject, Trouble};
 use crate::model::{AuditEvent, Entry, EventFilter, Hook, Inheritance, Namespace, Role};
 
 limits! {
+    /// With the pauses between them, so many failures of one message take some minutes.
+    ALARM_AFTER_FAILURES: u32 = 10;
     /// The number of events that are read at once. A revision can have more.
     STEP_EVENTS: usize = 256;
     /// The number of events that are read to count what is waiting.
@@ -166,8 +168,18 @@ impl Hooks {
         self.paused.store(count, Ordering::Relaxed);
     }
 
-    /// It names no hook, because all readers see it.
-    pub(super) fn trouble(&self) -> Option<Trouble> {
+    /// They name no hook, because all readers see them.
+    pub(super) fn troubles(&self) -> Vec<Trouble> {
+        self.paused_trouble().into_iter().chain(self.failing_trouble()).collect()
+    }
+
+    fn failing_trouble(&self) -> Option<Trouble> {
+        let has_one = self.hook_failures().values().any(|failures| *failures >= ALARM_AFTER_FAILURES.get());
+        let detail = "cannot deliver the events of a hook, and keeps trying. `confman hook list` shows which one";
+        has_one.then(|| Trouble::new("hooks-failing", detail))
+    }
+
+    fn paused_trouble(&self) -> Option<Trouble> {
         let count = Some(self.paused.load(Ordering::Relaxed)).filter(|count| *count > 0)?;
         let detail = format!(
             "the restore has paused {count} of the hooks, and they send nothing. `confman hook list` shows them: set each \

@@ -167,7 +167,7 @@ impl Services {
     pub fn register(self: &Arc<Self>, metrics: &Metrics) {
         self.main().shared.checks.get_or_init(|| metrics.checks());
         let hooks = self.hooks.clone();
-        metrics.register_check(move || hooks.trouble());
+        metrics.register_check(move || hooks.troubles());
         let services = self.clone();
         metrics.register(move |report| {
             let main = services.main();

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{ApplyHandle, Msg};
 use crate::apply::published::lock;
+use crate::base::RaisedTroubles;
 use crate::base::limits::limits;
 use crate::host::{Host, Store, StoreError, Work};
 use crate::keys::everything;
@@ -27,6 +28,18 @@ impl ApplyHandle {
         // A closed store is opened again after a failure. Its last entries are still in the log.
         let Some(store) = store else { return Ok(()) };
         host.offload(Work::Read, move || store.store.persist()).await
+    }
+
+    /// Where the tasks of this replica say that they wait, or keep failing.
+    #[doc(hidden)]
+    pub fn raised_troubles(&self) -> RaisedTroubles {
+        lock(&self.published).troubles.clone()
+    }
+
+    /// See [`Store::merge_needs_bytes`].
+    #[doc(hidden)]
+    pub fn merge_needs_bytes(&self) -> Option<u64> {
+        lock(&self.published).store.as_ref()?.store.merge_needs_bytes()
     }
 
     /// See [`Store::shred`].

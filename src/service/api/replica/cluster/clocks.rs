@@ -56,6 +56,25 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
     Some(Warning { kind: "log-time-ahead".to_owned(), nodes: Vec::new(), detail })
 }
 
+/// A warning if log time stands still, because it waits for a slow clock that each majority of the known ones includes.
+/// `agreed` is the time that this node goes by. It can include the last reading of a voter that is down now.
+pub(super) fn that_stop_log_time(members: &[MemberView], agreed: WallTime, log_time: WallTime) -> Option<Warning> {
+    let voters = members.iter().filter(|member| member.voter);
+    let clocks = Vec::from_iter(voters.clone().filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
+    let is_slow = |clock: WallTime| clock.after(OFF_MAX.get()) < log_time;
+    let passed = that_most_have_passed(clocks.iter().map(|(_, clock)| *clock).collect(), voters.count())?;
+    if !is_slow(passed) || !is_slow(agreed) {
+        return None;
+    }
+    let nodes = Vec::from_iter(clocks.iter().filter(|(_, clock)| is_slow(*clock)).map(|(node, _)| *node));
+    let names = Vec::from_iter(nodes.iter().map(|node| format!("node {node}"))).join(" and ");
+    let detail = format!(
+        "log time stands still at {log_time}: the clock of {names} is behind it, and too few other voters respond to \
+         outvote that. Until then, API keys do not expire, and timers wait. Correct the clock, or start the other voters"
+    );
+    Some(Warning { kind: "log-time-stopped".to_owned(), nodes, detail })
+}
+
 /// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not
 /// change it. `None` if too few clocks are known.
 pub(super) fn that_most_have_passed(mut clocks: Vec<WallTime>, voters: usize) -> Option<WallTime> {
@@ -95,6 +114,18 @@ mod tests {
 
     fn off(clocks: &[Option<u64>]) -> Vec<u64> {
         that_differ(&members(clocks)).into_iter().flat_map(|alarm| alarm.nodes).map(|node| node.0).collect()
+    }
+
+    #[test]
+    fn a_slow_clock_stops_log_time_only_if_the_others_are_no_majority() {
+        let (now, slow) = (Some(NOW), Some(NOW - YEAR));
+        let blamed = |clocks: &[Option<u64>], agreed| {
+            that_stop_log_time(&members(clocks), WallTime(agreed), WallTime(NOW)).map(|warning| warning.nodes)
+        };
+        assert_eq!(blamed(&[now, slow, None], NOW - YEAR), Some(vec![2]));
+        assert_eq!(blamed(&[now, slow, None], NOW), None, "the last reading of the third clock still counts");
+        assert_eq!(blamed(&[now, slow, now], NOW - YEAR), None);
+        assert_eq!(blamed(&[None, slow, None], NOW - YEAR), None);
     }
 
     #[test]

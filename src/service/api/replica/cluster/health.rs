@@ -115,7 +115,9 @@ impl ApiHandle {
 
     pub(super) fn log_time_ahead(&self, members: &[MemberView]) -> Option<Warning> {
         let backend = &self.shared.backend;
-        clocks::behind_log_time(members, backend.state.status().log_time.max(backend.peers.heard().get()))
+        let log_time = backend.state.status().log_time.max(backend.peers.heard().get());
+        let stopped = || clocks::that_stop_log_time(members, self.shared.host.clock.wall(), log_time);
+        clocks::behind_log_time(members, log_time).or_else(stopped)
     }
 
     /// One warning for all slow links, because all nodes need the settings for the slowest one.

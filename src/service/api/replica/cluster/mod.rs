@@ -2,7 +2,7 @@
 
 mod clocks;
 pub(in crate::api) mod group_view;
-pub(in crate::api) mod handover;
+pub(in crate::api) mod handicaps;
 pub(in crate::api) mod health;
 #[cfg(test)]
 mod tests;

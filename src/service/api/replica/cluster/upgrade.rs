@@ -113,7 +113,14 @@ impl ApiHandle {
 
     /// The state of the upgrade according to these reports.
     pub fn upgrade_of(&self, members: &[MemberView]) -> Upgrade {
-        Upgrade::of(self.shared.backend.state.view().level(), self.formats(), members)
+        let view = self.shared.backend.state.view();
+        let mut upgrade = Upgrade::of(view.level(), self.formats(), members);
+        // Apply raises no level meanwhile.
+        if view.registry().is_copying() && matches!(upgrade.waits, Some(Waits::Still(_))) {
+            let why = "waits for the end of a split: see `confman group list`".to_owned();
+            upgrade.waits = Some(Waits::For(vec![(self.identity().node, why)]));
+        }
+        upgrade
     }
 
     /// The state of the upgrade. Asks all members if one is in progress.
