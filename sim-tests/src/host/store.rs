@@ -474,7 +474,19 @@ impl Store for SimStore {
 
     fn reclaim(&self, _state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
         let free = self.shelf.lock().disk.free();
-        if free < TABLE_BYTES_MAX + spare_bytes { Ok(false) } else { self.shred() }
+        if free < TABLE_BYTES_MAX + spare_bytes { Ok(false) } else { self.persist().map(|()| true) }
+    }
+
+    /// Writes all rows again, until the disk is full.
+    fn shred(&self) -> Result<bool, StoreError> {
+        self.persist()?;
+        let inner = self.shelf.lock();
+        let free = inner.disk.free();
+        if inner.stores.get(&self.name).is_some_and(|contents| contents.row_bytes > free) {
+            Cost::FileBytes.add(free as usize);
+            return Err(error(&self.name, "no space left on device"));
+        }
+        Ok(true)
     }
 
     fn persist(&self) -> Result<(), StoreError> {

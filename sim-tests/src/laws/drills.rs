@@ -19,3 +19,6 @@ pub const ERASURE: &str = "an erased value leaves all responses and files";
 pub const SPACE: &str = "less history frees a full disk";
 /// Source: the guide on environments, on erasure, and "Full disk" in the one on failures.
 pub const LAGGARDS: &str = "a follower that lags keeps nothing on the other disks";
+
+/// Source: "Tight disk" in the guide on failures.
+pub const TIGHT_DISK: &str = "work that does not fit waits, and says how much space it needs";

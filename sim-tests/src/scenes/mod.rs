@@ -46,6 +46,7 @@ mod steady_fleet;
 mod stopped;
 mod stores;
 mod table;
+mod tight_disk;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};

@@ -8,7 +8,7 @@ use super::{
     blackout, budgets, clocks, disks, empty_member, erasure, handover, key_rotation, lag, laggards, leftovers, limits,
     log, lost_leader, meetings, members, mistakes, monitoring, overload, pages, peers, prompt, quorum, removal,
     repairs, restore, sessions, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet, stopped,
-    stores,
+    stores, tight_disk,
 };
 use crate::laws::{self, drills};
 use crate::model;
@@ -107,6 +107,7 @@ table! {
     Space:            Drill,    drills::SPACE,            space::play;
     Laggards:         Drill,    drills::LAGGARDS,         laggards::play;
     Removal:          Drill,    drills::MEMBERS,          removal::play;
+    TightDisk:        Drill,    drills::TIGHT_DISK,       tight_disk::play;
 }
 
 #[cfg(test)]

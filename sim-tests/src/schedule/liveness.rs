@@ -38,6 +38,20 @@ pub struct Liveness {
     pub restarts: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disks: Option<DiskTrial>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pair: Option<Pair>,
+}
+
+/// Two troubles of different kinds, which may leave no healthy majority. They begin after all other faults have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Pair {
+    pub first: Trouble,
+    /// For a fault of links. `None` affects both directions.
+    pub only: Option<Way>,
+    pub is_first_at_leader: bool,
+    /// That of another voter. Without it, all other voters lack the master key.
+    pub second: Option<Trouble>,
 }
 
 /// A fault that no majority avoids. It begins after all others have ended.
@@ -168,6 +182,7 @@ impl Liveness {
         }
         lines.extend(self.backlog.map(|backlog| format!("{backlog:?}")));
         lines.extend(self.disks.map(|trial| format!("{trial:?}")));
+        lines.extend(self.pair.map(|pair| format!("{pair:?}")));
         lines
     }
 }
@@ -296,6 +311,15 @@ fn plan(rng: &mut StdRng, nodes: u64, groups: &GroupPlan, knobs: &Knobs) -> Live
         2 => Some(DiskTrial::HungStore { commits: *pick(rng, &[0, 30]), at_leader: rng.random_bool(0.5) }),
         _ => None,
     };
+    if plan.disks.is_none() && rng.random_bool(0.7) {
+        let slow = Trouble::SlowDisk { factor: 30 };
+        let first =
+            *pick(rng, &[Trouble::Stall, Trouble::Stall, Trouble::FullDisk, Trouble::HungStore, Trouble::Cut, slow]);
+        let second = *pick(rng, &[Trouble::Stall, Trouble::FullDisk, Trouble::StuckDisk, Trouble::HungStore, slow]);
+        let second = Some(second).filter(|second| *second != first && rng.random_bool(0.6));
+        let only = (first == Trouble::Stall && rng.random_bool(0.6)).then_some(Way::Outward);
+        plan.pair = Some(Pair { first, only, is_first_at_leader: rng.random_bool(0.5), second });
+    }
     plan
 }
 

@@ -44,7 +44,7 @@ pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
 pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
 pub use generate::{generate, generate_with, with_features};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
-pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Trouble, Way};
+pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Pair, Trouble, Way};
 pub use point::Point;
 pub use rare::{Class, Milestone, Rare};
 pub use routine::{Routine, RoutineStep};

@@ -70,6 +70,7 @@ pub enum Scene {
     Space,
     Laggards,
     Removal,
+    TightDisk,
 }
 
 impl Scene {
@@ -140,8 +141,10 @@ pub(super) fn draw(schedule: &Schedule, rng: &mut StdRng) -> BTreeSet<Scene> {
 
 pub(super) fn add_drill(schedule: &mut Schedule) {
     use Scene::*;
-    let all =
-        [Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards, Removal];
+    let all = [
+        Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards, Removal,
+        TightDisk,
+    ];
     schedule.scenes.insert(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
 }

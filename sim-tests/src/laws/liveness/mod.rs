@@ -15,6 +15,8 @@ pub const RESTARTS: &str = "a node that was stopped cleanly serves eventual read
 pub const ONLY_SLOW: &str = "a slow majority makes the cluster slow, and no more";
 /// After any number of commits. Another node leads.
 pub const STILL_COUNTS: &str = "a node whose store hangs still counts for a majority";
+/// The elections are few, and whatever one possible leader could serve is served.
+pub const SETTLES: &str = "with two troubles, the leadership settles where it serves the most";
 
 pub(super) fn expected(law: &str) -> Option<&'static str> {
     Some(match law {
@@ -27,6 +29,7 @@ pub(super) fn expected(law: &str) -> Option<&'static str> {
         RESTARTS => "After a clean stop, a node that is cut off serves at least the state that it has served before.",
         ONLY_SLOW => "With slow disks, a group keeps its leader, replaces a crashed one, and serves reads at once.",
         STILL_COUNTS => "A node whose store hangs stores entries, votes, and leaves the leadership to another node.",
+        SETTLES => "With two troubles, elections are rare, and writes and secrets work if any leader could serve them.",
         _ => return None,
     })
 }

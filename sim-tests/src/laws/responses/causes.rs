@@ -57,18 +57,26 @@ impl Past<'_> {
     fn explains(&self, kind: &str, named: &[u64]) -> bool {
         let each = |has_cause: &dyn Fn(u64) -> bool| named.iter().all(|node| has_cause(*node));
         match kind {
-            "disk-full" => each(&|node| self.lacked_space(&[node])),
+            "disk-full" | "disk-tight" => each(&|node| self.lacked_space(&[node])),
             "disk-slow" | "disk-stuck" | "store-slow" | "store-stuck" => {
                 each(&|node| !self.world.disk(node).past_faults().is_empty() || self.world.paused_until(node).is_some())
             }
             "state-damaged" => each(&|node| self.had_disk_error(&[node])),
             "state-hash-mismatch" => named.iter().any(|node| self.world.shelf(*node).has_changed_row()),
-            "clocks-differ" | "log-time-ahead" => {
+            "clocks-differ" | "log-time-ahead" | "log-time-stopped" => {
                 self.machines().into_iter().any(|node| !self.world.clock(node).largest_error().is_zero())
             }
             "api-keys-differ" => self.has_scene(Scene::Settings) || self.has_scene(Scene::ReloadedKeys),
             "history-differs" => [Scene::Settings, Scene::Space, Scene::Laggards].iter().any(|it| self.has_scene(*it)),
-            "master-key-missing" => self.has_scene(Scene::Settings),
+            "master-key-missing" => self.lacks_master_keys(),
+            "handover-postponed" => self.lacks_master_keys() || each(&|node| self.world.issuer.has_ever_failed(node)),
+            "snapshot-failing" | "erasure-unfinished" => {
+                each(&|node| !self.world.disk(node).past_faults().is_empty()) || self.had_disk_error(&self.machines())
+            }
+            "replica-failing" | "split-waits" | "move-waits" => {
+                self.schedule.groups.is_some() || self.schedule.scenes.iter().any(|scene| scene.is_drill())
+            }
+            "hooks-failing" => self.schedule.workload.has_reviews(),
             "upgrade-unfinished" => self.is_upgraded(),
             "not-a-member" => self.has_outsiders(),
             "hooks-paused" => self.world.incarnation(RESTORED) > 0,
@@ -88,6 +96,11 @@ impl Past<'_> {
 
     fn has_scene(&self, scene: Scene) -> bool {
         self.schedule.scenes.contains(&scene)
+    }
+
+    fn lacks_master_keys(&self) -> bool {
+        let pair = self.schedule.liveness.as_ref().and_then(|plan| plan.pair);
+        self.has_scene(Scene::Settings) || pair.is_some_and(|pair| pair.second.is_none())
     }
 
     fn lacked_space(&self, nodes: &[u64]) -> bool {

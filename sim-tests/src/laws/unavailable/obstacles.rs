@@ -128,10 +128,13 @@ impl Obstacles<'_> {
         may_be_outdated && past.iter().rev().any(|it| it.is_followed(target, group))
     }
 
-    /// Whether a term of the request began and ended between two samples, so that its leader is unknown.
+    /// Whether a term of the request has ended, and no sample shows its leader.
     fn has_missed_a_term(&self, group: GroupId) -> bool {
-        let terms = Vec::from_iter(self.current().iter().filter_map(|it| it.group(group).map(|it| it.term).max()));
-        terms.windows(2).any(|pair| pair[1] > pair[0] + 1)
+        let samples = self.current();
+        let terms = Vec::from_iter(samples.iter().filter_map(|it| it.group(group).map(|it| it.term).max()));
+        let has_leader =
+            |term| samples.iter().flat_map(|it| it.group(group)).any(|it| it.term == term && it.leader.is_some());
+        terms.windows(2).any(|pair| (pair[0]..pair[1]).any(|term| !has_leader(term)))
     }
 
     /// `None` if the term or the members have changed around the request.

@@ -63,7 +63,12 @@ impl<'a> Troubles<'a> {
 
     /// Begins a fault of a whole node, and returns its id.
     pub fn strike(&mut self, node: u64, what: Trouble) -> u64 {
-        self.begin(&Lasting { seat: node, what, except: Vec::new(), only: None }, Seats { first: 1 });
+        self.strike_links(node, what, None)
+    }
+
+    /// The same for a fault that may affect only one direction of its links.
+    pub fn strike_links(&mut self, node: u64, what: Trouble, only: Option<Way>) -> u64 {
+        self.begin(&Lasting { seat: node, what, except: Vec::new(), only }, Seats { first: 1 });
         self.faults[self.faults.len() - 1].0
     }
 

@@ -4,6 +4,7 @@ mod blame;
 mod calm;
 mod disks;
 mod lasting;
+mod pairs;
 mod probes;
 mod requests;
 
@@ -24,7 +25,7 @@ use crate::cluster::Cluster;
 use crate::cluster::leaders::group_now;
 use crate::host::net::{Disturbance, Effect};
 use crate::laws::liveness::blame::NAME as BLAMES;
-use crate::laws::liveness::{ONLY_SLOW, PIPELINED, RESTARTS, STILL_COUNTS, service};
+use crate::laws::liveness::{ONLY_SLOW, PIPELINED, RESTARTS, SETTLES, STILL_COUNTS, service};
 use crate::probes::{Stopped, ending_of};
 use crate::runtime::elapsed;
 use crate::scenes::FLEET;
@@ -84,6 +85,12 @@ impl Course {
         if let Some(trial) = plan.disks {
             self.phase("slow disks");
             Box::pin(self.tries_disks(&requests, aim, trial)).await?;
+            self.serves(cluster, &nobody).await?;
+            self.converges(cluster, &nobody).await?;
+        }
+        if let Some(pair) = plan.pair {
+            self.phase("two troubles");
+            self.require(SETTLES, Box::pin(pairs::check(&requests, pair)).await)?;
             self.serves(cluster, &nobody).await?;
             self.converges(cluster, &nobody).await?;
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use confman_core::base::{GroupId, LogId};
 use futures_util::future::try_join_all;
+use serde_json::json;
 
 use crate::clients::{Reply, call};
 use crate::cluster::Cluster;
@@ -117,6 +118,13 @@ impl<'a> Requests<'a> {
         let revision = success(node, "a write", told)?.version.ok_or("a write has no version")?;
         self.acknowledged.borrow_mut().push((elapsed(), revision));
         Ok(revision)
+    }
+
+    /// Gives the cluster its keys for secrets.
+    pub async fn write_secret(&self, node: u64, group: GroupId) -> Result<(), String> {
+        let path = format!("/api/v1/config/{}/-/secret", self.namespaces[&group]);
+        let request = Plain::put(path, json!({ "value": "s", "secret": true }));
+        success(node, "a write of a secret", self.send(node, &request).await).map(drop)
     }
 
     fn mark(&self, group: GroupId) -> Plain {
