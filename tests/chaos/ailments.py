@@ -94,6 +94,13 @@ def full_disk(random: Random) -> Ailment:
     return Ailment(f"has {free_mib} MiB of free disk", ("disk-full",), free_bytes=free_mib << 20, keeps_up=False)
 
 
+def tight_disk(random: Random) -> Ailment:
+    """the disk of a node stays just above its reserve, and a value is erased"""
+    free_mib = random.choice([66, 70])
+    words = f"has {free_mib} MiB of free disk during an erasure"
+    return Ailment(words, ("disk-tight",), free_bytes=free_mib << 20, keeps_up=False, stops=random.random() < 0.5)
+
+
 def memory(random: Random) -> Ailment:
     """a node gets the largest requests, and is killed if it needs more than 768 MiB"""
     return Ailment("gets large requests under a cap of memory", memory_bytes_max=768 << 20)
@@ -141,6 +148,6 @@ def master_key(random: Random) -> Ailment:
     return Ailment(words, ("master-key-missing",), file=("master.key", damage), restarts=damage != Damage.WRONG)
 
 
-OF_DISKS = (slow_log, hung_log, slow_store, hung_store, full_disk)
+OF_DISKS = (slow_log, hung_log, slow_store, hung_store, full_disk, tight_disk)
 OTHERS = (log_reader, clock, memory, descriptors, threads, dead_port, slow_resolver, resolver, key_file, master_key)
 AILMENTS: dict[str, Callable[[Random], Ailment]] = {kind.__name__.replace("_", "-"): kind for kind in OF_DISKS + OTHERS}

@@ -22,6 +22,7 @@ TABLE_BYTES = 9 << 20
 LOG_LINES = 10_000
 LARGEST_FILES = {"properties": "a=\n" * 1_500_000, "yaml": "a: [" + "1," * 3_500_000 + "]"}
 LARGE_REQUEST_S = 120
+REBUILD = b"the state will be rebuilt"
 
 
 class Examination:
@@ -38,10 +39,30 @@ class Examination:
             tables = 2 if ailment.knobs.store_sync_ms == FOREVER_MS else 1
             workloads = [each for each in self.workloads if node in self.cluster.shape.replicas(each.group)]
             await workloads[node % len(workloads)].write_ballast(writer, tables * TABLE_BYTES)
+        if "disk-tight" in ailment.alarms:
+            await self.erase_a_value(writer)
         if ailment.stalls_log_reader:
             await self.fill_log(node)
         if ailment.memory_bytes_max:
             await self.send_largest_requests(node, ailment.memory_bytes_max)
+
+    async def erase_a_value(self, writer: int) -> None:
+        entry = f"{API}/config/erased/password"
+        for value in ("old", "new"):
+            await self.cluster.insist(writer, "PUT", entry, {"value": value})
+        await self.cluster.insist(writer, "POST", f"{entry}/erase")
+
+    async def restarts_without_rebuild(self, node: int) -> None:
+        """After a clean stop, each store of a node opens, whatever has happened to its disk."""
+        log = self.cluster.machines[node].log
+        rebuilds = log.read_bytes().count(REBUILD)
+        await self.cluster.stop(node)
+        self.cluster.start(node)
+        await self.cluster.wait_ready([node])
+        for workload in self.workloads:
+            await self.cluster.insist(node, "GET", f"{workload.key}?consistency=linearizable")
+        if log.read_bytes().count(REBUILD) > rebuilds:
+            raise Broken(f"clean restart: node {node} has rebuilt a store")
 
     async def fill_log(self, node: int) -> None:
         with closing(self.cluster.client(node)) as client:

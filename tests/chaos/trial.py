@@ -171,6 +171,8 @@ class Trial:
         await self.stalls.wait("agreement", PATIENCE_S, obstacle)
         if self.cluster.has_shim:
             await self.examination.is_diagnosed({}, host=1)
+            for node in self.shape.nodes:
+                await self.examination.restarts_without_rebuild(node)
 
     async def is_safe(self, workload: Workload) -> None:
         history = workload.history
