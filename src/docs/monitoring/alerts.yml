@@ -73,7 +73,7 @@ groups:
           runbook: src/docs/monitoring.md#alarm
       - alert: ConfmanTrouble
         # The excluded kinds have alerts of their own.
-        expr: confman_troubles{kind!~"disk-full|disk-slow|slow-link|certificate-expires"} > 0
+        expr: confman_troubles{kind!~"disk-full|disk-slow|slow-link|certificate-expires|hooks-failing"} > 0
         for: 2m
         labels: { severity: warning }
         annotations:
