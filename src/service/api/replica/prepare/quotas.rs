@@ -1,5 +1,8 @@
 //! Counts the usage of a new quota, before the leader proposes it.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use crate::apply::model_view;
 use crate::base::{Level, Monotonic};
 use crate::host::{Host, Work};
@@ -21,4 +24,28 @@ pub(in crate::api) async fn count_ahead(
     });
     let now = host.clock.now();
     Some(Counted { upto, used: host.until(now.after(deadline.since(now) / 2), count).await?? })
+}
+
+/// The erasures that this leader proposes. Apply corrects a count by the old values of later changes, so no erasure may
+/// come between the count and its command. Without a count, apply counts by itself.
+#[derive(Default)]
+pub struct Erasures {
+    begun: AtomicU64,
+    /// Each running erasure has a clone.
+    running: Arc<()>,
+}
+
+impl Erasures {
+    /// The erasure runs until the result is dropped.
+    pub fn begin(&self) -> Arc<()> {
+        let running = self.running.clone();
+        self.begun.fetch_add(1, Ordering::SeqCst);
+        running
+    }
+
+    /// The number of erasures so far.
+    pub fn count_if_none_runs(&self) -> Option<u64> {
+        let begun = self.begun.load(Ordering::SeqCst);
+        (Arc::strong_count(&self.running) == 1).then_some(begun)
+    }
 }

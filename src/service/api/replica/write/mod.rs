@@ -17,7 +17,7 @@ use self::forward::{ForwardReply, ForwardRequest};
 use self::trace::Tracer;
 use super::actor::Identity;
 use super::backend::Backend;
-use super::prepare::quotas::count_ahead;
+use super::prepare::quotas::{Erasures, count_ahead};
 use super::prepare::schemas::SchemaChecks;
 use super::prepare::sealing::Unsealed;
 use super::vault::Vault;
@@ -173,6 +173,7 @@ pub(in crate::api) struct Routing {
     schemas: Arc<SchemaChecks>,
     /// A new policy or new parents hold other writes back, once those have overtaken their check.
     turn: RwLock<()>,
+    erasures: Erasures,
     /// That of group 0. Another replica gets it when its node adds it.
     vault: Arc<OnceLock<Arc<Vault>>>,
 }
@@ -194,6 +195,7 @@ impl Routing {
             pacing: Pacing::default(),
             schemas: Arc::default(),
             turn: RwLock::default(),
+            erasures: Erasures::default(),
             vault,
         }
     }
@@ -394,7 +396,9 @@ impl Routing {
             write.clearance.get_or_insert_default().checked = checked;
         }
         if let Op::SetQuota { prefix, .. } = &write.op
+            && let Some(before) = self.erasures.count_if_none_runs()
             && let Some(counted) = Box::pin(count_ahead(&self.host, self.backend.state.view(), prefix, deadline)).await
+            && self.erasures.count_if_none_runs() == Some(before)
         {
             write.clearance.get_or_insert_default().counted = Some(counted);
         }
@@ -405,6 +409,7 @@ impl Routing {
                 self.host.until(deadline, self.dry_run(command)).await.unwrap_or(Err(WriteError::Overloaded)),
             );
         }
+        let _erasure = matches!(command.write.op, Op::Erase { .. }).then(|| self.erasures.begin());
         let began = self.host.clock.now();
         let proposed = self.host.until(deadline, self.backend.consensus.propose(command, deadline)).await;
         self.pacing.ended(bytes, began, self.host.clock.now());
