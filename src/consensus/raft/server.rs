@@ -175,7 +175,8 @@ impl<R: AsyncRuntime> Server<R> {
             Err(why) => {
                 // A partial file must not occupy a full disk. The leader starts again.
                 *incoming = None;
-                if *self.offered.borrow() == last {
+                let is_replaced = *self.offered.borrow() != last;
+                if !is_replaced && self.raft.with_raft_state(|_| ()).await.is_ok() {
                     self.pause_after_failed_snapshot(why).await;
                 }
             }
