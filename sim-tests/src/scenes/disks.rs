@@ -51,6 +51,9 @@ pub(super) async fn hanging_leader(stage: &mut Stage) -> Checked {
 
 pub(super) async fn hanging_follower(stage: &mut Stage) -> Checked {
     let follower = pick_follower(stage)?;
+    // After the scene before, the leader may still be connecting to it.
+    set(stage, stage.leader, "d5-before").await;
+    stage.caught_up(follower).await?;
     stage.without_election(with_a_hanging_follower(stage, follower).await)
 }
 
