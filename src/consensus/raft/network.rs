@@ -96,6 +96,8 @@ pub(super) struct Client<R> {
     network: Arc<Network>,
     pub(super) target: PeerTarget,
     is_for_heartbeats: bool,
+    /// openraft keeps a connection until its snapshot has arrived.
+    has_tried_snapshot: bool,
     runtime: PhantomData<fn() -> R>,
 }
 
@@ -136,7 +138,13 @@ impl<R: AsyncRuntime> RaftNetworkFactory<Types<R>> for Arc<Network> {
 
     async fn new_client(&mut self, target: NodeId, member: &Member) -> Client<R> {
         let target = PeerTarget { node: target, address: member.peer.clone() };
-        Client { network: self.clone(), target, is_for_heartbeats: false, runtime: PhantomData }
+        Client {
+            network: self.clone(),
+            target,
+            is_for_heartbeats: false,
+            has_tried_snapshot: false,
+            runtime: PhantomData,
+        }
     }
 
     async fn new_heartbeat_client(&mut self, target: NodeId, member: &Member) -> Client<R> {
@@ -243,15 +251,17 @@ impl<R: AsyncRuntime> Client<R> {
         }
     }
 
-    /// Sends the file chunk by chunk, starting where the receiver is.
+    /// Sends the file chunk by chunk, starting where the receiver is. A repeated attempt asks for that place with an empty
+    /// chunk at the end, because the receiver may wait for disk space for hours.
     async fn send_snapshot(
         &self,
         vote: Vote,
         file: SnapshotFile,
+        is_repeated: bool,
     ) -> Result<SnapshotResponse<Types<R>>, RPCError<Types<R>>> {
         let (leader, vote) = (vote, codec::encode(&vote));
         let total = file.bytes();
-        let mut offset = 0;
+        let mut offset = if is_repeated { total } else { 0 };
         loop {
             self.silence.ended(leader, &*self.host.clock).await;
             let data = file.read_chunk(offset, SNAPSHOT_CHUNK_BYTES.get()).await.map_err(network_error)?;
@@ -268,7 +278,7 @@ impl<R: AsyncRuntime> Client<R> {
             let within = CHUNK_DEADLINE.get() + install;
             let response =
                 self.call(Lane::Bulk, FrameKind::SnapshotChunk, RPCTypes::InstallSnapshot, &chunk, within).await;
-            if is_last && response.is_err() {
+            if is_last && offset < total && response.is_err() {
                 self.stop_if_damaged(&file).await;
             }
             match response? {
@@ -347,7 +357,9 @@ impl<R: AsyncRuntime> RaftNetworkV2<Types<R>> for Client<R> {
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types<R>>, StreamingError<Types<R>>> {
         let last = snapshot.snapshot.meta().last.index;
-        let send = std::pin::pin!(self.purges.unless_outdated(last, self.send_snapshot(vote, snapshot.snapshot)));
+        let is_repeated = std::mem::replace(&mut self.has_tried_snapshot, true);
+        let send = self.send_snapshot(vote, snapshot.snapshot, is_repeated);
+        let send = std::pin::pin!(self.purges.unless_outdated(last, send));
         match select(std::pin::pin!(cancel), send).await {
             Either::Left((closed, _)) => Err(StreamingError::Closed(closed)),
             Either::Right((Some(sent), _)) => sent.map_err(StreamingError::from),
