@@ -28,6 +28,14 @@ limits! {
     PREPARED_LAG_MAX: u64 = 2048;
 }
 
+/// The cause of an error of [`derive_replica`]. It does not wait for space, because its log would grow meanwhile.
+#[doc(hidden)]
+#[derive(Debug, thiserror::Error)]
+#[error("the disk has no space for {bytes} bytes")]
+pub struct CopyDoesNotFit {
+    pub bytes: u64,
+}
+
 /// Fills an empty storage, and returns the entry of the switch once the storage is durable up to there. `prepared` is
 /// told whether the replica keeps up with group 0. After an error the storage is useless.
 pub async fn derive_replica<R: AsyncRuntime>(
@@ -61,7 +69,10 @@ pub async fn derive_replica<R: AsyncRuntime>(
         let (rows, range, bytes) = rows.map_err(io::Error::other)?;
         let disk_space = DiskSpace::new(host.clone(), reserve_bytes).reporting_to(main);
         // Once for the snapshot, and once for the store.
-        disk_space.wait_until_fits(DiskWork::Split, 2 * bytes).await;
+        let bytes = 2 * bytes;
+        if !disk_space.fits(DiskWork::Split, bytes).await {
+            return Err(io::Error::new(io::ErrorKind::StorageFull, CopyDoesNotFit { bytes }));
+        }
         let snapshot = snapshots.build(meta, rows, range).await.map_err(io::Error::other)?;
         let machine = StateMachine::<R>::new(host.clone(), reserve_bytes, storage.clone());
         machine.install_rows(&snapshot, &Arc::default()).await.map_err(io::Error::other)?;

@@ -87,7 +87,7 @@ mod voter;
 
 pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
-pub use birth::derive_replica;
+pub use birth::{CopyDoesNotFit, derive_replica};
 #[doc(hidden)]
 pub use members::Forceable;
 pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};

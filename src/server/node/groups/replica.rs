@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::select;
 use openraft::AsyncRuntime;
 use tokio::sync::Mutex;
 
@@ -14,12 +15,13 @@ use crate::api::Readied;
 use crate::apply::DiskSpace;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, Pauses, Term, Trouble};
+use crate::host::DiskWork;
 use crate::log::{LOG_DIR, LogError};
 use crate::model::GroupState;
 use crate::node::replica::{Joining, Surroundings};
 use crate::node::{StartError, storage};
 use crate::raft;
-use crate::raft::{GroupStorage, RaftHandle, RaftRole};
+use crate::raft::{CopyDoesNotFit, GroupStorage, RaftHandle, RaftRole};
 
 limits! {
     /// The pause after a copy has failed, while the disk is full, and between requests for the state.
@@ -45,7 +47,13 @@ struct Keeper {
     group: GroupId,
     sources: Sources,
     /// Why the last copy has failed, until the pause after it.
-    failure: Mutex<Option<String>>,
+    failure: Mutex<Option<Failure>>,
+}
+
+struct Failure {
+    why: String,
+    /// What the copy would have written, if that is known not to fit.
+    unfitting_bytes: Option<u64>,
 }
 
 /// The storage of a replica whose record says that it runs.
@@ -160,7 +168,9 @@ impl Keeper {
             }
             Err(error) => {
                 prepared(false);
-                self.give_up(scope, storage, &error.to_string()).await;
+                let too_large = error.get_ref().and_then(|cause| cause.downcast_ref::<CopyDoesNotFit>());
+                let failure = Failure { why: error.to_string(), unfitting_bytes: too_large.map(|copy| copy.bytes) };
+                self.give_up(scope, storage, failure).await;
                 Ok(None)
             }
         }
@@ -198,23 +208,26 @@ impl Keeper {
                 Ok(Some(Opened { scope, storage, votes_from, is_newborn: false }))
             }
             Err(error) => {
-                self.give_up(scope, storage, &error.to_string()).await;
+                self.give_up(scope, storage, Failure { why: error.to_string(), unfitting_bytes: None }).await;
                 Ok(None)
             }
         }
     }
 
     /// Closes an unfinished copy.
-    async fn give_up(&self, scope: Scope, storage: GroupStorage, error: &str) {
-        crate::warn!(error, "the copy for a new group has ended: it begins again if it is still needed");
+    async fn give_up(&self, scope: Scope, storage: GroupStorage, failure: Failure) {
+        crate::warn!(error = failure.why, "the copy for a new group has ended: it begins again if it is still needed");
         storage.apply.stop().await;
         scope.close().await;
-        *self.failure.lock().await = Some(error.to_owned());
+        *self.failure.lock().await = Some(failure);
     }
 
     /// Each copy writes the whole state of the group.
     async fn pause_after_failure(&self, pauses: &mut Pauses) {
-        let Some(why) = self.failure.lock().await.take() else { return };
+        let Some(Failure { why, unfitting_bytes }) = self.failure.lock().await.take() else { return };
+        if let Some(bytes) = unfitting_bytes {
+            self.wait_for_space(bytes).await;
+        }
         let detail = format!(
             "cannot make its replica of group {}: {why}. It keeps trying. Check its disk and its log",
             self.group
@@ -224,6 +237,26 @@ impl Keeper {
         let trouble = Trouble::new("replica-failing", detail);
         let _alarm = is_repeated.then(|| self.context.main.raised_troubles().raise(trouble));
         self.context.host.sleep(pause).await;
+    }
+
+    /// Waits until a copy of the rows of group 0 fits, or the split no longer needs one.
+    async fn wait_for_space(&self, bytes: u64) {
+        let Context { host, services, config, main, .. } = &*self.context;
+        let disk_space = DiskSpace::new(host.clone(), config.storage.reserve_bytes).reporting_to(main);
+        // A log begins with one segment, and prepares the next.
+        let fits = disk_space.wait_until_fits(DiskWork::Split, bytes + 2 * config.storage.segment_bytes);
+        let is_needless = async {
+            let current_split = || {
+                let registry = services.groups.registry();
+                let split = registry.split.as_ref().filter(|split| split.group == self.group)?;
+                (!registry.is_born(self.group)).then(|| split.request_id.clone())
+            };
+            let first = current_split();
+            while first.is_some() && current_split() == first {
+                self.context.next_check().await;
+            }
+        };
+        select(Box::pin(fits), Box::pin(is_needless)).await;
     }
 
     /// Makes an empty replica, which gets a snapshot from the group's leader.
