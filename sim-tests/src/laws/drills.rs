@@ -22,3 +22,5 @@ pub const LAGGARDS: &str = "a follower that lags keeps nothing on the other disk
 
 /// Source: "Tight disk" in the guide on failures.
 pub const TIGHT_DISK: &str = "work that does not fit waits, and says how much space it needs";
+/// Source: the table of troubles in the guide on monitoring.
+pub const SETBACKS: &str = "whatever cannot advance has an alarm";

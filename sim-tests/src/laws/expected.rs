@@ -23,9 +23,8 @@ pub fn expected(law: &'static str) -> &'static str {
         deaths::NAME => "A node stops itself only after an error of its disk.",
         drills::SPACE => "Full disks allow backups and deletes, and lower limits of history free them without a write.",
         drills::LAGGARDS => "The leader removes erased values and old log entries, however slow a follower is.",
-        drills::TIGHT_DISK => {
-            "An erasure without space writes nothing, has an alarm, and finishes once there is space."
-        }
+        drills::TIGHT_DISK => "Work without space writes nothing, has an alarm, and finishes once there is space.",
+        drills::SETBACKS => "Log time, moves and hooks have an alarm while they wait, and only then.",
         drills::ERASURE => "After 30 seconds, no response and no file of a node has an erased value.",
         drills::COSTS => "A load needs no more time, frames, reads and writes than its budget allows.",
         drills::LIMITS => "A request at a documented limit succeeds, and one beyond it is refused.",

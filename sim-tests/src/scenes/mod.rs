@@ -35,6 +35,7 @@ mod repairs;
 mod requests;
 mod restore;
 mod sessions;
+mod setbacks;
 mod settings;
 mod slow_reader;
 mod snapshots;

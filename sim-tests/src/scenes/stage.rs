@@ -12,7 +12,7 @@ use rand::rngs::StdRng;
 use rand::seq::IteratorRandom;
 use serde_json::{Value, json};
 
-use super::checked::{Checked, Undecided};
+use super::checked::{Checked, Undecided, require, same};
 use crate::clients::{Backup, Operator, Reply, call};
 use crate::cluster::leaders::{groups_survive, head, newest_registry, who_leads};
 use crate::cluster::{Cluster, SimNode};
@@ -205,6 +205,25 @@ impl Stage {
         let told = self.ok(node, Plain::get(path)).await?;
         let found = told.body.as_str().map_or(told.body.clone(), reports::samples);
         Ok(reports::check_has(&expected, &found).map_err(|what| format!("{path} at node {node}: {what}"))?)
+    }
+
+    /// The warnings of `status`, each as its kind, a colon and its detail.
+    pub async fn warnings(&self, node: u64) -> Checked<Vec<String>> {
+        let report = self.ok(node, Plain::get("/api/v1/cluster")).await?.body;
+        let all = report["warnings"].as_array().into_iter().flatten();
+        Ok(all.map(|it| ["kind", "detail"].map(|member| it[member].as_str().unwrap_or_default()).join(": ")).collect())
+    }
+
+    /// Checks that a warning has these words.
+    pub async fn warns(&self, node: u64, words: &str) -> Checked {
+        let warnings = self.warnings(node).await?;
+        let has_words = warnings.iter().any(|warning| warning.contains(words));
+        require(has_words, &format!("a warning must say {words:?}, and they are {warnings:?}"))
+    }
+
+    /// Waits until all warnings have ended.
+    pub async fn has_no_warning(&self, node: u64) -> Checked {
+        soon(async || same("the warnings", Vec::new(), self.warnings(node).await?)).await
     }
 
     /// Waits until a node has all that is committed.

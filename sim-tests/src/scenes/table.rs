@@ -7,8 +7,8 @@ use super::stage::Stage;
 use super::{
     blackout, budgets, clocks, disks, empty_member, erasure, handover, key_rotation, lag, laggards, leftovers, limits,
     log, lost_leader, meetings, members, mistakes, monitoring, overload, pages, peers, prompt, quorum, removal,
-    repairs, restore, sessions, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet, stopped,
-    stores, tight_disk,
+    repairs, restore, sessions, setbacks, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet,
+    stopped, stores, tight_disk,
 };
 use crate::laws::{self, drills};
 use crate::model;
@@ -108,6 +108,7 @@ table! {
     Laggards:         Drill,    drills::LAGGARDS,         laggards::play;
     Removal:          Drill,    drills::MEMBERS,          removal::play;
     TightDisk:        Drill,    drills::TIGHT_DISK,       tight_disk::play;
+    Setbacks:         Drill,    drills::SETBACKS,         setbacks::play;
 }
 
 #[cfg(test)]

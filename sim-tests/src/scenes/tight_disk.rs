@@ -1,4 +1,6 @@
-//! A disk has more than its reserve, but no room for the state. An erasure waits there.
+//! Disks have more than their reserve, but no room for the state. An erasure, a snapshot and a split wait there.
+
+use serde_json::json;
 
 use super::checked::{Checked, require, same};
 use super::new_cluster::{self, RESERVE_BYTES};
@@ -15,37 +17,86 @@ const IDLE_BYTES_MAX: u64 = 1 << 20;
 
 pub(super) async fn play(stage: &mut Stage) -> Checked {
     new_cluster::start(stage).await?;
-    let node = stage.pick([1, 2]);
-    stage.steps.push(format!("a tight disk at node {node}"));
     for number in 0..FREE_BYTES as usize / VALUE_BYTES + 5 {
         stage.ok(1, Plain::set(&format!("a/large{number}"), &"x".repeat(VALUE_BYTES))).await?;
     }
     sleep(SECOND * 5).await;
+    erasure_waits(stage).await?;
+    snapshot_waits(stage).await?;
+    split_waits(stage).await
+}
+
+async fn erase_a_value(stage: &Stage) -> Checked {
     for value in [VALUE, "new"] {
         stage.ok(1, Plain::set("a/k", value)).await?;
     }
+    stage.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await.map(drop)
+}
+
+async fn erasure_waits(stage: &mut Stage) -> Checked {
+    let node = stage.pick([1, 2]);
+    stage.steps.push(format!("an erasure with a tight disk at node {node}"));
     let disk = stage.cluster.world().disk(node);
     disk.disturb(CAUSE, DiskFault::Scarce(FREE_BYTES));
-    stage.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await?;
+    erase_a_value(stage).await?;
     sleep(SECOND * 30).await;
 
     let before = Cost::FileBytes.total();
     sleep(SECOND * 60).await;
     let written = Cost::FileBytes.total() - before;
     require(written < IDLE_BYTES_MAX, &format!("idle nodes have written {written} bytes in a minute"))?;
-    let alarms = alarms(stage).await?;
-    let names_need = |detail: &String| detail.starts_with(&format!("disk-tight: node {node} needs 2 MiB more"));
-    require(alarms.len() == 1 && alarms.iter().all(names_need), &format!("the alarms are {alarms:?}"))?;
+    stage.warns(3, &format!("disk-tight: node {node} needs 2 MiB more")).await?;
+    same("the number of warnings", 1, stage.warnings(3).await?.len())?;
     stage.ok(node, Plain::set("a/small", "v")).await?;
 
     disk.mend(CAUSE);
     sleep(SECOND * 10).await;
     same("the files with the value", Vec::new(), disk.paths_with(VALUE.as_bytes()))?;
-    same("the alarms with enough space", Vec::new(), self::alarms(stage).await?)
+    stage.has_no_warning(3).await
 }
 
-async fn alarms(stage: &Stage) -> Checked<Vec<String>> {
-    let report = stage.ok(3, Plain::get("/api/v1/cluster")).await?.body;
-    let all = report["warnings"].as_array().into_iter().flatten();
-    Ok(all.map(|it| ["kind", "detail"].map(|member| it[member].as_str().unwrap_or_default()).join(": ")).collect())
+async fn snapshot_waits(stage: &mut Stage) -> Checked {
+    stage.steps.push("a snapshot for node 3, which has a tight disk".to_owned());
+    let world = stage.cluster.world();
+    stage.cluster.end(3).await;
+    // The others remove their logs.
+    erase_a_value(stage).await?;
+    sleep(SECOND * 15).await;
+    world.disk(3).disturb(CAUSE, DiskFault::Scarce(FREE_BYTES));
+    stage.cluster.start(3);
+    sleep(SECOND * 15).await;
+
+    let before = world.net.sent_to(3, "snapshot chunk");
+    sleep(SECOND * 30).await;
+    let sent = world.net.sent_to(3, "snapshot chunk") - before;
+    require(sent < VALUE_BYTES as u64, &format!("a node that waits for space was sent {sent} bytes of a snapshot"))?;
+    stage.warns(1, "disk-tight: node 3 needs 1 MiB more free disk space for receiving a snapshot").await?;
+
+    world.disk(3).mend(CAUSE);
+    stage.caught_up(3).await?;
+    stage.has_no_warning(1).await
+}
+
+async fn split_waits(stage: &mut Stage) -> Checked {
+    const LATER: &str = "written-while-the-split-waits";
+    stage.steps.push("a split with tight disks at all nodes".to_owned());
+    sleep(SECOND * 10).await;
+    let disks = [1, 2, 3].map(|node| stage.cluster.world().disk(node));
+    disks.iter().for_each(|disk| disk.disturb(CAUSE, DiskFault::Scarce(FREE_BYTES)));
+    stage.expect(1, Plain::post("/api/v1/groups", Some(json!({ "take": ["a"] }))), &[202]).await?;
+    sleep(SECOND * 65).await;
+    stage.warns(2, "split-waits: the split for group 1 waits for node 1, node 2, node 3").await?;
+    stage.warns(2, "disk-tight: node 3 needs").await?;
+    stage.ok(1, Plain::set("a/later", LATER)).await?;
+    sleep(SECOND).await;
+    for disk in &disks {
+        same("the number of logs with a later write", 1, disk.paths_with(LATER.as_bytes()).len())?;
+    }
+
+    disks.iter().for_each(|disk| disk.mend(CAUSE));
+    stage.has_no_warning(2).await?;
+    sleep(SECOND * 10).await;
+    let groups = json!({ "items": vec![json!({ "voters": [1, 2, 3] }); 2] });
+    stage.shows(2, "/api/v1/groups", groups).await?;
+    stage.shows(2, "/api/v1/config/a/later?consistency=linearizable", json!({ "value": LATER })).await
 }

@@ -71,6 +71,7 @@ pub enum Scene {
     Laggards,
     Removal,
     TightDisk,
+    Setbacks,
 }
 
 impl Scene {
@@ -143,7 +144,7 @@ pub(super) fn add_drill(schedule: &mut Schedule) {
     use Scene::*;
     let all = [
         Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards, Removal,
-        TightDisk,
+        TightDisk, Setbacks,
     ];
     schedule.scenes.insert(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();
