@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use super::network::Network;
 use super::ping::{Pong, declines, large_frames_pass, ping};
 use super::state_machine::StateMachine;
-use super::succession::{Attempts, Follower, HOLD_BACK, Handicap, Handicaps, Trouble, is_fit, successor};
+use super::succession::{Attempts, Follower, HOLD_BACK, Handicap, Handicaps, Trouble, is_fit, only_votes, successor};
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
 use crate::base::limits::limits;
@@ -200,9 +200,12 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 return Some(trouble);
             }
             // The silent voters may reach each other. If all are silent, they do not hear this node either.
-            let may_vote = |node| node != seen.id && (fit.contains_key(&node) || !others.contains_key(&node));
+            let may_help = |node| node != seen.id && (fit.contains_key(&node) || !others.contains_key(&node));
+            let may_vote = |node| may_help(node) || others.get(&node).is_some_and(|(pong, _)| only_votes(*pong));
+            let would_follow = trouble.is_of_links() && !self.status.borrow().storage_full;
+            let may_store = |node| may_help(node) || (node == seen.id && would_follow);
             let may_be_replaced = successor.is_some() || (is_of_replication && !fit.is_empty());
-            if may_be_replaced && is_majority(&seen, may_vote) {
+            if may_be_replaced && is_majority(&seen, may_vote) && is_majority(&seen, may_store) {
                 crate::warn!("{trouble}: pausing, so that the others can elect a leader");
                 self.wait_for_successor(vote, |end| *self.network.silence.lock() = Some((vote, end))).await;
                 return Some(trouble);

@@ -44,6 +44,13 @@ pub(super) enum Trouble {
     LargeFrames,
 }
 
+impl Trouble {
+    /// Whether the leader may well store the entries of another one.
+    pub fn is_of_links(self) -> bool {
+        matches!(self, Trouble::NoQuorum | Trouble::NoCommit | Trouble::LargeFrames)
+    }
+}
+
 /// Why a leader that commits still fails some clients of all nodes. The worst one is the last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum Handicap {
@@ -102,6 +109,11 @@ pub(super) fn is_fit(pong: Pong, trouble: Option<Trouble>, waited: Option<Durati
             !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
         }
     }
+}
+
+/// Whether a voter has a full disk that works. It takes part in an election, and may store no entries afterwards.
+pub(super) fn only_votes(pong: Pong) -> bool {
+    matches!(pong, Pong::Health(health) if health.is_full && health.log_overdue() < SLOW_SYNC.get())
 }
 
 /// What a leader knows about a fit voter.

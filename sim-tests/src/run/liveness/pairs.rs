@@ -9,7 +9,7 @@ use super::requests::Requests;
 use crate::cluster::leaders::{claims, voters};
 use crate::nodes::master_keys;
 use crate::runtime::{elapsed, sleep};
-use crate::schedule::{Pair, Trouble};
+use crate::schedule::{Pair, Trouble, Way};
 
 const GROUP: GroupId = GroupId::MAIN;
 /// More than a frame that passes a link which stalls.
@@ -23,6 +23,13 @@ const TERMS_MAX: u64 = 4;
 /// Whether a node with this trouble certainly stores the large entries of a leader.
 fn can_follow(trouble: Trouble) -> bool {
     matches!(trouble, Trouble::HungStore | Trouble::SlowDisk { .. } | Trouble::WrongClock { .. })
+}
+
+/// Whether the first node receives large frames and only cannot send them, and another node leads or can be elected.
+/// As the leader it has the longest log, so the others need no less than all their votes. A stuck disk stores none.
+fn only_fails_as_leader(pair: Pair) -> bool {
+    let can_be_replaced = !pair.is_first_at_leader || pair.second != Some(Trouble::StuckDisk);
+    pair.first == Trouble::Stall && pair.only == Some(Way::Outward) && can_be_replaced
 }
 
 fn can_lead(trouble: Trouble) -> bool {
@@ -64,7 +71,8 @@ pub(super) async fn check(requests: &Requests<'_>, pair: Pair) -> Result<(), Str
     if terms > TERMS_MAX {
         return Err(format!("{situation}, there were {terms} elections within {WINDOW:?}"));
     }
-    let followers = nodes.len() - sick.iter().filter(|(_, trouble)| !can_follow(*trouble)).count();
+    let follows = |trouble: Trouble| can_follow(trouble) || (trouble == pair.first && only_fails_as_leader(pair));
+    let followers = nodes.len() - sick.iter().filter(|(_, trouble)| !follows(*trouble)).count();
     if followers <= nodes.len() / 2 {
         return Ok(());
     }
