@@ -307,17 +307,19 @@ impl Model {
 
     /// Checks that a restored cluster has a state of this one.
     pub fn judge_restored(&mut self, restored: &Restored) -> Result<(), String> {
-        // It completes a split, and gets members. These events may have the same time as older ones of other groups.
+        // It completes a split, gets members, and voids the approvals of revoked keys. These events may have the same
+        // time as older ones of other groups.
         let time = |event: &Value| event["timestamp"].as_str().and_then(WallTime::parse);
         if let Some(pair) = restored.events.windows(2).find(|pair| time(&pair[0]) < time(&pair[1])) {
             return Err(format!("its audit log has {} after {}, which is later", pair[0]["id"], pair[1]["id"]));
         }
         let is_new = |event: &&Value| {
             let action = state::text(&event["action"]);
-            (action == "group.split" || action.starts_with("member."))
+            (["group.split", "change.approval-void"].contains(&action) || action.starts_with("member."))
                 && !state::revision(event).is_some_and(|it| self.logs.has(it))
         };
         let shown = Vec::from_iter(restored.events.iter().filter(|event| !is_new(event)).cloned());
+        let voided = Vec::from_iter(restored.events.iter().filter(is_new).map(|event| &event["change"]));
         let revisions = shown.iter().filter_map(state::revision);
         let of_groups = revisions.filter(|revision| revision.group() != restored.revision.group());
         let cut = Cut::from_iter(of_groups.chain([restored.revision]));
@@ -332,7 +334,7 @@ impl Model {
         self.learned.variables.check("its audit log", &events, &shown.into())?;
         let entries = Value::from_iter(self.state.entries("", &cut).map(|(_, row)| row.clone()));
         self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())?;
-        self.check_suspended(restored, &cut)
+        self.check_suspended(restored, &cut, &voided)
     }
 
     fn has_setting(&self, name: &str, value: &str) -> bool {

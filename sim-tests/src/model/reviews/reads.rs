@@ -8,7 +8,7 @@ use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{changes, hooks};
-use crate::model::access::Caller;
+use crate::model::access::{Caller, key_id};
 use crate::model::pattern::{any, some_text};
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
@@ -16,6 +16,14 @@ use crate::model::state::{Cut, Id, State, text};
 use crate::model::{Answered, Exchange, versions};
 
 use crate::model::{Expected, Logs, Model, Restored};
+
+fn approvals_of_existing_keys(change: &Value, state: &State, cut: &Cut) -> Value {
+    let counts = |approval: &&Value| {
+        let Some(key) = change["terms"][text(&approval["principal"])]["key"].as_str() else { return true };
+        state.row(&Id::Key(key.split(' ').take(1).collect()), cut).is_some_and(|it| key_id(it) == key)
+    };
+    super::items(&change["approvals"]).iter().filter(counts).cloned().collect()
+}
 
 fn is_visible(id: &Id, row: &Value, caller: &Caller) -> bool {
     match id {
@@ -177,7 +185,12 @@ impl Model {
     }
 
     /// Checks that a restored cluster has the open change requests without their timers, and its hooks paused.
-    pub(in crate::model) fn check_suspended(&mut self, restored: &Restored, cut: &Cut) -> Result<(), String> {
+    pub(in crate::model) fn check_suspended(
+        &mut self,
+        restored: &Restored,
+        cut: &Cut,
+        voided: &[&Value],
+    ) -> Result<(), String> {
         let (state, first) = (&self.state, [Id::Change(String::new()), Id::Hook(String::new())]);
         let open = rows_of(state, &first[0], cut).filter(|(_, row)| changes::is_open(row)).map(|(_, row)| {
             let mut stopped = row.clone();
@@ -186,6 +199,11 @@ impl Model {
             }
             if changes::is_in(row, &["scheduled"]) {
                 stopped["state"] = "draft".into();
+            }
+            let found = restored.changes.iter().find(|it| it["id"] == row["id"] && voided.contains(&&row["id"]));
+            if let Some(found) = found.filter(|it| it["updatedAt"] != row["updatedAt"]) {
+                stopped["approvals"] = approvals_of_existing_keys(row, state, cut);
+                (stopped["revision"], stopped["updatedAt"]) = (found["revision"].clone(), found["updatedAt"].clone());
             }
             // What a published change had inherited comes from the history, which the restored cluster removes too.
             let published = text(&row["publishedRevision"]).parse::<LogId>();
