@@ -23,6 +23,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     sleep(SECOND * 5).await;
     erasure_waits(stage).await?;
     snapshot_waits(stage).await?;
+    full_follower_is_spared(stage).await?;
     split_waits(stage).await
 }
 
@@ -74,6 +75,29 @@ async fn snapshot_waits(stage: &mut Stage) -> Checked {
 
     world.disk(3).mend(CAUSE);
     stage.caught_up(3).await?;
+    stage.has_no_warning(1).await
+}
+
+async fn full_follower_is_spared(stage: &mut Stage) -> Checked {
+    stage.steps.push("large writes while node 3 has a full disk".to_owned());
+    let world = stage.cluster.world();
+    sleep(SECOND * 10).await;
+    world.disk(3).disturb(CAUSE, DiskFault::Scarce(RESERVE_BYTES / 4));
+    sleep(SECOND * 2).await;
+    for _ in 0..3 {
+        stage.ok(1, Plain::set("b/large", &"y".repeat(VALUE_BYTES))).await?;
+    }
+    sleep(SECOND * 10).await;
+
+    let before = world.net.sent_to(3, "append");
+    sleep(SECOND * 30).await;
+    let sent = world.net.sent_to(3, "append") - before;
+    require(sent < 5 * VALUE_BYTES as u64, &format!("a full follower was sent {sent} bytes in half a minute"))?;
+    stage.warns(1, "Its disk lacks space").await?;
+
+    world.disk(3).mend(CAUSE);
+    sleep(SECOND * 3).await;
+    same("the last applied entry", stage.node(1)?.observe().applied, stage.node(3)?.observe().applied)?;
     stage.has_no_warning(1).await
 }
 

@@ -212,7 +212,8 @@ async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> boo
     while !is_done(&group) {
         if told != group.state {
             let hint =
-                if told.is_empty() { ". You can stop this command: the cluster completes the change" } else { "" };
+                ". You can stop this command: the cluster completes the change. If it waits, `confman status` says why";
+            let hint = if told.is_empty() { hint } else { "" };
             output::remark(&format!("group {} is {}{hint}", group.group, group.state));
             told.clone_from(&group.state);
         }

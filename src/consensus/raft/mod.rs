@@ -59,6 +59,7 @@ mod read_index;
 #[cfg(test)]
 mod read_index_tests;
 mod recent;
+mod refusals;
 mod requester;
 mod reserve;
 mod retries;

@@ -24,6 +24,7 @@ use super::health::{CHECK_INTERVAL, SYNC_MAX, SlowDisks, StoreTimer};
 use super::pipeline;
 use super::publish::LeaderContact;
 use super::purge::Purges;
+use super::refusals::LastRefusal;
 use super::retries;
 use super::rivals::Rivals;
 use super::rollbacks::{self, Rollbacks};
@@ -98,6 +99,7 @@ pub(super) struct Client<R> {
     is_for_heartbeats: bool,
     /// openraft keeps a connection until its snapshot has arrived.
     has_tried_snapshot: bool,
+    pub(super) last_refusal: LastRefusal,
     runtime: PhantomData<fn() -> R>,
 }
 
@@ -143,6 +145,7 @@ impl<R: AsyncRuntime> RaftNetworkFactory<Types<R>> for Arc<Network> {
             target,
             is_for_heartbeats: false,
             has_tried_snapshot: false,
+            last_refusal: LastRefusal::default(),
             runtime: PhantomData,
         }
     }

@@ -18,9 +18,9 @@ use futures_util::stream::{self, BoxStream, FuturesOrdered, StreamExt};
 use openraft::raft::AppendEntriesRequest;
 use openraft::{AsyncRuntime, LogIdOptionExt};
 
-use super::codec;
 use super::network::{Appended, CallResult, Client};
 use super::types::{AppendResponse, RaftLogId, Types};
+use super::{codec, refusals};
 use crate::base::limits::{APPEND_BYTES, BUSY_APPENDS, LINK_CALLS, limits};
 use crate::base::{LogIndex, Monotonic};
 use crate::host::BoxFuture;
@@ -187,8 +187,12 @@ impl<R: AsyncRuntime> Pipeline<'_, R> {
         let has = move |prev_log_id| {
             client.append(codec::encode(&Append::<R> { vote, prev_log_id, entries: Vec::new(), leader_commit }))
         };
+        let is_committed = leader_commit.next_index() > prev.next_index();
         self.responses.push_back(Box::pin(async move {
             match try_join(has(prev), has(last)).await? {
+                (AppendResponse::Success, AppendResponse::Conflict) if is_committed => {
+                    refusals::append(client, body).await
+                }
                 (AppendResponse::Success, AppendResponse::Conflict) => client.append(body).await,
                 (AppendResponse::Success, of_last) => Ok(of_last),
                 (of_prev, _) => check(Ok(of_prev)),

@@ -37,6 +37,16 @@ limits! {
 /// that it has space, or runs an older version.
 pub(super) const REQUEST: &[u8] = b"?s";
 
+/// What a follower responds to entries or a snapshot that it has no space for.
+pub(super) const REFUSAL: &str = "the disk of this node is full";
+
+/// The free space of another node, if it says that it is below its reserve.
+pub(super) async fn shortage_of(host: &Host, peers: &PeerHandle, to: &PeerTarget, group: GroupId) -> Option<u64> {
+    let deadline = host.clock.now().after(ASK_INTERVAL.get());
+    let response = peers.call(to, Lane::Control, group, FrameKind::Probe, REQUEST.into(), deadline).await;
+    Some(u64::from_le_bytes(response.ok()?[..].try_into().ok()?))
+}
+
 /// Decides which entries the disks have space for.
 pub(super) struct Reserve {
     host: Host,
@@ -151,17 +161,13 @@ impl Reserve {
             } else {
                 self.ask.notified().await;
             }
-            let (status, peers) = (self.status.borrow().clone(), &peers);
-            let deadline = self.host.clock.now().after(ASK_INTERVAL.get());
+            let (status, host, peers) = (self.status.borrow().clone(), &self.host, &peers);
             let is_asked =
                 |node| status.role == RaftRole::Leader && node != status.node && status.voters.contains(&node);
             let mut calls = Vec::new();
             for (node, member) in status.members.iter().filter(|(node, _)| is_asked(**node)) {
                 let to = PeerTarget { node: *node, address: member.peer.clone() };
-                calls.push(async move {
-                    let response = peers.call(&to, Lane::Control, group, FrameKind::Probe, REQUEST.into(), deadline);
-                    Some(u64::from_le_bytes(response.await.ok()?[..].try_into().ok()?))
-                });
+                calls.push(async move { shortage_of(host, peers, &to, group).await });
             }
             let mut full = Vec::from_iter(join_all(calls).await.into_iter().flatten());
             full.sort_unstable();

@@ -136,7 +136,7 @@ impl<R: AsyncRuntime> Server<R> {
             leader_contact.record(self.host.clock.now());
         }
         if !self.reserve.accepts(&request.entries, request.leader_commit).await {
-            return Err("the disk of this node is full".to_owned());
+            return Err(reserve::REFUSAL.to_owned());
         }
         if !request.entries.is_empty()
             && let Ok(mut incoming) = self.incoming.try_lock()
@@ -237,13 +237,16 @@ impl<R: AsyncRuntime> Server<R> {
         self.install(vote, file).await
     }
 
-    /// Gives up if the leader offers another snapshot, which may be smaller.
-    async fn wait_for_space(&self, snapshot: LogId, bytes: u64) -> Result<(), String> {
+    /// Waits until the file fits, and the store that is made of it. Gives up if the leader offers another snapshot, which
+    /// may be smaller.
+    async fn wait_for_space(&self, snapshot: LogId, file_bytes: u64) -> Result<(), String> {
+        let replaced_bytes = self.snapshots.current().map_or(0, |file| file.bytes());
+        let bytes = DiskWork::bytes_of_catching_up(file_bytes, replaced_bytes);
         let mut offered = self.offered.subscribe();
         let replaced = Box::pin(async { drop(offered.wait_for(|offered| *offered != snapshot).await) });
         match select(Box::pin(self.disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, bytes)), replaced).await {
             Either::Left(_) => Ok(()),
-            Either::Right(_) => Err("the disk of this node is full".to_owned()),
+            Either::Right(_) => Err(reserve::REFUSAL.to_owned()),
         }
     }
 

@@ -349,7 +349,7 @@ impl<R> SnapshotBuilder<R> {
         let mut retries = self.disk_space.retries();
         loop {
             if is_tight {
-                self.disk_space.wait_until_state_fits(DiskWork::BuildSnapshot, &self.apply).await;
+                self.disk_space.wait_until_state_fits(DiskWork::BuildSnapshot, &self.apply, 0).await;
             }
             let (parts, view, range) = match self.apply.snapshot_view() {
                 Ok(taken) => taken,

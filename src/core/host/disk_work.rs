@@ -38,9 +38,15 @@ impl DiskWork {
         bytes.saturating_add(spare_bytes)
     }
 
-    /// The alarm while this work waits.
+    /// What a replica writes to receive a snapshot and install it. In between, it deletes `replaced_bytes`.
+    pub fn bytes_of_catching_up(file_bytes: u64, replaced_bytes: u64) -> u64 {
+        file_bytes.saturating_add(file_bytes.saturating_sub(replaced_bytes))
+    }
+
+    /// The alarm while this work waits. It asks for a little more, because the state grows until the space is free.
     pub fn trouble(self, needed_bytes: u64, free_bytes: u64) -> Trouble {
-        let missing_mib = needed_bytes.saturating_sub(free_bytes).div_ceil(1 << 20).max(1);
+        let asked_bytes = needed_bytes.saturating_add(needed_bytes / 16);
+        let missing_mib = asked_bytes.saturating_sub(free_bytes).div_ceil(1 << 20).max(1);
         let detail = format!(
             "needs {missing_mib} MiB more free disk space for {self}. Free some space, enlarge the disk, or keep less \
              history. It then continues by itself"
@@ -77,8 +83,13 @@ mod tests {
     }
 
     #[test]
+    fn catching_up_needs_the_file_and_its_store() {
+        assert_eq!([0, 30, 500].map(|replaced| DiskWork::bytes_of_catching_up(100, replaced)), [200, 170, 100]);
+    }
+
+    #[test]
     fn the_alarm_rounds_the_missing_space_up() {
         let detail = DiskWork::Erasure.trouble((40 << 20) + 1, 30 << 20).detail;
-        assert!(detail.starts_with("needs 11 MiB more free disk space for removing erased values"), "{detail}");
+        assert!(detail.starts_with("needs 13 MiB more free disk space for removing erased values"), "{detail}");
     }
 }

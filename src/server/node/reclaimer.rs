@@ -49,7 +49,7 @@ impl Reclaimer {
     /// a small snapshot.
     pub async fn run(self) {
         let mut peak_bytes = self.storage.apply.view().history_bytes();
-        let (mut last, mut is_complete) = (Conditions::default(), true);
+        let (mut last, mut is_complete, mut is_store_done) = (Conditions::default(), true, false);
         let (mut retry, mut retry_at) = (RETRY_MIN.get(), Monotonic::default());
         loop {
             self.host.clock.sleep_until(self.host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
@@ -72,7 +72,7 @@ impl Reclaimer {
             }
             let turn = self.turns.lock().await;
             let began = self.host.clock.now();
-            let is_done = self.round().await.unwrap_or_else(|error| {
+            is_store_done = self.round(is_store_done && !has_changed).await.unwrap_or_else(|error| {
                 crate::warn!(group = %self.storage.apply.group(), %error, "cannot free the space of old values");
                 false
             });
@@ -82,7 +82,7 @@ impl Reclaimer {
             if has_freed {
                 crate::info!(group = %self.storage.apply.group(), freed_bytes, "freed disk space");
             }
-            is_complete = is_done || !has_freed;
+            is_complete = is_store_done || !has_freed;
             if has_shrunk {
                 peak_bytes = now.history_bytes;
             }
@@ -102,8 +102,8 @@ impl Reclaimer {
         self.storage.snapshots.current().map_or(0, |file| file.bytes())
     }
 
-    /// Returns whether the store has freed all that it can.
-    async fn round(&self) -> Result<bool, StoreError> {
+    /// Returns whether the store has freed all that it can. `is_store_done` says that this is known already.
+    async fn round(&self, is_store_done: bool) -> Result<bool, StoreError> {
         let GroupStorage { apply, snapshots, .. } = &self.storage;
         let in_snapshot = snapshots.current().map(|file| file.meta().last).min(apply.status().applied);
         if let Some(last) = in_snapshot {
@@ -111,6 +111,9 @@ impl Reclaimer {
         }
         let state_bytes = apply.measure(&self.host).await?;
         self.replace_snapshot(state_bytes).await;
+        if is_store_done {
+            return Ok(true);
+        }
         let spare_bytes = DiskWork::Reclaim.needed_bytes(0, self.config.reserve_bytes);
         let is_done = apply.reclaim(&self.host, state_bytes, spare_bytes).await?;
         self.replace_snapshot(state_bytes).await;

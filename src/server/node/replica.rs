@@ -112,6 +112,7 @@ impl Replica {
             duties: duties.clone(),
             wal: storage.wal.clone(),
             disk_space: DiskSpace::new(host.clone(), config.storage.reserve_bytes).reporting_to(&storage.apply),
+            segment_bytes: config.storage.segment_bytes,
             turns: Turns::clone(&reclaiming),
         };
         host.spawn("shredder", shredder.run());

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use tokio::sync::MutexGuard;
+
 use super::duties::Duties;
 use super::reclaimer::Turns;
 use super::small_file;
@@ -18,6 +20,8 @@ limits! {
     LOOK_INTERVAL: Duration = Duration::from_secs(5);
     /// The longest pause after a failure. Each attempt may write the whole state.
     RETRY_MAX: Duration = Duration::from_secs(600);
+    /// A purge can wait for a leader. After this time, it no longer keeps the other replicas from the disk.
+    TURN_MAX: Duration = Duration::from_secs(30);
     STEP_PAUSE: Duration = Duration::from_millis(250);
 }
 const FORMAT: u8 = 1;
@@ -26,6 +30,7 @@ pub(super) struct Shredder {
     pub duties: Duties,
     pub wal: Wal,
     pub disk_space: DiskSpace,
+    pub segment_bytes: u64,
     pub turns: Turns,
 }
 
@@ -70,20 +75,32 @@ impl Shredder {
     }
 
     async fn shred(&self, erasure: LogId) -> Result<(), String> {
-        self.rewrite_store().await?;
-        self.purge_log(erasure).await
+        let Duties { host, apply, .. } = &self.duties;
+        let turn = self.wait_for_turn_and_space().await;
+        if !apply.shred(host).await.map_err(|error| error.to_string())? {
+            return Err("a backup or a snapshot has kept the old state open".to_owned());
+        }
+        drop(turn);
+
+        let turn = self.wait_for_turn_and_space().await;
+        let mut purged = Box::pin(self.purge_log(erasure));
+        if let Some(result) = host.until(host.clock.now().after(TURN_MAX.get()), purged.as_mut()).await {
+            return result;
+        }
+        drop(turn);
+        purged.await
     }
 
-    async fn rewrite_store(&self) -> Result<(), String> {
-        let Duties { host, apply, .. } = &self.duties;
+    /// Each step writes the state once, and the log gets a new segment. The first step asks for that too, so that the
+    /// alarm names all that is needed.
+    async fn wait_for_turn_and_space(&self) -> MutexGuard<'_, ()> {
+        let Shredder { duties, disk_space, segment_bytes, turns, .. } = self;
         loop {
-            let bytes = self.disk_space.wait_until_state_fits(DiskWork::Erasure, apply).await;
-            let _turn = self.turns.lock().await;
-            if !self.disk_space.fits(DiskWork::Erasure, bytes).await {
-                continue;
+            let bytes = disk_space.wait_until_state_fits(DiskWork::Erasure, &duties.apply, *segment_bytes).await;
+            let turn = turns.lock().await;
+            if disk_space.fits(DiskWork::Erasure, bytes).await {
+                return turn;
             }
-            let is_done = apply.shred(host).await.map_err(|error| error.to_string())?;
-            return if is_done { Ok(()) } else { Err("a backup or a snapshot reads the old state".to_owned()) };
         }
     }
 

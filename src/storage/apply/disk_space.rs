@@ -141,9 +141,10 @@ impl DiskSpace {
         while !wait.finds(work.needed_bytes(bytes, self.reserve_bytes)).await {}
     }
 
-    /// Waits until work fits that writes the state once, and returns its size. It shrinks meanwhile if history is removed.
+    /// Waits until work fits that writes the state once, and `more_bytes`. Returns their sum. The state shrinks meanwhile
+    /// if history is removed.
     #[doc(hidden)]
-    pub async fn wait_until_state_fits(&self, work: DiskWork, apply: &ApplyHandle) -> u64 {
+    pub async fn wait_until_state_fits(&self, work: DiskWork, apply: &ApplyHandle, more_bytes: u64) -> u64 {
         let clock = &self.host.clock;
         let mut wait = self.begin_wait(&work, Some(work));
         let (mut bytes, mut measured, mut measure_at) = (0, None, clock.now());
@@ -151,7 +152,7 @@ impl DiskSpace {
             let (began, state_hash) = (clock.now(), apply.status().state_hash);
             if measured != Some(state_hash) && began >= measure_at {
                 // The work meets the same error, and handles it.
-                bytes = apply.measure(&self.host).await.unwrap_or_default();
+                bytes = apply.measure(&self.host).await.unwrap_or_default() + more_bytes;
                 measured = Some(state_hash);
                 measure_at = clock.now().after(clock.now().since(began) * MEASURE_PAUSE_FACTOR.get());
             }

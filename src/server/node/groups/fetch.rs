@@ -106,7 +106,7 @@ impl Offer {
             Some(own) if rank(&own)? >= rank(&vote)? => own,
             _ => vote,
         };
-        disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, bytes).await;
+        disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, DiskWork::bytes_of_catching_up(bytes, 0)).await;
         let mut receiver = storage.snapshots.receive(SnapshotMeta { last, membership }).await?;
         while let Some(bytes) = snapshot.try_next().await? {
             receiver.write(receiver.received(), bytes).await?;

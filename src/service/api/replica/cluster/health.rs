@@ -187,10 +187,13 @@ fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupV
     let seconds = stalled.clone().map(|(_, age)| age.as_secs()).max()?;
     let names = Vec::from_iter(stalled.map(|(group, _)| format!("group {group}")));
     let place = if groups.len() > 1 { format!(" in {}", names.join(", ")) } else { String::new() };
-    let detail = format!(
-        "node {node} makes no progress{place}, and its data may be {seconds} s old. Check its disk, and its link to the \
-         leader, also with large packets (MTU)"
-    );
+    let lacks_space = health[&node].troubles.iter().any(|it| ["disk-full", "disk-tight"].contains(&it.kind.as_str()));
+    let advice = if lacks_space {
+        "Its disk lacks space: free that first"
+    } else {
+        "Check its disk, and its link to the leader, also with large packets (MTU)"
+    };
+    let detail = format!("node {node} makes no progress{place}, and its data may be {seconds} s old. {advice}");
     Some(Warning { kind: "no-progress".to_owned(), nodes: vec![node.0], detail })
 }
 
