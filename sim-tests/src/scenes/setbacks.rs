@@ -1,4 +1,4 @@
-//! Log time, a move and a hook cannot advance. Each has an alarm, which ends with its cause.
+//! Log time, a hook, a move and a promotion cannot advance. Each says so, and goes on when its cause has ended.
 
 use serde_json::json;
 
@@ -18,7 +18,8 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     new_cluster::start(stage).await?;
     slow_clock(stage).await?;
     failing_hook(stage).await?;
-    move_to_a_full_disk(stage).await
+    move_to_a_full_disk(stage).await?;
+    full_learner(stage).await
 }
 
 async fn slow_clock(stage: &mut Stage) -> Checked {
@@ -80,4 +81,19 @@ async fn move_to_a_full_disk(stage: &mut Stage) -> Checked {
     disk.mend(CAUSE);
     stage.has_no_warning(2).await?;
     soon(async || stage.shows(1, "/api/v1/groups/1", json!({ "voters": [1, 2, 4] })).await).await
+}
+
+async fn full_learner(stage: &mut Stage) -> Checked {
+    stage.steps.push("the learner 5 has caught up, and has a full disk".to_owned());
+    let mut newcomer = stage.newcomer(5).await;
+    newcomer["promote"] = false.into();
+    stage.ok(1, Plain::post(MEMBERS, Some(newcomer))).await?;
+    sleep(SECOND * 5).await;
+    let disk = stage.cluster.world().disk(5);
+    disk.disturb(CAUSE, DiskFault::Scarce(RESERVE_BYTES - 1));
+    let promote = || Plain::put(format!("{MEMBERS}/5"), json!({ "voter": true }));
+    stage.expect(1, promote(), &[409]).await?;
+
+    disk.mend(CAUSE);
+    stage.ok(1, promote()).await.map(drop)
 }

@@ -34,6 +34,14 @@ async fn erase_a_value(stage: &Stage) -> Checked {
     stage.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await.map(drop)
 }
 
+async fn is_left_alone(stage: &Stage, node: u64) -> Checked {
+    let net = &stage.cluster.world().net;
+    let before = net.all_sent_to(node);
+    sleep(SECOND * 60).await;
+    let sent = net.all_sent_to(node) - before;
+    require((1..IDLE_BYTES_MAX).contains(&sent), &format!("a node that waits for space got {sent} bytes in a minute"))
+}
+
 async fn erasure_waits(stage: &mut Stage) -> Checked {
     let node = stage.pick([1, 2]);
     stage.steps.push(format!("an erasure with a tight disk at node {node}"));
@@ -67,10 +75,7 @@ async fn snapshot_waits(stage: &mut Stage) -> Checked {
     stage.cluster.start(3);
     sleep(SECOND * 15).await;
 
-    let before = world.net.sent_to(3, "snapshot chunk");
-    sleep(SECOND * 30).await;
-    let sent = world.net.sent_to(3, "snapshot chunk") - before;
-    require(sent < VALUE_BYTES as u64, &format!("a node that waits for space was sent {sent} bytes of a snapshot"))?;
+    is_left_alone(stage, 3).await?;
     stage.warns(1, "disk-tight: node 3 needs 1 MiB more free disk space for receiving a snapshot").await?;
 
     world.disk(3).mend(CAUSE);
@@ -89,10 +94,7 @@ async fn full_follower_is_spared(stage: &mut Stage) -> Checked {
     }
     sleep(SECOND * 10).await;
 
-    let before = world.net.sent_to(3, "append");
-    sleep(SECOND * 30).await;
-    let sent = world.net.sent_to(3, "append") - before;
-    require(sent < 5 * VALUE_BYTES as u64, &format!("a full follower was sent {sent} bytes in half a minute"))?;
+    is_left_alone(stage, 3).await?;
     stage.warns(1, "Its disk lacks space").await?;
 
     world.disk(3).mend(CAUSE);

@@ -146,6 +146,12 @@ impl Clock for MajorityClock {
         self.agreed().unwrap_or_else(|| self.machine.wall())
     }
 
+    fn is_held_back(&self, margin: Duration) -> bool {
+        let readings = self.readings.borrow();
+        let (times, half) = (self.times(&readings), readings.voters.len() / 2);
+        times.get(half).is_some_and(|agreed| times.iter().filter(|time| **time <= agreed.after(margin)).count() <= half)
+    }
+
     fn uncorrected_wall(&self) -> WallTime {
         self.machine.wall()
     }
@@ -189,6 +195,14 @@ mod tests {
         assert_eq!(agreed(NOW, &[NOW + YEAR, NOW + YEAR], 1), Some(NOW), "learners do not count");
         assert_eq!(agreed(NOW + 900, &[NOW, NOW], 3), Some(NOW + 900), "close enough");
         assert_eq!(agreed(NOW + 1_100, &[NOW, NOW], 3), Some(NOW));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_an_unknown_clock_lets_a_minority_hold_the_time_back() {
+        let is_held_back = |others: &[u64]| clock_of(NOW, others, 3).is_held_back(Duration::from_secs(60));
+        assert!(is_held_back(&[NOW - YEAR]) && is_held_back(&[NOW + YEAR]));
+        assert!(!is_held_back(&[NOW - 50_000]) && !is_held_back(&[]));
+        assert!(!is_held_back(&[NOW - YEAR, NOW]) && !is_held_back(&[NOW + YEAR, NOW]));
     }
 
     #[tokio::test(start_paused = true)]

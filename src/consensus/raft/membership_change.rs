@@ -283,6 +283,9 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         if target.is_empty() {
             return conflict("the last voter of a cluster cannot be removed");
         }
+        if let Some(node) = added.filter(|_| !force) {
+            self.check_space(&base, node).await?;
+        }
         let responding = self.check_quorum(&base, &target, force).await?;
         if !target.contains(&self.node) {
             return self
@@ -290,6 +293,21 @@ impl<R: AsyncRuntime> MembershipChange<R> {
                 .await;
         }
         self.propose(&base, ChangeMembers::ReplaceAllVoters(target), false).await
+    }
+
+    /// Fails if a learner has a full disk. As a voter it would store no writes, and might replace one that does.
+    async fn check_space(&self, base: &BaseMembership, node: NodeId) -> Result<(), ChangeError> {
+        let Some(member) = base.nodes.get(&node) else { return Ok(()) };
+        let to = PeerTarget { node, address: member.peer.clone() };
+        if super::reserve::shortage_of(&self.host, &self.peers, &to, self.group).await.is_none() {
+            return Ok(());
+        }
+        Err(ChangeError::Forceable(Forceable {
+            why: format!(
+                "node {node} remains a learner because its disk is full. Free some space there, and try again"
+            ),
+            effect: "makes it a voter anyway; the cluster accepts no writes while a majority is full".to_owned(),
+        }))
     }
 
     /// Transfers the leadership to one of these voters, which will execute the change. This node cannot: openraft does

@@ -242,9 +242,11 @@ impl<R: AsyncRuntime> Server<R> {
     async fn wait_for_space(&self, snapshot: LogId, file_bytes: u64) -> Result<(), String> {
         let replaced_bytes = self.snapshots.current().map_or(0, |file| file.bytes());
         let bytes = DiskWork::bytes_of_catching_up(file_bytes, replaced_bytes);
+        let has_state = self.status.borrow().applied.is_some();
+        let work = if has_state { DiskWork::ReceiveSnapshot } else { DiskWork::ReceiveFirstSnapshot };
         let mut offered = self.offered.subscribe();
         let replaced = Box::pin(async { drop(offered.wait_for(|offered| *offered != snapshot).await) });
-        match select(Box::pin(self.disk_space.wait_until_fits(DiskWork::ReceiveSnapshot, bytes)), replaced).await {
+        match select(Box::pin(self.disk_space.wait_until_fits(work, bytes)), replaced).await {
             Either::Left(_) => Ok(()),
             Either::Right(_) => Err(reserve::REFUSAL.to_owned()),
         }

@@ -11,6 +11,8 @@ pub enum DiskWork {
     Commit,
     BuildSnapshot,
     ReceiveSnapshot,
+    /// The same for a replica without a state, which frees nothing with it.
+    ReceiveFirstSnapshot,
     InstallSnapshot,
     /// The rewriting of tables that frees a full disk.
     Reclaim,
@@ -33,7 +35,9 @@ impl DiskWork {
                 floor_bytes
             }
             // These can wait, so they must not make the node refuse writes.
-            DiskWork::Merge | DiskWork::Erasure | DiskWork::Split => reserve_bytes.saturating_add(floor_bytes),
+            DiskWork::Merge | DiskWork::Erasure | DiskWork::Split | DiskWork::ReceiveFirstSnapshot => {
+                reserve_bytes.saturating_add(floor_bytes)
+            }
         };
         bytes.saturating_add(spare_bytes)
     }
@@ -60,7 +64,7 @@ impl fmt::Display for DiskWork {
         f.write_str(match self {
             DiskWork::Commit => "the store",
             DiskWork::BuildSnapshot => "building a snapshot",
-            DiskWork::ReceiveSnapshot => "receiving a snapshot",
+            DiskWork::ReceiveSnapshot | DiskWork::ReceiveFirstSnapshot => "receiving a snapshot",
             DiskWork::InstallSnapshot => "installing a snapshot",
             DiskWork::Reclaim => "freeing the space of old values",
             DiskWork::Merge => "merging the tables of the store",

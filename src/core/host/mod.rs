@@ -63,6 +63,12 @@ pub trait Clock: Send + Sync {
     fn uncorrected_wall(&self) -> WallTime {
         self.wall()
     }
+
+    /// Whether `wall` is so early only because the clocks of some voters are unknown: no majority is within the margin.
+    #[doc(hidden)]
+    fn is_held_back(&self, _margin: Duration) -> bool {
+        false
+    }
     /// Completes at `at` or soon after. Completes at once if `at` has passed.
     fn sleep_until(&self, at: Monotonic) -> BoxFuture<'static, ()>;
 }

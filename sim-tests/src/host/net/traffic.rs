@@ -30,7 +30,12 @@ impl Net {
         self.lock().traffic.sent.get(&(node, kind)).copied().unwrap_or(0)
     }
 
-    /// The bytes of those that it has read.
+    /// The same for all kinds. Only the main cluster of a run tells them apart.
+    pub fn all_sent_to(&self, node: Place) -> u64 {
+        self.lock().traffic.sent.iter().filter(|((to, _), _)| *to == node).map(|(_, bytes)| bytes).sum()
+    }
+
+    /// The bytes of a kind that it has read.
     pub fn received_by(&self, node: Place, kind: &'static str) -> u64 {
         self.lock().traffic.received.get(&(node, kind)).copied().unwrap_or(0)
     }

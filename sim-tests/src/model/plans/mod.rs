@@ -126,15 +126,15 @@ impl Reading<'_> {
                 Outcome::new(wish, key, state, decision)
             });
             let mut fitting = Vec::new();
-            let mut difference = String::new();
+            let mut differences = BTreeSet::new();
             for outcome in outcomes {
                 match outcome.check(plan) {
                     Ok(()) => fitting.push(outcome),
-                    Err(what) => difference = what,
+                    Err(what) => _ = differences.insert(what),
                 }
             }
             if fitting.is_empty() {
-                return Err(difference);
+                return Err(Vec::from_iter(differences).join("; or "));
             }
             let is_unchanged = |outcome: &Outcome<'_>| matches!(outcome.decision, Decision::Unchanged);
             let least = unchanged.start() + u64::from(fitting.iter().all(is_unchanged));

@@ -120,6 +120,10 @@ impl Clock for Inner {
         self.outer.clock.wall()
     }
 
+    fn is_held_back(&self, margin: Duration) -> bool {
+        self.outer.clock.is_held_back(margin)
+    }
+
     fn uncorrected_wall(&self) -> WallTime {
         self.outer.clock.uncorrected_wall()
     }

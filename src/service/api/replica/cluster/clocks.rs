@@ -9,7 +9,9 @@ use crate::wire::Warning;
 
 limits! {
     /// How far a clock may be from the others. A report may be as old as its deadline, half a second.
-    OFF_MAX: Duration = Duration::from_secs(60);
+    pub(super) OFF_MAX: Duration = Duration::from_secs(60);
+    /// Log time evidently runs if it is this close to the clock that is furthest ahead.
+    RUNS_WITHIN: Duration = Duration::from_secs(3);
 }
 
 /// An alarm for the members whose clocks are far from the median of all that responded. It names all that responded if
@@ -48,7 +50,7 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
         return None;
     }
     let detail = format!(
-        "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, API keys that expire \
+        "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, it stands still, API keys that expire \
          earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, correct them. \
          Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time: see \"Log time is \
          ahead\" in failures.md"
@@ -56,23 +58,29 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
     Some(Warning { kind: "log-time-ahead".to_owned(), nodes: Vec::new(), detail })
 }
 
-/// A warning if log time stands still, because it waits for a slow clock that each majority of the known ones includes.
-/// `agreed` is the time that this node goes by. It can include the last reading of a voter that is down now.
-pub(super) fn that_stop_log_time(members: &[MemberView], agreed: WallTime, log_time: WallTime) -> Option<Warning> {
+/// A warning if log time waits for a slow clock. Call it if too few clocks are known to outvote that one.
+pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> Option<Warning> {
     let voters = members.iter().filter(|member| member.voter);
-    let clocks = Vec::from_iter(voters.clone().filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
-    let is_slow = |clock: WallTime| clock.after(OFF_MAX.get()) < log_time;
-    let passed = that_most_have_passed(clocks.iter().map(|(_, clock)| *clock).collect(), voters.count())?;
-    if !is_slow(passed) || !is_slow(agreed) {
+    let clocks = Vec::from_iter(voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
+    let (ahead, latest) = clocks.iter().copied().max_by_key(|(_, clock)| *clock)?;
+    let behind = |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
+    // A leader may know more clocks than this node.
+    if log_time.after(RUNS_WITHIN.get()) > latest || behind(latest).is_empty() {
         return None;
     }
-    let nodes = Vec::from_iter(clocks.iter().filter(|(_, clock)| is_slow(*clock)).map(|(node, _)| *node));
-    let names = Vec::from_iter(nodes.iter().map(|node| format!("node {node}"))).join(" and ");
+    // Otherwise the other clock may be the wrong one.
+    let certainly_slow = behind(log_time);
+    let names = Vec::from_iter(behind(latest).iter().map(|node| format!("node {node}"))).join(" and ");
+    let cause = if certainly_slow.is_empty() {
+        format!("log time goes by the clock of {names}, which is far behind that of node {ahead}")
+    } else {
+        format!("log time stands still at {log_time}: the clock of {names} is behind it")
+    };
     let detail = format!(
-        "log time stands still at {log_time}: the clock of {names} is behind it, and too few other voters respond to \
-         outvote that. Until then, API keys do not expire, and timers wait. Correct the clock, or start the other voters"
+        "{cause}, and too few other voters respond to outvote that. With a slow clock, API keys do not expire, and timers \
+         wait. Correct the wrong clock, or start the other voters"
     );
-    Some(Warning { kind: "log-time-stopped".to_owned(), nodes, detail })
+    Some(Warning { kind: "log-time-stopped".to_owned(), nodes: certainly_slow, detail })
 }
 
 /// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not
@@ -117,14 +125,14 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_clock_stops_log_time_only_if_the_others_are_no_majority() {
+    fn a_clock_is_blamed_for_log_time_only_if_it_is_behind_it() {
         let (now, slow) = (Some(NOW), Some(NOW - YEAR));
-        let blamed = |clocks: &[Option<u64>], agreed| {
-            that_stop_log_time(&members(clocks), WallTime(agreed), WallTime(NOW)).map(|warning| warning.nodes)
+        let blamed = |clocks: &[Option<u64>], log_time| {
+            that_stop_log_time(&members(clocks), WallTime(log_time)).map(|warning| warning.nodes)
         };
-        assert_eq!(blamed(&[now, slow, None], NOW - YEAR), Some(vec![2]));
-        assert_eq!(blamed(&[now, slow, None], NOW), None, "the last reading of the third clock still counts");
-        assert_eq!(blamed(&[now, slow, now], NOW - YEAR), None);
+        assert_eq!(blamed(&[now, slow, None], NOW - 10_000), Some(vec![2]));
+        assert_eq!(blamed(&[now, slow, None], NOW - YEAR), Some(vec![]), "log time follows a clock that hardly runs");
+        assert_eq!(blamed(&[now, slow, None], NOW - 1_000), None, "log time runs");
         assert_eq!(blamed(&[None, slow, None], NOW - YEAR), None);
     }
 

@@ -19,6 +19,8 @@ use crate::wire::Warning;
 limits! {
     /// A link counts as full for this long after a long transfer. Other frames can then be this late.
     FULL_LINK_DELAY: Duration = Duration::from_secs(2);
+    /// A replica without entries counts its age from 1970.
+    AGE_WITHOUT_DATA: Duration = Duration::from_hours(50 * 365 * 24);
 }
 
 /// A part of the report of a node, since version 0.4.0. It is sent between nodes, so the order of fields is fixed.
@@ -116,7 +118,8 @@ impl ApiHandle {
     pub(super) fn log_time_ahead(&self, members: &[MemberView]) -> Option<Warning> {
         let backend = &self.shared.backend;
         let log_time = backend.state.status().log_time.max(backend.peers.heard().get());
-        let stopped = || clocks::that_stop_log_time(members, self.shared.host.clock.wall(), log_time);
+        let is_held_back = self.shared.host.clock.is_held_back(clocks::OFF_MAX.get());
+        let stopped = || clocks::that_stop_log_time(members, log_time).filter(|_| is_held_back);
         clocks::behind_log_time(members, log_time).or_else(stopped)
     }
 
@@ -193,7 +196,9 @@ fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupV
     } else {
         "Check its disk, and its link to the leader, also with large packets (MTU)"
     };
-    let detail = format!("node {node} makes no progress{place}, and its data may be {seconds} s old. {advice}");
+    let has_data = seconds < AGE_WITHOUT_DATA.get().as_secs();
+    let data = if has_data { format!("its data may be {seconds} s old") } else { "it has no data yet".to_owned() };
+    let detail = format!("node {node} makes no progress{place}, and {data}. {advice}");
     Some(Warning { kind: "no-progress".to_owned(), nodes: vec![node.0], detail })
 }
 
