@@ -129,7 +129,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
             must_exist(&state, &promotion.from)?;
             let at = state.revision(&promotion.from).to_owned();
             let (state, mut wanted) = with(source, state, move |state| wishes::promotion(state, &to, &promotion)).await;
-            copy_secrets(source, &mut wanted, &at).await?;
+            copy_secrets(source, &state, &mut wanted, &at).await?;
             (state, wanted)
         }
         Wish::Rollback(namespace, rollback) => {
@@ -141,7 +141,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
             let at = then.revision.clone();
             let want = move |state: &State| wishes::rollback(state, &namespace, &Stored::from(then), &rollback);
             let (state, mut wanted) = with(source, state, want).await;
-            copy_secrets(source, &mut wanted, &at).await?;
+            copy_secrets(source, &state, &mut wanted, &at).await?;
             (state, wanted)
         }
         Wish::Revert(revert) => {
@@ -263,7 +263,7 @@ async fn reveal<S: Source>(source: &S, state: &mut State, names: Vec<(String, St
 }
 
 /// Gives the steps that copy a secret its plain text. One that the caller may not read is a problem.
-async fn copy_secrets<S: Source>(source: &S, wanted: &mut Wanted, at: &str) -> Result<(), S::Error> {
+async fn copy_secrets<S: Source>(source: &S, state: &State, wanted: &mut Wanted, at: &str) -> Result<(), S::Error> {
     for mut step in std::mem::take(&mut wanted.steps) {
         if let Some((origin, new)) = step.origin.as_ref().filter(|origin| origin.masked).zip(step.new.as_mut()) {
             let found = match source.secret(&origin.namespace, &origin.key, at).await {
@@ -275,6 +275,9 @@ async fn copy_secrets<S: Source>(source: &S, wanted: &mut Wanted, at: &str) -> R
                 wanted.notes.problems.push(step.note(kind::SECRET, why));
                 continue;
             };
+            // An old plain value is masked only while its entry is a secret, which may have been deleted since.
+            let replaces_secret = state.effective(&step.namespace, &step.key).is_some_and(|it| it.secret);
+            new.secret = (entry.secret || replaces_secret).then_some(true);
             new.value = entry.value;
         }
         wanted.steps.push(step);
