@@ -50,10 +50,10 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
         return None;
     }
     let detail = format!(
-        "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, it stands still, API keys that expire \
-         earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, correct them. \
-         Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time: see \"Log time is \
-         ahead\" in failures.md"
+        "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, it stands still, API \
+         keys that expire earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, \
+         correct them. Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time: see \
+         \"Log time is ahead\" in failures.md"
     );
     Some(Warning { kind: "log-time-ahead".to_owned(), nodes: Vec::new(), detail })
 }
