@@ -375,13 +375,14 @@ async fn receiving_waits_while_the_disk_is_full_and_starts_again_after_it_has_fi
     };
     tokio::time::sleep(Duration::from_secs(1)).await;
 
-    fake.files.set_free_bytes(sent.bytes() - 1);
+    // The store needs as much as the file.
+    fake.files.set_free_bytes(2 * sent.bytes() - 1);
     let waiting = tokio::spawn(server.handle(FrameKind::SnapshotChunk, first.clone()));
     tokio::time::sleep(Duration::from_secs(30)).await;
     assert!(!waiting.is_finished() && received() == 0);
     assert!(send(&server, first.clone()).await.is_err(), "the leader tries again later");
-    fake.files.set_free_bytes(sent.bytes());
-    waiting.await.unwrap().unwrap();
+    fake.files.set_free_bytes(2 * sent.bytes());
+    tokio::time::timeout(Duration::from_secs(30), waiting).await.unwrap().unwrap().unwrap();
     assert_eq!(received(), half);
 
     // Another program fills the disk.
