@@ -234,7 +234,10 @@ impl<R: AsyncRuntime> GiveWay<R> {
             let Some(target) = other_voters(&seen).into_iter().find(|it| it.node == to) else { continue };
             if !follower.declines && !succession.lock().attempts.is_barred(to, self.now()) {
                 succession.lock().attempts.bar(to, self.now());
-                if large_frames_pass(host, peers, &target).await && self.metrics(before.vote).is_some() {
+                // Without descriptors, this node cannot open the link for that test.
+                let can_test = handicaps.own != Handicap::NoClients;
+                let passes = !can_test || large_frames_pass(host, peers, &target).await;
+                if passes && self.metrics(before.vote).is_some() {
                     crate::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);
                     succession.lock().postponed = None;
                     return self.transfer(before.vote, to).await;
