@@ -34,6 +34,13 @@ pub(super) struct Shredder {
     pub turns: Turns,
 }
 
+/// Why an attempt has not removed the values.
+enum Unfinished {
+    /// The replica stops, or opens its store again. That is no failure of the erasure.
+    StoreIsClosed,
+    Failed(String),
+}
+
 impl Shredder {
     pub async fn run(self) {
         let Duties { host, apply, .. } = &self.duties;
@@ -60,7 +67,8 @@ impl Shredder {
                     pauses.reset();
                     host.sleep(LOOK_INTERVAL.get()).await;
                 }
-                Err(why) => {
+                Err(Unfinished::StoreIsClosed) => host.sleep(LOOK_INTERVAL.get()).await,
+                Err(Unfinished::Failed(why)) => {
                     crate::warn!(%group, %erasure, why, "the files of this node still have erased values");
                     let pause = pauses.after_failure();
                     let detail = format!(
@@ -74,21 +82,24 @@ impl Shredder {
         }
     }
 
-    async fn shred(&self, erasure: LogId) -> Result<(), String> {
+    async fn shred(&self, erasure: LogId) -> Result<(), Unfinished> {
         let Duties { host, apply, .. } = &self.duties;
         let turn = self.wait_for_turn_and_space().await;
-        if !apply.shred(host).await.map_err(|error| error.to_string())? {
-            return Err("a backup or a snapshot has kept the old state open".to_owned());
+        match apply.shred(host).await {
+            Ok(true) => {}
+            Ok(false) => return Err(Unfinished::Failed("a backup or a snapshot has kept the old state open".into())),
+            Err(error) if error.is_closed => return Err(Unfinished::StoreIsClosed),
+            Err(error) => return Err(Unfinished::Failed(error.to_string())),
         }
         drop(turn);
 
         let turn = self.wait_for_turn_and_space().await;
         let mut purged = Box::pin(self.purge_log(erasure));
         if let Some(result) = host.until(host.clock.now().after(TURN_MAX.get()), purged.as_mut()).await {
-            return result;
+            return result.map_err(Unfinished::Failed);
         }
         drop(turn);
-        purged.await
+        purged.await.map_err(Unfinished::Failed)
     }
 
     /// Each step writes the state once, and the log gets a new segment. The first step asks for that too, so that the

@@ -42,7 +42,7 @@ impl ApplyHandle {
         lock(&self.published).store.as_ref()?.store.merge_needs_bytes()
     }
 
-    /// See [`Store::shred`].
+    /// See [`Store::shred`]. It fails while the store is closed: the replica stops, or opens it again.
     #[doc(hidden)]
     pub async fn shred(&self, host: &Host) -> Result<bool, StoreError> {
         self.compact(host, |store| store.shred()).await
@@ -59,7 +59,8 @@ impl ApplyHandle {
         host: &Host,
         work: impl FnOnce(&dyn Store) -> Result<bool, StoreError> + Send + 'static,
     ) -> Result<bool, StoreError> {
-        let Some(store) = lock(&self.published).store.clone() else { return Ok(false) };
+        let store = lock(&self.published).store.clone();
+        let store = store.ok_or_else(|| StoreError::closed(self.view().store_name(), "it is closed"))?;
         let mut work = pin!(host.offload(Work::Read, move || work(&*store.store)));
         loop {
             match host.until(host.clock.now().after(REPUBLISH_INTERVAL.get()), work.as_mut()).await {
