@@ -235,7 +235,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
             if !follower.declines && !succession.lock().attempts.is_barred(to, self.now()) {
                 succession.lock().attempts.bar(to, self.now());
                 // Without descriptors, this node cannot open the link for that test.
-                let can_test = handicaps.own != Handicap::NoClients;
+                let can_test = handicaps.own != Handicap::NoDescriptors;
                 let passes = !can_test || large_frames_pass(host, peers, &target).await;
                 if passes && self.metrics(before.vote).is_some() {
                     crate::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);

@@ -62,6 +62,9 @@ pub enum Handicap {
     NoMasterKey,
     #[error("accepts no connections of clients")]
     NoClients,
+    /// It cannot open links to other nodes either.
+    #[error("has no file descriptors left")]
+    NoDescriptors,
 }
 
 /// What a voter that serves its group reports about itself.

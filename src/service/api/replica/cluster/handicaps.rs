@@ -15,7 +15,10 @@ limits! {
 }
 
 fn handicap(health: &Health) -> Option<Handicap> {
-    if has_trouble(health, &["port-dead", "descriptors-exhausted"]) {
+    if has_trouble(health, &["descriptors-exhausted"]) {
+        return Some(Handicap::NoDescriptors);
+    }
+    if has_trouble(health, &["port-dead"]) {
         return Some(Handicap::NoClients);
     }
     if health.missing_key.is_some() {
