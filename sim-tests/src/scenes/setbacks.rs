@@ -33,7 +33,7 @@ async fn slow_clock(stage: &mut Stage) -> Checked {
     stage.cluster.start(2);
     stage.start(1).await?;
     sleep(SECOND * 5).await;
-    stage.warns(1, "the clock of node 2 is behind it").await?;
+    stage.warns(1, "the clock of node 2 is earlier than that").await?;
 
     stage.start(3).await?;
     sleep(SECOND * 5).await;

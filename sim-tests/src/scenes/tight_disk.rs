@@ -34,7 +34,7 @@ async fn erase_a_value(stage: &Stage) -> Checked {
     stage.ok(1, Plain::post("/api/v1/config/a/k/erase", None)).await.map(drop)
 }
 
-async fn is_left_alone(stage: &Stage, node: u64) -> Checked {
+async fn require_little_traffic_to(stage: &Stage, node: u64) -> Checked {
     let net = &stage.cluster.world().net;
     let before = net.all_sent_to(node);
     sleep(SECOND * 60).await;
@@ -75,7 +75,7 @@ async fn snapshot_waits(stage: &mut Stage) -> Checked {
     stage.cluster.start(3);
     sleep(SECOND * 15).await;
 
-    is_left_alone(stage, 3).await?;
+    require_little_traffic_to(stage, 3).await?;
     stage.warns(1, "disk-tight: node 3 needs 1 MiB more free disk space for receiving a snapshot").await?;
 
     world.disk(3).mend(CAUSE);
@@ -94,7 +94,7 @@ async fn full_follower_is_spared(stage: &mut Stage) -> Checked {
     }
     sleep(SECOND * 10).await;
 
-    is_left_alone(stage, 3).await?;
+    require_little_traffic_to(stage, 3).await?;
     stage.warns(1, "Its disk lacks space").await?;
 
     world.disk(3).mend(CAUSE);

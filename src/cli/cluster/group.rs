@@ -206,14 +206,15 @@ fn failure(group: u32, error: Error) -> Failure {
     Failure::not_found(format!("there is no group {group}")).advise("See `confman group list`")
 }
 
+const WAIT_HINT: &str =
+    ". You can stop this command: the cluster completes the change. If it waits, `confman status` says why";
+
 /// Waits until a change that has begun is done, and prints each new state.
 async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> bool) -> Result<Group, Failure> {
     let (mut told, mut leaderless_polls) = (String::new(), 0);
     while !is_done(&group) {
         if told != group.state {
-            let hint =
-                ". You can stop this command: the cluster completes the change. If it waits, `confman status` says why";
-            let hint = if told.is_empty() { hint } else { "" };
+            let hint = if told.is_empty() { WAIT_HINT } else { "" };
             output::remark(&format!("group {} is {}{hint}", group.group, group.state));
             told.clone_from(&group.state);
         }

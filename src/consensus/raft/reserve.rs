@@ -161,7 +161,8 @@ impl Reserve {
             } else {
                 self.ask.notified().await;
             }
-            let (status, host, peers) = (self.status.borrow().clone(), &self.host, &peers);
+            let status = self.status.borrow().clone();
+            let (host, peers) = (&self.host, &peers);
             let is_asked =
                 |node| status.role == RaftRole::Leader && node != status.node && status.voters.contains(&node);
             let mut calls = Vec::new();

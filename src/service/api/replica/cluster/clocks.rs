@@ -63,18 +63,18 @@ pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> 
     let voters = members.iter().filter(|member| member.voter);
     let clocks = Vec::from_iter(voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
     let (ahead, latest) = clocks.iter().copied().max_by_key(|(_, clock)| *clock)?;
-    let behind = |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
+    let earlier_than = |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
     // A leader may know more clocks than this node.
-    if log_time.after(RUNS_WITHIN.get()) > latest || behind(latest).is_empty() {
+    if log_time.after(RUNS_WITHIN.get()) > latest || earlier_than(latest).is_empty() {
         return None;
     }
     // Otherwise the other clock may be the wrong one.
-    let certainly_slow = behind(log_time);
-    let names = Vec::from_iter(behind(latest).iter().map(|node| format!("node {node}"))).join(" and ");
+    let certainly_slow = earlier_than(log_time);
+    let names = Vec::from_iter(earlier_than(latest).iter().map(|node| format!("node {node}"))).join(" and ");
     let cause = if certainly_slow.is_empty() {
-        format!("log time goes by the clock of {names}, which is far behind that of node {ahead}")
+        format!("log time goes by the clock of {names}, which is much earlier than that of node {ahead}")
     } else {
-        format!("log time stands still at {log_time}: the clock of {names} is behind it")
+        format!("log time stands still at {log_time}: the clock of {names} is earlier than that")
     };
     let detail = format!(
         "{cause}, and too few other voters respond to outvote that. With a slow clock, API keys do not expire, and timers \
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_is_blamed_for_log_time_only_if_it_is_behind_it() {
+    fn a_clock_is_blamed_for_log_time_only_if_it_is_earlier() {
         let (now, slow) = (Some(NOW), Some(NOW - YEAR));
         let blamed = |clocks: &[Option<u64>], log_time| {
             that_stop_log_time(&members(clocks), WallTime(log_time)).map(|warning| warning.nodes)
