@@ -5,6 +5,7 @@ mod consul;
 mod consul_tokens;
 mod edits;
 mod erasure;
+mod evidence;
 mod folder;
 mod inheritance;
 mod layers;
@@ -87,7 +88,7 @@ impl User<'_> {
 
     /// The entries of a list, like `a=1 b=2`.
     #[track_caller]
-    fn pairs(&self, path: &str) -> String {
+    pub fn pairs(&self, path: &str) -> String {
         let page = self.get(&format!("config/{path}"));
         let pair = |item: &Value| format!("{}={}", text(&item["key"]), item["value"].as_str().unwrap_or("?"));
         Vec::from_iter(page["items"].as_array().expect("items").iter().map(pair)).join(" ")

@@ -4,6 +4,7 @@ mod cases;
 mod commands;
 mod fleet;
 mod programs;
+mod repairs;
 mod required;
 
 use serde_json::{Value, json};

@@ -18,6 +18,7 @@ pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: 
             revisions: revert.revision.parse().into_iter().collect(),
             within: namespace,
             includes_secrets: revert.secrets,
+            by_revision: revert.by_revision,
             writes_settings: false,
             avoids_change: true,
         }),

@@ -4,11 +4,14 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::schedule::{Fleet, Harm};
 
 pub const NAME: &str = "the recent revisions name a failing fleet and its cause, until that is mended";
+
+/// The instances of a fleet are harmed within this time, and report that.
+const UNCERTAINTY: Duration = Duration::from_secs(2);
 
 /// What has happened to a fleet. A harmless write comes before the harmful one, and another one after it.
 pub struct Accident<'a> {
@@ -39,6 +42,10 @@ impl Accident<'_> {
                 self.culprit
             ));
         }
+        let is_rejected_at_once = self.fleet.effect.is_some_and(|it| it.harm == Harm::Rejects && it.after == 0);
+        if is_rejected_at_once && !self.problems.iter().any(|(_, problem)| problem["revert"].is_object()) {
+            return Err(format!("fleet {name}: all instances reject {}, and no page advises its revert", self.culprit));
+        }
         match self.remaining.first() {
             Some(problem) => Err(format!("fleet {name} runs a good value again, and still has the problem {problem}")),
             None => Ok(()),
@@ -46,21 +53,29 @@ impl Accident<'_> {
     }
 
     fn check_problem(&self, at: Duration, problem: &Value) -> Result<(), String> {
-        let rejects = self.fleet.effect.is_some_and(|effect| effect.harm == Harm::Rejects);
-        let kind = if rejects { "rejecting" } else { "crashing" };
+        let kind = match self.fleet.effect.map(|effect| effect.harm) {
+            Some(Harm::Rejects) => "rejecting",
+            Some(Harm::Fails(_)) => "failing-requests",
+            _ => "crashing",
+        };
         if at < self.harmed_at {
             return Err("no instance has failed yet".to_owned());
         }
         if problem["kind"] != kind {
             return Err(format!("the kind must be {kind}"));
         }
-        // Nobody can tell which of two writes before the first harm has caused it.
-        let is_doubtful = self.later_write_at < self.harmed_at;
-        let is_mentioned = message(problem).split([' ', ')']).any(|word| word == self.culprit);
-        if problem["after"]["revision"] == self.culprit || (is_doubtful && is_mentioned) {
-            return Ok(());
+        let advice = &problem["revert"]["revisions"];
+        if !advice.is_null() && *advice != json!([self.culprit]) {
+            return Err(format!("it must advise no other revert than that of {}", self.culprit));
         }
-        Err(format!("the cause is revision {}", self.culprit))
+        let writes = Vec::from_iter(problem["writes"].as_array().into_iter().flatten().map(|row| &row["revision"]));
+        if !writes.iter().any(|revision| **revision == self.culprit) {
+            return Err(format!("it must show revision {}", self.culprit));
+        }
+        if self.harmed_at + UNCERTAINTY < self.later_write_at && *writes[0] != self.culprit {
+            return Err("it must not suspect a write from after the harm".to_owned());
+        }
+        Ok(())
     }
 }
 

@@ -24,3 +24,5 @@ pub const LAGGARDS: &str = "a follower that lags keeps nothing on the other disk
 pub const TIGHT_DISK: &str = "work that does not fit waits, and says how much space it needs";
 /// Source: the table of troubles in the guide on monitoring.
 pub const SETBACKS: &str = "whatever cannot advance has an alarm";
+/// Source: "Repairs" in the guide on rollouts.
+pub const WAY_BACK: &str = "without stages, an application gets only what has worked for it before";

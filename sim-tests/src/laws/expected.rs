@@ -23,6 +23,7 @@ pub fn expected(law: &'static str) -> &'static str {
         deaths::NAME => "A node stops itself only after an error of its disk.",
         drills::SPACE => "Full disks allow backups and deletes, and lower limits of history free them without a write.",
         drills::LAGGARDS => "The leader removes erased values and old log entries, however slow a follower is.",
+        drills::WAY_BACK => "A repair passes at once, and brings no half, unknown or discarded values.",
         drills::TIGHT_DISK => "Work without space writes nothing, has an alarm, and finishes once there is space.",
         drills::SETBACKS => "Log time, moves and hooks have an alarm while they wait, and only then.",
         drills::ERASURE => "After 30 seconds, no response and no file of a node has an erased value.",

@@ -37,6 +37,8 @@ pub struct Logged {
     pub lacks_instances: bool,
     /// The same for a publishing without stages.
     pub lacks_evidence: bool,
+    /// What its node has found in the history. The drill of the way back checks these verdicts.
+    pub hindsight: Option<confman_core::model::Hindsight>,
     /// It has the URL or a signing key of a hook as plain text.
     pub exposes_hook: bool,
 }

@@ -129,6 +129,7 @@ impl Model {
                     actor: String::new(),
                     request: request.to_owned(),
                     is_dry_run: false,
+                    is_forbidden: false,
                     seen_secrets: Vec::new(),
                     asked: by_id.get(request).map(|exchange| exchange.began).unwrap_or_default(),
                     answered: by_id.get(request).and_then(|exchange| Some(exchange.response.as_ref()?.0)),
@@ -187,6 +188,7 @@ impl Model {
                         replay.executions.level_raised.get_or_insert(*at);
                         members.raise(*level);
                         replay.state.derives_labels |= *level >= Level::EVIDENCE;
+                        replay.state.has_repairs |= *level >= Level::REPAIRS;
                     }
                     Does::Requester { actor, request } => members.request(actor, request),
                     Does::Members(new) if *group == GroupId::MAIN => {
@@ -207,7 +209,8 @@ impl Model {
                     replay.executions.splitting.push((*at, logged.seen));
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
-                    let stamp = Stamp { is_dry_run: true, ..stamp(&exchange.id) };
+                    let is_forbidden = exchange.response.as_ref().is_some_and(|(_, told)| told.status() == 403);
+                    let stamp = Stamp { is_dry_run: true, is_forbidden, ..stamp(&exchange.id) };
                     let seen_secrets = secrets_deleted_during(exchange, &replay.state, &by_id);
                     if !seen_secrets.is_empty() {
                         replay.dry_run(exchange, Stamp { seen_secrets, ..stamp.clone() });

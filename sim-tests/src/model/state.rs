@@ -41,6 +41,8 @@ pub struct Stamp {
     pub request: String,
     /// The time of a dry run is that of a clock, which the model does not know.
     pub is_dry_run: bool,
+    /// Whether a dry run has got 403. No log entry has its verdict.
+    pub is_forbidden: bool,
     /// The deleted secrets that the leader has still seen when it prepared a dry run.
     pub seen_secrets: Vec<Id>,
     /// When its request has reached a node. Zero if no client has sent it.
@@ -60,8 +62,6 @@ pub struct Change {
     pub after: Option<Arc<Value>>,
     /// Further members of its audit event.
     pub notes: Vec<(&'static str, Value)>,
-    /// Whether it is a revert or a rollback under required stages.
-    pub is_revert: bool,
     /// Whom the history names instead of the actor.
     pub author: Option<String>,
     /// What has become of the row without a change of its own, each with the log entry.
@@ -84,6 +84,8 @@ pub struct State {
     pub heirs: BTreeMap<String, Heirs>,
     /// Whether writes get the label of joined names, which they do from format level 5 on.
     pub derives_labels: bool,
+    /// Whether the rules of format level 6 apply.
+    pub has_repairs: bool,
 }
 
 impl fmt::Display for Id {
@@ -197,7 +199,6 @@ impl State {
             before,
             after,
             notes: Vec::new(),
-            is_revert: false,
             author: None,
             rewritten: Vec::new(),
         });

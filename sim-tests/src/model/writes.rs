@@ -58,9 +58,6 @@ impl Writing<'_> {
         if !matches!(write, Write::Step(..)) {
             self.obeys_quotas(first)?;
         }
-        if let Write::RollBack(..) = write {
-            self.mark_reverts(first);
-        }
         self.tell_reviewed_heirs(first, write);
         Ok(expected)
     }

@@ -48,6 +48,7 @@ mod stopped;
 mod stores;
 mod table;
 mod tight_disk;
+mod way_back;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};

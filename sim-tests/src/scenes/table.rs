@@ -8,7 +8,7 @@ use super::{
     blackout, budgets, clocks, disks, empty_member, erasure, handover, key_rotation, lag, laggards, leftovers, limits,
     log, lost_leader, meetings, members, mistakes, monitoring, overload, pages, peers, prompt, quorum, removal,
     repairs, restore, sessions, setbacks, settings, slow_reader, snapshots, space, split_preview, spread, steady_fleet,
-    stopped, stores, tight_disk,
+    stopped, stores, tight_disk, way_back,
 };
 use crate::laws::{self, drills};
 use crate::model;
@@ -109,6 +109,7 @@ table! {
     Removal:          Drill,    drills::MEMBERS,          removal::play;
     TightDisk:        Drill,    drills::TIGHT_DISK,       tight_disk::play;
     Setbacks:         Drill,    drills::SETBACKS,         setbacks::play;
+    WayBack:          Drill,    drills::WAY_BACK,         way_back::play;
 }
 
 #[cfg(test)]

@@ -61,7 +61,7 @@ pub struct Fleet {
     pub min_outcomes: u64,
     /// What the new value does.
     pub effect: Option<Effect>,
-    /// The value is written without stages. It makes all instances reject it, or crash.
+    /// The value is written without stages. It makes all instances reject it, crash, or fail their requests.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_direct: bool,
 }
@@ -214,13 +214,15 @@ fn fleet(number: usize, rng: &mut StdRng) -> Fleet {
 
 fn direct_fleet(number: usize, rng: &mut StdRng) -> Fleet {
     let crashes = (Harm::Crashes, *pick(rng, &[0, 2, 7, 15]));
-    let (harm, after) = *pick(rng, &[(Harm::Rejects, 0), crashes, crashes]);
+    let rejects = (Harm::Rejects, *pick(rng, &[0, 0, 2, 7]));
+    let (harm, after) = *pick(rng, &[rejects, crashes, crashes, (Harm::Fails(95), crashes.1)]);
     Fleet {
         name: number.to_string(),
         instances: rng.random_range(2..=3),
         restart_pause: *pick(rng, &[1, 3, 10]),
         start_time: *pick(rng, &[0, 0, 3]),
         effect: Some(Effect { harm, after, victims: Victims::All }),
+        requests: if let Harm::Fails(_) = harm { 10 } else { 0 },
         is_direct: true,
         ..Fleet::default()
     }

@@ -72,6 +72,7 @@ pub enum Scene {
     Removal,
     TightDisk,
     Setbacks,
+    WayBack,
 }
 
 impl Scene {
@@ -144,7 +145,7 @@ pub(super) fn add_drill(schedule: &mut Schedule) {
     use Scene::*;
     let all = [
         Settings, Members, Limits, Repairs, Repairs, Meetings, Budgets, Erasure, Spread, Space, Laggards, Removal,
-        TightDisk, Setbacks,
+        TightDisk, Setbacks, WayBack,
     ];
     schedule.scenes.insert(*pick(&mut stream(schedule.seed, "schedule/drill"), &all));
     schedule.knobs.limits.clear();

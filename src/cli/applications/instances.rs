@@ -118,11 +118,13 @@ fn row(instance: &Instance) -> Vec<Cell> {
     let Instance { name, principal, processes, labels, revision, status, rollout, .. } = instance.clone();
     let labels = Vec::from_iter(labels.iter().map(|(name, value)| format!("{name}={value}"))).join(",");
     let tone = match status {
+        _ if instance.fails_requests => Tone::Bad,
         InstanceStatus::Current => Tone::Good,
         InstanceStatus::Rejected => Tone::Bad,
         _ => Tone::Plain,
     };
-    let detail = rejection(instance).or(rollout.map(|rollout| format!("canary of the rollout {rollout}")));
+    let failing = instance.fails_requests.then(|| "nearly all requests fail".to_owned());
+    let detail = rejection(instance).or(failing).or(rollout.map(|rollout| format!("canary of the rollout {rollout}")));
     let first = [name, principal, processes.to_string(), labels, revision.unwrap_or_default()].map(plain);
     first.into_iter().chain([(status.as_str().to_owned(), tone), plain(detail.unwrap_or_default())]).collect()
 }
@@ -146,6 +148,8 @@ fn summary(instances: &[Instance]) -> String {
     if counts.is_empty() {
         "no instance reports".to_owned()
     } else {
-        Vec::from_iter(counts.into_iter().map(part)).join(", ")
+        let failing = instances.iter().filter(|it| it.fails_requests).count();
+        let failing = if failing > 0 { format!("; {failing} failing nearly all requests") } else { String::new() };
+        Vec::from_iter(counts.into_iter().map(part)).join(", ") + &failing
     }
 }

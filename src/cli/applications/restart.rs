@@ -22,6 +22,7 @@ use super::run::{Arguments, Configuration, Variables};
 use crate::cli::signals::{self, Request, Signals};
 use crate::cli::{Failure, output};
 use crate::client::{Client, Feed, LiveError, Reporter};
+use crate::wire::Death;
 
 /// How long the command may take to stop before it is killed. The same for processes that it leaves behind.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -116,7 +117,12 @@ async fn supervise(arguments: &Arguments, mut feed: Feed, reporter: &Reporter) -
         running.job.stop_remaining(STOP_TIMEOUT).await;
         match (!is_clean && is_on_trial).then(|| arguments.published(reporter)).flatten() {
             Some(published) => current = published,
-            None => return Ok(if is_clean { End::Clean } else { End::Crash }(exit_code(status))),
+            None if is_clean => return Ok(End::Clean(exit_code(status))),
+            None => {
+                let is_killed = status.signal().is_some_and(|signal| [libc::SIGKILL, libc::SIGTERM].contains(&signal));
+                reporter.dies(if is_killed { Death::Killed } else { Death::Failed });
+                return Ok(End::Crash(exit_code(status)));
+            }
         }
         output::note(&format!(
             "the command died on the values of a rollout ({status}): starting it with the published ones"

@@ -92,6 +92,15 @@ fn advice_for(problem: &Problem) -> Option<String> {
     let member = |name: &str| problem.members.get(name)?.as_str();
     if problem.is_rollout_required() {
         let policy = member("policy").unwrap_or("the policy");
+        if let Some(no_repair) = problem.members.get("noRepair") {
+            let shortcut = match no_repair["emergency"] == true {
+                true => "Most instances fail, so a publisher may skip them".to_owned(),
+                false => format!("In an emergency, an admin of {policy} can add --override REASON"),
+            };
+            return Some(format!(
+                "Run `confman change publish` without --no-rollout, which uses the stages. {shortcut}"
+            ));
+        }
         return Some(format!(
             "A change gets the stages of the policy: omit --rollout and its options. To skip all stages in an emergency, an \
              admin of {policy} can write or publish with --override REASON"

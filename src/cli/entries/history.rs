@@ -11,12 +11,12 @@ use crate::cli::connection::{ConnectionOptions, WriteOptions};
 use crate::cli::namespaces::below;
 use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::{self, Purpose};
+use crate::cli::review::staged::{self, Purpose, WayBack};
 use crate::cli::terminal::diff::section;
 use crate::cli::terminal::times;
 use crate::client::{Client, Deleted, Error, RolledBack, Written};
 use crate::plan::{Pace, Wish};
-use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Slug, TxnOp, ValueType};
+use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Restore, Slug, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -102,7 +102,7 @@ const ROLLBACK_EXAMPLES: &str = "\
 Sets the entry to the value and type that it had at the revision, as a new revision. Rolling back to a deletion
 deletes the entry. With --to, shows what changes in the whole namespace, asks on a terminal, and writes one transaction,
 or creates a draft where a policy wants approvals. Its parents do not change, and a secret remains one.
-Where a policy requires stages, taking back the latest write is immediate, and older values are rolled out.
+Where a policy requires stages, a repair is immediate, and other values are rolled out.
 
 Examples:
   confman history payments db.url
@@ -247,14 +247,20 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         if to.is_empty() {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
-        let rollback = literal!(PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets });
+        let rollback = literal!(PlanRollback {
+            to: to.to_owned(),
+            keys: Vec::new(),
+            keep_secrets: *keep_secrets,
+            by_revision: false
+        });
         let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, namespace, plan).await?;
         if plan.is_empty() {
             below::note(&client, namespace).await;
         }
-        notes::refuse_problems(&plan.notes.problems, &Files::new())
-            .map_err(|failure| failure.advise("Add --keep-secrets, and roll each secret back by its key"))?;
+        notes::refuse_problems(&plan.notes.problems, &Files::new()).map_err(|failure| {
+            failure.advise("Take the writes back with `confman revert REVISION --secrets`, or add --keep-secrets")
+        })?;
         let reason = format!("Roll {namespace} back to {to}");
         let made = plan::carry_out(
             &client,
@@ -276,13 +282,17 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     let format = options.format()?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
-            let op = restoring_op(&client, namespace, key, revision).await?;
-            change::propose_op(&client, review, reason, op).await
+            let way_back = way_back(&client, namespace, key, revision).await?;
+            if way_back.secrets.is_empty() {
+                return change::propose_op(&client, review, reason, way_back.txn.ops[0].clone()).await;
+            }
+            change::propose_way_back(&client, review, reason, &way_back).await
         })?;
         return change::print_created(format, &draft);
     }
     let rolled = options.run(async |client| {
         let rolled = review.writer(client.clone()).rollback(namespace, key, revision).await;
+        rolled.as_ref().err().into_iter().filter(|error| error.is_rollout_required()).for_each(staged::tell_why_staged);
         let rolled = staged::unless_required(rolled).map_err(|error| {
             let what = error.to_string();
             or_not_found(error, || Failure::not_found(what))
@@ -311,8 +321,13 @@ fn rollback_in_stages(
     key: &str,
     revision: &str,
 ) -> Result<RolledBack, Failure> {
-    let op = options.run(async |client| restoring_op(&client, namespace, key, revision).await)?;
-    let written = staged::run_op(options, op)?;
+    let way_back = options.run(async |client| way_back(&client, namespace, key, revision).await)?;
+    let written = if way_back.has_values {
+        staged::run(options, way_back.txn)?
+    } else {
+        let reason = format!("Roll {namespace}/{key} back to {revision}");
+        options.connection().run_linearizable(async |client| way_back.roll_out(&client, &reason).await)?
+    };
     match written.entry(options) {
         Some(entry) => Ok(RolledBack::Set(Written { created: entry.version == 1, now: entry.into() })),
         None if written.is_unchanged() => Err(not_found(namespace, key)),
@@ -320,24 +335,36 @@ fn rollback_in_stages(
     }
 }
 
-/// The operation that restores a revision of an entry, with exactly its labels.
-async fn restoring_op(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<TxnOp, Failure> {
+/// The write that restores a revision of an entry, with exactly its labels.
+async fn way_back(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<WayBack, Failure> {
+    let HistoryItem { mut value, value_type, labels, secret, .. } =
+        history_item(client, namespace, key, revision).await?;
+    let mut secrets = Vec::new();
+    let mut has_values = true;
+    if secret.is_some() {
+        secrets.push(literal!(Restore { namespace: namespace.into(), key: key.into(), revision: revision.into() }));
+        match client.get_at(namespace, key, revision).await {
+            Err(error) if error.slug() == Some(Slug::Forbidden) => has_values = false,
+            read => value = read?.map(|entry| entry.value),
+        }
+    }
+    let (namespace, key) = (namespace.to_owned(), key.to_owned());
+    let op = if value.is_some() || !has_values {
+        let labels = Some(labels.unwrap_or_default());
+        let value_type = value_type.unwrap_or_default();
+        TxnOp::set(namespace, key, NewValue { value: value.unwrap_or_default(), value_type, labels, secret })
+    } else {
+        TxnOp::Delete { namespace, key }
+    };
+    Ok(WayBack { txn: TxnRequest { compare: Vec::new(), ops: vec![op] }, secrets, has_values })
+}
+
+async fn history_item(client: &Client, namespace: &str, key: &str, revision: &str) -> Result<HistoryItem, Failure> {
     let refused = |error: Error| or_not_found(error, || not_found(namespace, key));
     let mut pages = client.masked().revisions(namespace, key)?;
     while let Some(page) = pages.next_page().await.map_err(refused)? {
         if let Some(item) = page.items.into_iter().find(|item| item.revision == revision) {
-            let HistoryItem { value, value_type, labels, secret, .. } = item;
-            let value = if secret.is_some() {
-                client.get_at(namespace, key, revision).await?.map(|it| it.value)
-            } else {
-                value
-            };
-            let (value_type, labels) = (value_type.unwrap_or_default(), Some(labels.unwrap_or_default()));
-            let (namespace, key) = (namespace.to_owned(), key.to_owned());
-            return Ok(match value {
-                Some(value) => TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret }),
-                None => TxnOp::Delete { namespace, key },
-            });
+            return Ok(item);
         }
     }
     Err(Failure::not_found(format!("the history of {namespace}/{key} has no revision {revision}")))

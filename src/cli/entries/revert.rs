@@ -14,13 +14,15 @@ use crate::client::{ChangeAction, Client};
 use crate::plan::{Pace, Plan, Revert, Wish, kind};
 use crate::wire::{AuditEvent, ChangeRequest, ChangeState, PlanNote};
 
+const SECRETS_NAMED_MAX: usize = 5;
+
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(in crate::cli) struct Arguments {
     /// A revision, like 5:42. Several make one plan.
     #[arg(value_name = "REVISION", required = true, value_delimiter = ',', value_parser = revision)]
     revisions: Vec<LogId>,
-    /// Also take back what it did to secrets.
+    /// Also take back what it did to secrets. Your key need not be able to read them.
     #[arg(long)]
     secrets: bool,
     /// Take back only what it wrote in this namespace and below.
@@ -65,16 +67,23 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         revisions: BTreeSet::from_iter(revisions.iter().copied()),
         within: namespace.clone(),
         includes_secrets: *secrets,
+        by_revision: true,
         writes_settings: true,
         avoids_change: review.propose.is_some(),
     };
     let names = Vec::from_iter(revert.revisions.iter().map(LogId::to_string)).join(", ");
     connection.run_linearizable(async |client| {
-        let plan = plan::make(&client, Wish::Revert(revert), Pace::Atomic).await?;
-        for AuditEvent { revision, actor, timestamp, .. } in &plan.notes.reverted {
-            output::note(&format!("revision {revision} is by {actor}, at {timestamp}"));
+        let mut plan = plan::make(&client, Wish::Revert(revert.clone()), Pace::Atomic).await?;
+        for event in &plan.notes.reverted {
+            let author = author(&client, event).await;
+            output::note(&format!("revision {} is by {author}, at {}", event.revision, event.timestamp));
         }
         refuse_problems(&plan)?;
+        if wants_secrets(&plan, options) {
+            plan = plan::make(&client, Wish::Revert(Revert { includes_secrets: true, ..revert }), Pace::Atomic).await?;
+            refuse_problems(&plan)?;
+        }
+        tell_what_is_left_out(&plan, &names);
         plan::revisions::warn_of_partial_import(&client, &plan, namespace.as_deref(), &selection(arguments)).await;
         let made = match &plan.notes.change {
             Some(id) => revert_change(&client, &plan, id, arguments, format).await?,
@@ -95,6 +104,42 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         let nothing = format!("{names}: it is already reverted, or changed no value");
         plan::report(&plan, &made, format, &nothing, &format!("reverted {part}{names}"))
     })
+}
+
+/// The leader publishes a change for its author.
+async fn author(client: &Client, event: &AuditEvent) -> String {
+    let change = match &event.change {
+        Some(id) => client.resource::<ChangeRequest>(id).await.ok().flatten(),
+        None => None,
+    };
+    let published = change.filter(|change| change.published_revision.as_ref() == Some(&event.revision));
+    published.map_or_else(|| event.actor.clone(), |change| change.author)
+}
+
+/// Offers a person to include the secrets that a plan has skipped.
+fn wants_secrets(plan: &Plan, options: &PlanOptions) -> bool {
+    let secrets = plan.notes.skipped.iter().filter(|note| note.kind == kind::SECRET);
+    let names =
+        Vec::from_iter(secrets.filter_map(|it| Some(format!("{}/{}", it.namespace.as_ref()?, it.key.as_ref()?))));
+    if names.is_empty() || options.yes || options.dry_run {
+        return false;
+    }
+    output::offer(&format!(
+        "It also wrote secrets: {}. An old secret may have leaked, or no longer work. Bring them back too?",
+        output::some_of(&names, SECRETS_NAMED_MAX)
+    ))
+}
+
+fn tell_what_is_left_out(plan: &Plan, revisions: &str) {
+    let skipped = &plan.notes.skipped;
+    if !skipped.is_empty() && !plan.is_empty() {
+        output::note(&format!(
+            "warning: this reverts only a part of {revisions}. Applications may never have run the result"
+        ));
+    }
+    if has(skipped, kind::SECRET) {
+        output::note("add --secrets to revert secrets too");
+    }
 }
 
 /// The options that select entries, each after a space.
@@ -143,8 +188,7 @@ async fn revert_change(
     if result.state != ChangeState::Draft {
         Ok(Made::Written(result.revision))
     } else if result.rollout_required && result.approvals_needed == 0 {
-        output::note(&format!("this needs stages, because it is not a repair. {}", staged::OVERRIDE_ADVICE));
-        let published = staged::publish(client, result).await?;
+        let published = staged::repair_or_roll_out(client, result).await?;
         Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
     } else {
         Ok(Made::Proposed(Box::new(change::summary(result))))
@@ -153,11 +197,7 @@ async fn revert_change(
 
 /// Fails if all that the revision wrote was skipped.
 async fn tell_what_remains(client: &Client, plan: &Plan, made: &Made) -> Result<(), Failure> {
-    let skipped = &plan.notes.skipped;
-    if has(skipped, kind::SECRET) {
-        output::note("add --secrets to revert secrets too");
-    }
-    if plan.is_empty() && plan.notes.unchanged == 0 && !skipped.is_empty() {
+    if plan.is_empty() && plan.notes.unchanged == 0 && !plan.notes.skipped.is_empty() {
         return Err(Failure::refused("nothing was reverted, because each entry was skipped"));
     }
     let Made::Proposed(draft) = made else { return Ok(()) };

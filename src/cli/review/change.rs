@@ -332,6 +332,17 @@ pub(in crate::cli) async fn propose(
     Ok(client.create_change(review.draft(reason, txn)?).await.map(summary)?)
 }
 
+/// Creates a draft of earlier values.
+pub(in crate::cli) async fn propose_way_back(
+    client: &Client,
+    review: &ReviewOptions,
+    reason: &str,
+    way_back: &staged::WayBack,
+) -> Result<ChangeRequest, Failure> {
+    check_size(&way_back.txn)?;
+    way_back.propose(client, review.draft(reason, way_back.txn.clone())?).await.map(summary)
+}
+
 /// Creates a draft of one operation.
 pub(in crate::cli) async fn propose_op(
     client: &Client,
@@ -517,8 +528,9 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &Review
     })?;
     if step == ChangeAction::Revert && change.state == ChangeState::Draft {
         if change.rollout_required && change.approvals_needed == 0 {
-            let change =
-                options.connection().run_linearizable(async |client| staged::publish(&client, change).await)?;
+            let change = options
+                .connection()
+                .run_linearizable(async |client| staged::repair_or_roll_out(&client, change).await)?;
             return output::print_result(format, &change, &text::result("published", &change));
         }
         output::note(

@@ -1,5 +1,6 @@
 //! `confman recent`: what is wrong now, and what has changed.
 
+use std::cmp::Reverse;
 use std::num::NonZeroUsize;
 
 use crate::base::limits::PAGE_ITEMS_MAX;
@@ -13,8 +14,10 @@ use crate::real::time_zone;
 use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision, Slug};
 
 const ROWS_DEFAULT: usize = 10;
-/// The number of namespaces that a row names, and of the problems that are shown for one cause.
+/// The number of namespaces that a row or a problem names.
 const NAMED_MAX: usize = 3;
+const PROBLEMS_MAX: usize = 20;
+const SECRETS_MAX: usize = 20;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -32,8 +35,8 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-Begins with what is wrong now: instances that reject their values or crash, aborted rollouts, and failed timers. Then it
-lists revisions, newest first. `confman revert REVISION` takes one back.
+Begins with what is wrong now: instances that reject their values, crash or fail their requests, aborted rollouts, and
+failed timers. It advises a revert only if the evidence leaves one write. Then it lists revisions, newest first.
 
 Examples:
   confman recent
@@ -45,8 +48,8 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.options.format()?;
     let list = arguments.options.run(async |client| read(&client, arguments, format).await.map_err(or_too_old))?;
     output::print_painted_result(format, &list, &text(&list, arguments))?;
-    for sentence in &list.missing {
-        output::note(sentence);
+    if format == Format::Json {
+        list.missing.iter().for_each(|sentence| output::note(sentence));
     }
     Ok(())
 }
@@ -93,6 +96,11 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
 fn text(list: &RecentList, arguments: &Arguments) -> String {
     let screen = Screen::stdout();
     let mut lines = Vec::new();
+    if !list.missing.is_empty() {
+        lines.push(screen.paint("Could not look at everything:", Tone::Bad));
+        lines.extend(list.missing.iter().map(|sentence| format!("  {}", one_line(sentence))));
+        lines.push(String::new());
+    }
     if !list.problems.is_empty() {
         lines.push(screen.paint("Wrong now:", Tone::Bad));
         lines.extend(problem_lines(&list.problems).iter().map(|line| one_line(line)));
@@ -123,37 +131,69 @@ fn text(list: &RecentList, arguments: &Arguments) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Problems with the same cause share its row and its command.
+/// Those of instances come first, and the newest of them.
 fn problem_lines(problems: &[RecentProblem]) -> Vec<String> {
-    let cause =
-        |problem: &RecentProblem| problem.after.as_ref().map(|row| (row.timestamp.clone(), row.revision.clone()));
     let mut problems = Vec::from_iter(problems);
-    problems.sort_by_cached_key(|problem| (problem.change.is_some(), std::cmp::Reverse(cause(problem))));
+    problems.sort_by_key(|it| (it.change.is_some(), it.revert.is_none(), Reverse(&it.since)));
     let mut lines = Vec::new();
-    for related in problems.chunk_by(|one, other| one.after.is_some() && cause(one) == cause(other)) {
-        for RecentProblem { namespace, message, change, .. } in related.iter().take(NAMED_MAX) {
-            let change = change.as_ref().map_or(String::new(), |id| format!("change {id}: "));
-            lines.push(format!("  {namespace}: {change}{message}"));
+    for problem in problems.iter().take(PROBLEMS_MAX) {
+        let RecentProblem { namespace, message, change, .. } = problem;
+        if let Some(id) = change {
+            lines.push(format!("  {namespace}: change {id}: {message}"));
+            lines.push(format!("    confman change show {id}"));
+        } else {
+            lines.push(format!("  {namespace}: {message}"));
+            lines.extend(evidence_lines(problem).iter().map(|line| format!("    {line}")));
         }
-        if related.len() > NAMED_MAX {
-            lines.push(format!("  and {} more with the same cause", related.len() - NAMED_MAX));
-        }
-        let first = related[0];
-        if let Some(after) = &first.after {
-            let mut row = row_lines(std::slice::from_ref(after));
-            row[0].insert_str(0, "after ");
-            lines.extend(row.iter().map(|line| format!("    {line}")));
-        }
-        lines.push(match (&first.change, &first.after) {
-            (Some(id), _) => format!("    confman change show {id}"),
-            // For new parents, that command says how to get the old ones back.
-            (None, Some(after)) if after.revertible => {
-                format!("    {}", revert_command(std::slice::from_ref(after)))
-            }
-            (None, _) => format!("    confman instances {}", first.namespace),
-        });
+    }
+    if problems.len() > PROBLEMS_MAX {
+        let others = count(problems.len() - PROBLEMS_MAX, "more problem", "more problems");
+        lines.push(format!("  and {others}: name a namespace, or use --output json"));
     }
     lines
+}
+
+/// What is known about failing instances, and the command to run next.
+fn evidence_lines(problem: &RecentProblem) -> Vec<String> {
+    let mut lines = Vec::new();
+    if !problem.others.is_empty() {
+        lines.push(format!("also in {}", output::some_of(&problem.others, NAMED_MAX)));
+    }
+    if let (Some(since), Some(healthy)) = (&problem.since, problem.healthy) {
+        let healthy = count(healthy as usize, "instance runs", "instances run");
+        lines.push(format!("since {}; {healthy} the current values well", local_time(since)));
+    }
+    // A node of version 0.5.0 names one write.
+    let writes = if problem.writes.is_empty() { problem.after.as_slice() } else { &problem.writes };
+    for write in writes {
+        let mut row = row_lines(std::slice::from_ref(write));
+        row[0].insert_str(0, "after ");
+        lines.extend(row);
+    }
+    let Some(revert) = &problem.revert else {
+        lines.extend((!writes.is_empty()).then(|| "the evidence does not prove that a write is the cause".to_owned()));
+        lines.push(format!("confman instances {}", problem.namespace));
+        return lines;
+    };
+    if let Some(write) = writes.first() {
+        lines.extend(needed_role(write, &problem.namespace));
+    }
+    if revert.has_secrets {
+        let names = Vec::from_iter(revert.secrets.iter().map(|it| format!("{}/{}", it.namespace, it.key)));
+        let names =
+            if names.is_empty() { "of other namespaces".to_owned() } else { output::some_of(&names, SECRETS_MAX) };
+        lines.push(format!("this command also takes back the secrets {names}:"));
+    }
+    let secrets = if revert.has_secrets { " --secrets" } else { "" };
+    lines.push(format!("confman revert {}{secrets}", revert.revisions.join(" ")));
+    lines
+}
+
+/// Who can revert a write, if a writer of the failing namespace cannot.
+fn needed_role(write: &RecentRevision, failing: &str) -> Option<String> {
+    let role = if write.diffs.iter().all(|diff| diff.key.is_some()) { "a writer" } else { "an admin" };
+    let is_own = role == "a writer" && write.namespaces.iter().all(|namespace| namespace == failing);
+    (!is_own).then(|| format!("{role} of {} can take it back", output::some_of(&write.namespaces, NAMED_MAX)))
 }
 
 fn revert_command(series: &[RecentRevision]) -> String {
@@ -175,6 +215,7 @@ fn row_lines(series: &[RecentRevision]) -> Vec<String> {
         if namespaces.len() > NAMED_MAX { format!("{} namespaces", namespaces.len()) } else { namespaces.join(", ") };
     let author = newest.author.as_ref().unwrap_or(&newest.actor);
     let mut heading = vec![newest.revision.clone(), local_time(&newest.timestamp), author.clone(), place];
+    heading.extend(newest.reverts.iter().map(|revision| format!("reverts {revision}")));
     heading.extend(newest.reason.iter().map(|reason| format!("\"{reason}\"")));
     heading.extend(newest.change.iter().map(|id| format!("(change {id})")));
     heading.extend(newest.override_reason.iter().map(|reason| format!("override: \"{reason}\"")));
@@ -213,7 +254,9 @@ fn describe(diff: &RecentDiff) -> String {
     match verb {
         "erase" => format!("{key}: earlier values erased"),
         _ if diff.secret => format!("{key}: secret {done}"),
+        "delete" if diff.new.is_some() => format!("{key}: {old} -> {new} (inherited again)"),
         "delete" => format!("{key}: {old} -> (deleted)"),
+        _ if diff.created && diff.old.is_some() => format!("{key}: {old} -> {new} (overrides the inherited value)"),
         _ if diff.created => format!("{key}: (none) -> {new}"),
         _ => format!("{key}: {old} -> {new}"),
     }

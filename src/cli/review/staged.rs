@@ -5,12 +5,14 @@
 
 mod draft;
 mod secret;
+mod way_back;
 
 use std::pin::pin;
 
 use futures_util::future::{Either, select};
 
 use self::draft::Prepared;
+pub(in crate::cli) use self::way_back::{WayBack, repair_or_roll_out, tell_why_staged};
 use super::change::{self, follow};
 use crate::base::{LogId, literal};
 use crate::cli::connection::WriteOptions;
@@ -30,10 +32,6 @@ pub(in crate::cli) enum Purpose<'a> {
         reason: &'a str,
     },
 }
-
-/// The way around the stages of a revert or a rollback that is no repair.
-pub(in crate::cli) const OVERRIDE_ADVICE: &str =
-    "In an emergency, an admin can run this command with --override REASON";
 
 /// A transaction whose values are live: its change is published, or the entries already had them.
 pub(in crate::cli) struct StagedWrite {
@@ -131,32 +129,6 @@ pub(in crate::cli) async fn write(
     Ok(StagedWrite { change })
 }
 
-/// Like [`write()`], but without stages if the transaction takes back the latest write of its entries.
-pub(in crate::cli) async fn roll_back(client: &Client, txn: TxnRequest, reason: &str) -> Result<TxnAnswer, Failure> {
-    if let Some(response) = Box::pin(secret::repair(client, &txn)).await? {
-        return Ok(response);
-    }
-    let has_secret_among_others =
-        txn.ops.len() > 1 && txn.ops.iter().any(|op| matches!(op, TxnOp::SetSecret { secret: true, .. }));
-    let draft = draft::replace_earlier(client, txn, reason).await?;
-    let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
-    let change = match client.act_on_change(&draft.id, repair).await {
-        Err(error) if matches!(&error, Error::Refused(refusal) if refusal.status == 403) => {
-            let why = if has_secret_among_others {
-                "a secret is only repaired alone. Roll each secret back by its key first: see `confman rollback --help`"
-            } else if error.is_rollout_required() {
-                "it restores older values than the previous ones, or takes back a repair"
-            } else {
-                "only a publisher may skip them here"
-            };
-            output::note(&format!("this needs stages, because {why}. {OVERRIDE_ADVICE}"));
-            publish(client, draft).await?
-        }
-        repaired => repaired?,
-    };
-    Ok(StagedWrite { change }.response())
-}
-
 /// Publishes a change if it is a draft, and waits for its publication.
 pub(in crate::cli) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     let (id, digest) = (change.id.clone(), change.digest.clone());
@@ -215,11 +187,9 @@ async fn start(client: &Client, draft: ChangeRequest) -> Result<ChangeRequest, F
     }
 }
 
-/// The id of the rolling change that a conflict names. The refusal is stored as text, so it has no member for that.
 fn blocking_change(error: &Error) -> Option<&str> {
     let Error::Refused(refusal) = error else { return None };
-    let (before, _) = refusal.problem.as_ref()?.detail.split_once(" is rolling out")?;
-    before.rsplit(' ').next()
+    refusal.problem.as_ref()?.blocking_change()
 }
 
 /// Waits for the end of another rollout. Returns false if that waits for a person, or if this key may not read it.

@@ -151,6 +151,11 @@ pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
     if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
 }
 
+/// Whether a person is there, and agrees.
+pub(in crate::cli) fn offer(question: &str) -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal() && confirm(question).is_ok()
+}
+
 /// Like [`confirm`], for what cannot be undone. Without a terminal, only `--yes` agrees.
 pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Failure> {
     match (yes, io::stdin().is_terminal() && io::stderr().is_terminal()) {
@@ -159,6 +164,14 @@ pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Fail
         (false, false) => {
             Err(Failure::invalid("nothing was changed: this cannot be undone. Add --yes, or use a terminal"))
         }
+    }
+}
+
+/// The first names, and the number of the others: `a, b and 3 more`.
+pub(in crate::cli) fn some_of(names: &[String], named_max: usize) -> String {
+    match names.split_at_checked(named_max) {
+        Some((first, rest)) if !rest.is_empty() => format!("{} and {} more", first.join(", "), rest.len()),
+        _ => names.join(", "),
     }
 }
 

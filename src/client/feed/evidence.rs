@@ -1,24 +1,27 @@
-//! The members of a report that format level 5 has added. Older nodes refuse a report that has them.
+//! The members of a report that format levels 5 and 6 have added. Older nodes refuse a report that has them.
 
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::sync::atomic::{AtomicU32, AtomicU64};
 
 use bytes::Bytes;
 use http::{Response, StatusCode};
 
 use crate::base::literal;
 use crate::client::Error;
-use crate::wire::InstanceReport;
 use crate::wire::instance::{Outcomes, REPORT_LEVEL};
+use crate::wire::{Death, InstanceReport};
 
 const LEVEL_MIN: u32 = 5;
+const LEVEL_OF_DEATH: u32 = 6;
 
 #[derive(Default)]
 pub(super) struct Evidence {
     ok: AtomicU64,
     failed: AtomicU64,
-    /// Whether the last response has said that all nodes take these members.
-    is_accepted: AtomicBool,
+    death: OnceLock<Death>,
+    /// The level whose members all nodes take, as the last response has said.
+    level: AtomicU32,
 }
 
 impl Evidence {
@@ -27,13 +30,19 @@ impl Evidence {
         counter.fetch_add(1, Relaxed);
     }
 
+    pub fn record_death(&self, death: Death) {
+        self.death.get_or_init(|| death);
+    }
+
     /// Adds the counters to a report, or removes what the nodes would refuse.
     pub fn adapt(&self, report: InstanceReport) -> InstanceReport {
-        if !self.is_accepted.load(Relaxed) {
+        let level = self.level.load(Relaxed);
+        if level < LEVEL_MIN {
             return literal!(InstanceReport { unaffected: false, unchecked: false, ..report });
         }
         let outcomes = literal!(Outcomes { ok: self.ok.load(Relaxed), failed: self.failed.load(Relaxed) });
-        literal!(InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), ..report })
+        let death = if level >= LEVEL_OF_DEATH { self.death.get().copied() } else { None };
+        literal!(InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), death, ..report })
     }
 
     /// Learns from the response to a report. Returns whether the report has to be repeated without these members.
@@ -41,11 +50,11 @@ impl Evidence {
         match response {
             Ok(response) if response.status().is_success() => {
                 let level = response.headers().get(REPORT_LEVEL).and_then(|level| level.to_str().ok()?.parse().ok());
-                self.is_accepted.store(level >= Some(LEVEL_MIN), Relaxed);
+                self.level.store(level.unwrap_or_default(), Relaxed);
                 false
             }
             Err(Error::Refused(refusal)) if refusal.status == StatusCode::BAD_REQUEST => {
-                self.is_accepted.swap(false, Relaxed)
+                self.level.swap(0, Relaxed) >= LEVEL_MIN
             }
             _ => false,
         }

@@ -270,6 +270,11 @@ impl Reporter {
         });
     }
 
+    /// The program that this process runs has ended for good.
+    pub fn dies(&self, death: crate::wire::Death) {
+        self.0.evidence.record_death(death);
+    }
+
     /// The application may be failing. A canary has to bake again.
     pub fn doubts(&self) {
         self.change(|state, _| {

@@ -21,7 +21,13 @@ const LATER_PAGE_EVENTS: usize = 1000;
 
 impl Client {
     pub(super) async fn events_of(&self, revision: LogId) -> Result<Events, Error> {
-        let revert = literal!(PlanRevert { revision: revision.to_string(), secrets: false, events_only: true });
+        let revert = literal!(PlanRevert {
+            revision: revision.to_string(),
+            secrets: false,
+            also: Vec::new(),
+            events_only: true,
+            by_revision: false
+        });
         let body = json(&literal!(PlanRequest { revert: Some(revert), ..PlanRequest::default() }));
         let call = Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) };
         match self.must_find(&call).await {

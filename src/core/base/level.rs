@@ -32,8 +32,11 @@ impl Level {
     /// Canaries can fail and be replaced, reports can count requests, and policies can require stages. Writes derive
     /// the label `nested.joined`.
     pub const EVIDENCE: Level = Level(5);
+    /// A node judges repairs from the history, and each namespace that requires stages has its own canaries. Secrets
+    /// return by their revisions, and reports say since when a process fails.
+    pub const REPAIRS: Level = Level(6);
     /// The highest level that this version supports.
-    pub const NEWEST: Level = Level::EVIDENCE;
+    pub const NEWEST: Level = Level::REPAIRS;
 
     /// The version byte of a format whose version byte was `first` at [`Level::FIRST`].
     pub const fn version(self, first: u8) -> u8 {

@@ -253,7 +253,7 @@ impl<'a, V: View> Transition<'a, V> {
         }
         let outcome = self.execute_op()?;
         let outcome = self.use_quotas(Quotas::Enforced)?.unwrap_or(outcome);
-        if matches!((&self.command.write.op, &outcome), (Op::Rollback { .. }, Outcome::Set { .. } | Outcome::Deleted)) {
+        if matches!(outcome, Outcome::Set { .. } | Outcome::Deleted | Outcome::Txn { .. }) && self.is_direct_revert()? {
             self.mark_as_reverted()?;
         }
         self.tell_reviewed_heirs()?;

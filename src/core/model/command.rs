@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{Checked, Clearance, Condition, Credential, Once, Op};
+use super::{Checked, Clearance, Condition, Credential, Hindsight, Once, Op};
 use crate::base::{Level, RequestId, WallTime};
 
 /// A change that a client requested, as the leader writes it to the log. It contains everything that apply may depend
@@ -31,6 +31,7 @@ pub struct Write {
     /// configuration file, which the node has checked, and for the node itself.
     pub credential: Option<Box<Credential>>,
     pub clearance: Option<Box<Clearance>>,
+    pub hindsight: Option<Box<Hindsight>>,
 }
 
 /// The encoding of [`Write`].
@@ -50,11 +51,15 @@ enum Extras<I, K, P> {
     Credential(K),
     Both(I, K),
     Cleared(Option<I>, Option<K>, P),
+    WithHindsight(Option<I>, Option<K>, Option<P>, Hindsight),
 }
 
 impl Serialize for Write {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let extras = match (&self.once, &self.credential) {
+            (once, credential) if let Some(hindsight) = &self.hindsight => {
+                Extras::WithHindsight(once.as_ref(), credential.as_ref(), self.clearance.as_ref(), **hindsight)
+            }
             (once, credential) if let Some(clearance) = &self.clearance => {
                 Extras::Cleared(once.as_ref(), credential.as_ref(), clearance)
             }
@@ -69,20 +74,28 @@ impl Serialize for Write {
 
 impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> for Write {
     fn from(form: WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>) -> Write {
+        let mut hindsight = None;
         let (once, credential, clearance) = match form.extras {
             Extras::Neither => (None, None, None),
             Extras::Once(once) => (Some(once), None, None),
             Extras::Credential(credential) => (None, Some(credential), None),
             Extras::Both(once, credential) => (Some(once), Some(credential), None),
             Extras::Cleared(once, credential, clearance) => (once, credential, Some(clearance)),
+            Extras::WithHindsight(once, credential, clearance, found) => {
+                hindsight = Some(Box::new(found));
+                (once, credential, clearance)
+            }
         };
-        Write { op: form.op, condition: form.condition, once, credential, clearance }
+        Write { op: form.op, condition: form.condition, once, credential, clearance, hindsight }
     }
 }
 
 impl Write {
     /// The lowest format level whose nodes can read it.
     pub fn level(&self) -> Level {
+        if self.hindsight.is_some() {
+            return self.op.level().max(Level::REPAIRS);
+        }
         let of_credential = if self.credential.is_some() { Level::API_KEYS } else { Level::FIRST };
         let of_clearance = if self.clearance.is_some() { Level::REVIEWS } else { Level::FIRST };
         // Older nodes would ignore both.
@@ -110,7 +123,7 @@ impl Write {
 impl From<Op> for Write {
     /// Without a condition, an idempotency key and a credential.
     fn from(op: Op) -> Write {
-        Write { op, condition: Condition::default(), once: None, credential: None, clearance: None }
+        Write { op, condition: Condition::default(), once: None, credential: None, clearance: None, hindsight: None }
     }
 }
 

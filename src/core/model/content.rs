@@ -16,17 +16,18 @@ pub struct Content {
     pub labels: Option<Labels>,
     /// Whether it is a secret. `value` is then its encrypted form, which only fits its own namespace and key.
     pub is_sealed: bool,
+    /// Whether `value` is plain text that was resolved from secrets, for one reader and with its rights. It counts as
+    /// sealed. Such content is never stored or sent.
+    pub is_resolved: bool,
 }
 
-/// Three more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
+/// Two more forms count as sealed, so that no code shows them by mistake. No encrypted value begins with these.
 const ERASED: char = '#';
 const VEILED: char = '!';
-#[cfg(feature = "node")]
-const RESOLVED: char = '$';
 
 impl Content {
     pub fn new(value: impl Into<String>, value_type: ValueType) -> Content {
-        Content { value: value.into(), value_type, labels: None, is_sealed: false }
+        Content { value: value.into(), value_type, labels: None, is_sealed: false, is_resolved: false }
     }
 
     /// The size of the value and of the labels.
@@ -39,12 +40,12 @@ impl Content {
     /// The content that is stored if the entry had these labels before.
     pub fn stored(&self, labels_before: Option<&Labels>) -> Content {
         let labels = self.labels.as_ref().or(labels_before).filter(|labels| !labels.is_empty()).cloned();
-        Content { value: self.value.clone(), value_type: self.value_type, labels, is_sealed: self.is_sealed }
+        Content { value: self.value.clone(), labels, ..*self }
     }
 
     /// Replaces the value with its encrypted form.
     pub fn seal(&mut self, sealed: String) {
-        (self.value, self.is_sealed) = (sealed, true);
+        (self.value, self.is_sealed, self.is_resolved) = (sealed, true, false);
     }
 
     /// Removes the value for good. The values of different revisions stay different.
@@ -54,7 +55,7 @@ impl Content {
     }
 
     pub fn is_erased(&self) -> bool {
-        self.is_sealed && self.value.starts_with(ERASED)
+        self.is_sealed && !self.is_resolved && self.value.starts_with(ERASED)
     }
 
     /// Makes an old plain value of an entry that is now a secret read like a secret. Reads do that: no entry is stored so.
@@ -67,19 +68,20 @@ impl Content {
     /// The plain text, if it is only [veiled](Self::veil).
     #[cfg(feature = "node")]
     pub fn unveiled(&self) -> Option<&str> {
-        self.value.strip_prefix(VEILED).filter(|_| self.is_sealed)
+        self.value.strip_prefix(VEILED).filter(|_| self.is_sealed && !self.is_resolved)
     }
 
-    /// Makes it a secret whose text was resolved from secrets, for one reader and with its rights. No entry is stored so.
+    /// Makes it a secret with this resolved text.
     #[cfg(feature = "node")]
     pub fn seal_resolved(&mut self, text: &str) {
-        self.seal(format!("{RESOLVED}{text}"));
+        self.seal(text.to_owned());
+        self.is_resolved = true;
     }
 
     /// The text of [`Self::seal_resolved`].
     #[cfg(feature = "node")]
     pub fn resolved_secret(&self) -> Option<&str> {
-        self.value.strip_prefix(RESOLVED).filter(|_| self.is_sealed)
+        self.is_resolved.then_some(&self.value)
     }
 
     /// The lowest format level whose nodes can read it.
@@ -234,12 +236,13 @@ impl Kind {
             Kind::Labelled(value_type, labels) => (value_type, Some(labels)),
             Kind::Sealed(value_type, labels) => (value_type, labels),
         };
-        Content { value, value_type, labels, is_sealed }
+        Content { value, value_type, labels, is_sealed, is_resolved: false }
     }
 }
 
 impl Serialize for Content {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        assert!(!self.is_resolved, "a resolved secret stays on the node of its reader");
         (&self.value, Kind::of(self)).serialize(serializer)
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeState, Grant, Key, Namespace, Shortcut, Violation};
+use super::{ChangeState, Flaw, Grant, Key, Namespace, Shortcut, Violation};
 
 /// See the module. Nothing has changed. Stored: add a new variant before the one that serde skips.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +48,17 @@ pub enum Denial {
         prefix: Namespace,
         shortcut: Shortcut,
     },
+    /// The policy of this prefix requires stages, and the write is not a repair.
+    NoRepair {
+        prefix: Namespace,
+        flaw: Flaw,
+        /// Whether most instances fail, so that a publisher may skip the stages.
+        is_emergency: bool,
+    },
+    /// The change request with this id is rolling out to the same namespace.
+    RollingOut {
+        change: String,
+    },
     /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure.
     #[serde(skip)]
     ChangeConflict {
@@ -56,6 +67,13 @@ pub enum Denial {
 }
 
 impl Denial {
+    /// The text of [`Denial::RollingOut`]. Below format level 6, it is stored instead of that variant.
+    pub fn rolling_out_text(change: &str) -> String {
+        format!(
+            "the change {change} is rolling out to the same namespace. Wait for it, abort it, or publish with --no-rollout"
+        )
+    }
+
     pub(super) fn change_conflict(why: impl Into<String>) -> Denial {
         Denial::ChangeConflict { why: why.into() }
     }

@@ -101,6 +101,7 @@ pub use policy::{
 };
 pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};
+pub use repair::{Flaw, Hindsight, RevertMark, Verdict};
 pub use required_stages::Shortcut;
 #[cfg(feature = "node")]
 pub use resource::encode as encode_resource;
@@ -108,6 +109,8 @@ pub use resource::{Record, Resource, ResourceId, ResourceKind, ResourceOp, Scope
 #[cfg(feature = "node")]
 pub use rollout::{CANARIES_MAX, Progress, RolloutAttempt};
 pub use rollout::{Canaries, CanaryMark, InstanceId, RolloutPlan, RolloutStep, RolloutSummary, Stage, StageId};
+#[cfg(feature = "node")]
+pub use rollout::{RequiredPlan, with_descendants};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::Connections;
 pub use rules::{HeirRules, Rule};

@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::inheritance::descendants_of;
 use super::{
-    CanaryRecords, ChangeRequest, ClosedChange, Draft, Namespace, Policies, Resource, ResourceId, ResourceKind, Timer,
-    View,
+    CanaryRecords, ChangeRequest, ClosedChange, Draft, Fate, Namespace, Policies, Resource, ResourceId, ResourceKind,
+    Timer, View,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -35,6 +35,14 @@ pub struct RolloutPlan {
     /// The number of outcomes that each stage waits for. Policies and change requests store it beside the plan.
     #[serde(skip)]
     pub min_outcomes: u64,
+}
+
+/// The stages that bind a namespace.
+#[cfg(feature = "node")]
+pub struct RequiredPlan {
+    /// Those of the policies that require them.
+    pub prefixes: BTreeSet<Namespace>,
+    pub plan: RolloutPlan,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,6 +188,14 @@ impl RolloutPlan {
         Ok(plan)
     }
 
+    /// The plan that the policies above a namespace require.
+    #[cfg(feature = "node")]
+    pub fn required_in<V: View>(view: &V, namespace: &Namespace) -> Result<Option<RequiredPlan>, V::Error> {
+        let policies = Policies::above(view, [namespace])?;
+        let prefixes = policies.requiring_stages().cloned().collect();
+        Ok(policies.required_plan().map(|plan| RequiredPlan { prefixes, plan }))
+    }
+
     /// For the audit log.
     pub(super) fn describe(&self) -> String {
         let stage = |Stage { percent, bake, labels }: &Stage| {
@@ -211,6 +227,11 @@ impl RolloutStep {
 
     pub(super) fn level(&self) -> Level {
         if matches!(self, RolloutStep::Revise(..) | RolloutStep::FailWith(..)) { Level::EVIDENCE } else { Level::TEAMS }
+    }
+
+    pub(super) fn has_failed_canary(&self) -> bool {
+        let (RolloutStep::Revise(.., records) | RolloutStep::FailWith(.., records)) = self else { return false };
+        records.values().flat_map(BTreeMap::values).any(|record| record.fate().is_some_and(Fate::is_failure))
     }
 
     /// Whether more instances get the values, so that all checks of publishing are repeated.
@@ -298,6 +319,11 @@ impl ChangeRequest {
         self.timer.is_some_and(Timer::is_of_rollout)
     }
 
+    /// Whether it is the draft of a revert that is a repair. An edit may have rebased it on later writes.
+    pub fn is_repairing_revert(&self) -> bool {
+        self.reverts.is_some() && self.edits == 0 && !self.rollout_terms.is_staged_revert
+    }
+
     /// Whether one of its entries has changed since it was written, or one of its values was erased.
     #[cfg(feature = "node")]
     pub fn is_stale<V: View>(&self, view: &V) -> Result<bool, V::Error> {
@@ -309,10 +335,15 @@ impl ChangeRequest {
 impl Draft {
     /// The namespaces that it changes, and their descendants.
     pub fn reached<V: View>(&self, view: &V) -> Result<BTreeSet<Namespace>, V::Error> {
-        let mut all = self.changed();
-        for namespace in self.changed() {
-            all.append(&mut descendants_of(view, &namespace)?);
-        }
-        Ok(all)
+        with_descendants(view, &self.changed())
     }
+}
+
+/// These namespaces, and all that inherit from them.
+pub fn with_descendants<V: View>(view: &V, first: &BTreeSet<Namespace>) -> Result<BTreeSet<Namespace>, V::Error> {
+    let mut all = first.clone();
+    for namespace in first {
+        all.append(&mut descendants_of(view, namespace)?);
+    }
+    Ok(all)
 }

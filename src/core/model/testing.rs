@@ -17,6 +17,7 @@ pub fn content() -> impl Strategy<Value = Content> {
     let types = prop::sample::select(ValueType::ALL.to_vec());
     (any::<String>(), types, proptest::option::of(labels)).prop_map(|(value, value_type, labels)| Content {
         is_sealed: false,
+        is_resolved: false,
         value,
         value_type,
         labels,

@@ -16,7 +16,7 @@ pub struct DraftRequest {
     pub reason: String,
     /// As in a transaction. The old and new values may have 4 MiB together.
     #[serde(deserialize_with = "objects")]
-    #[cfg_attr(feature = "node", schemars(length(min = 1, max = TXN_OPS_MAX)))]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX)))]
     pub ops: Vec<TxnOp>,
     /// As in a transaction. They must hold now, and when it is published.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
@@ -38,6 +38,22 @@ pub struct DraftRequest {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
     #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
     pub rollout_min_outcomes: Option<u64>,
+    /// Secrets that return to earlier values. The key need not be able to read them. `ops` can then be empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "objects")]
+    #[cfg_attr(feature = "node", schemars(length(max = TXN_OPS_MAX), extend("examples" = [])))]
+    pub restore: Vec<Restore>,
+}
+
+/// Gives an entry the value, the type and the labels that it got at a revision, as a secret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Restore {
+    pub namespace: String,
+    pub key: String,
+    /// A revision from the history of the entry.
+    pub revision: String,
 }
 
 /// The new content of a change. It needs at least one item in `ops` or `keep`.
@@ -83,10 +99,19 @@ pub struct EditRequest {
     pub rollout_min_outcomes: Option<u64>,
 }
 
-/// An edit that keeps no operation.
+/// An edit that keeps no operation. An edit cannot restore secrets.
 impl From<DraftRequest> for EditRequest {
     fn from(draft: DraftRequest) -> EditRequest {
-        let DraftRequest { reason, ops, compare, publish_at, confirm_within, rollout, rollout_min_outcomes } = draft;
+        let DraftRequest {
+            reason,
+            ops,
+            compare,
+            publish_at,
+            confirm_within,
+            rollout,
+            rollout_min_outcomes,
+            restore: _,
+        } = draft;
         EditRequest {
             reason,
             ops,

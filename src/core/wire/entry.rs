@@ -56,7 +56,7 @@ impl NewValue {
     pub fn into_content(self) -> Result<model::Content, model::InvalidLabels> {
         let NewValue { value, value_type, labels, secret: _ } = self;
         let labels = labels.map(model::Labels::try_from).transpose()?;
-        Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false })
+        Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false, is_resolved: false })
     }
 }
 
@@ -264,7 +264,13 @@ mod tests {
         let entry = model::Entry {
             namespace: Namespace::parse("a/b").expect("valid"),
             key: Key::parse("k").expect("valid"),
-            content: Content { is_sealed: false, value: "x: \n1".to_owned(), value_type: ValueType::Yaml, labels },
+            content: Content {
+                is_sealed: false,
+                is_resolved: false,
+                value: "x: \n1".to_owned(),
+                value_type: ValueType::Yaml,
+                labels,
+            },
             version: 3,
             revision: LogId::new(5, 42),
             created_at: WallTime(1_700_000_000_123),

@@ -65,6 +65,23 @@ pub struct InstanceReport {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub unchecked: bool,
+    /// How the program has ended that this process runs. Send it only after a response whose `X-Confman-Report-Level` is 6
+    /// or more.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub death: Option<Death>,
+}
+
+/// How a program has ended without being asked to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Death {
+    /// It has failed by itself.
+    Failed,
+    /// Something else has ended it, with SIGKILL or SIGTERM. Its values are not suspected.
+    Killed,
 }
 
 /// How many requests have succeeded and failed in an application.
@@ -223,6 +240,10 @@ pub struct Instance {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub outcomes: Option<Outcomes>,
+    /// Whether nearly all of its latest requests have failed, on published values.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub fails_requests: bool,
 }
 
 /// A page of instances, in the order of their namespaces and names.

@@ -49,17 +49,17 @@ fields! {
     InheritedValue { from, content }
     Instance {
         namespace, name, principal, processes, status, revision, rollout, age_ms, labels, rejected, healthy, fate,
-        outcomes
+        outcomes, fails_requests
     }
     InstanceList { items, unreachable, reporting, pagination = NO_PAGE }
     MissingApprovals { namespace, count }
     Outcomes { ok, failed }
-    Plan { steps, warnings, problems, skipped, unchanged, format, transactions, change, written }
+    Plan { steps, warnings, problems, skipped, unchanged, format, transactions, restore, change, written }
     PlanEdit { key, set }
     PlanNote { kind, message, namespace, key, line }
     PlanPromotion { from, keys, secrets, prune }
-    PlanRevert { revision, secrets, events_only }
-    PlanRollback { to, keys, keep_secrets }
+    PlanRevert { revision, also, secrets, events_only, by_revision }
+    PlanRollback { to, keys, keep_secrets, by_revision }
     PlanStep { namespace, key, change = DiffChange::Added, deletes, before, after, reaches, line }
     PlanValue { value, value_type, labels, secret, from }
     Policy {
@@ -70,14 +70,16 @@ fields! {
     PublishRequest { digest, no_rollout }
     RecentDiff { action, namespace, key, created, secret, old, new, detail }
     RecentList { problems, items, missing, revision, pagination = NO_PAGE }
-    RecentProblem { kind, namespace, message, change, after }
+    RecentProblem { kind, namespace, others, message, change, after, since, failing, healthy, writes, revert }
+    RecentRevert { revisions, has_secrets, secrets }
     RecentRevision {
         revision, timestamp, actor, author, change, reason, override_reason, namespaces, count, diffs, revertible,
-        continues
+        continues, reverts
     }
     RejectRequest { reason }
     Rejection { tag, rollout, key, error }
     ReportingInstances { names, processes, principals, warnings }
+    Restore { namespace, key, revision }
     Rollout { stages, timeout, tolerate_percent, principals }
     RolloutProgress { rollout, stage, canaries, baking_since, deadline }
     RolloutStage { percent, bake, labels }

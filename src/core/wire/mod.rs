@@ -12,6 +12,7 @@ mod audit;
 mod basic_entry;
 mod change;
 mod cluster;
+mod codec;
 #[cfg(feature = "node")]
 #[doc(hidden)]
 pub mod debug;
@@ -54,7 +55,7 @@ pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain
 pub use basic_entry::{Entry, NewValue, SetRequest};
 pub use change::{
     Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest,
-    EditRequest, EntryName, InheritedValue, MissingApprovals, Proposed, RejectRequest,
+    EditRequest, EntryName, InheritedValue, MissingApprovals, Proposed, RejectRequest, Restore,
 };
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
@@ -68,7 +69,7 @@ pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryList, Rollback
 pub use hook::{Hook, HookFormat, HookResponse, RotateHookRequest, SetHookRequest, SkipMessageRequest};
 pub use identity::{IdentityProvider, Me, SignIn};
 pub use instance::{
-    AppliedValues, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Outcomes, Rejection,
+    AppliedValues, Death, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Outcomes, Rejection,
     ReportingInstances,
 };
 pub use keyring::{Keyring, NodeKeys};
@@ -89,7 +90,7 @@ pub use plan::{
 pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
-pub use recent::{RecentDiff, RecentList, RecentProblem, RecentRevision};
+pub use recent::{RecentDiff, RecentList, RecentProblem, RecentRevert, RecentRevision};
 pub use rollout::{AbortRequest, AdvanceRequest, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
 pub use slug::Slug;

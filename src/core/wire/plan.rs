@@ -130,6 +130,9 @@ pub struct PlanRollback {
     /// Leave secrets as they are now.
     #[serde(default)]
     pub keep_secrets: bool,
+    /// Name the secrets in `restore`, instead of giving their values.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_revision: bool,
 }
 
 /// A revert, with the options of `confman revert`.
@@ -140,12 +143,19 @@ pub struct PlanRollback {
 pub struct PlanRevert {
     /// The revision to take back.
     pub revision: String,
+    /// Further revisions for the same plan.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(length(max = 100), extend("examples" = [])))]
+    pub also: Vec<String>,
     /// Also take back what it did to secrets. Otherwise they are skipped.
     #[serde(default)]
     pub secrets: bool,
     /// Return only `written`, for a client that makes the plan itself.
     #[serde(default)]
     pub events_only: bool,
+    /// With `secrets`: name the secrets in `restore`, instead of giving their values. The key need not be able to read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_revision: bool,
 }
 
 /// What one revision did.
@@ -181,6 +191,10 @@ pub struct Plan {
     pub format: Option<String>,
     /// To send in this order. Each fails if an entry has changed since the plan. They contain the plain text of secrets.
     pub transactions: Vec<TxnRequest>,
+    /// With `byRevision`, the secrets that the transaction lacks. Propose both together, as one change.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restore: Vec<super::Restore>,
     /// The change that a reverted revision has published. There are no transactions then: revert that change.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]

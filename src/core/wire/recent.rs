@@ -29,7 +29,7 @@ pub struct RecentRevision {
     pub revision: String,
     pub timestamp: String,
     pub actor: String,
-    /// The author of the change that it has published, if the key may read that change.
+    /// The author of the change that it has published. Show it instead of `actor`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub author: Option<String>,
     /// The change that it has published or reverted.
@@ -38,7 +38,10 @@ pub struct RecentRevision {
     /// The reason of that change, if the key may read it. A revert has `Revert: ` before it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Why an admin has skipped approvals or stages.
+    /// The revision that it takes back: each of its entries has the value from before that one again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reverts: Option<String>,
+    /// Why somebody has skipped approvals or stages.
     #[serde(rename = "override", default, skip_serializing_if = "Option::is_none")]
     pub override_reason: Option<String>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["payments"]])))]
@@ -69,11 +72,11 @@ pub struct RecentDiff {
     pub created: bool,
     /// Whether the entry was or is a secret. It has no values then.
     pub secret: bool,
-    /// Up to 80 characters of the old value, around the first difference, with `…` where it was cut. Absent if there was
-    /// none, or if it is erased or no longer kept.
+    /// Up to 80 characters of the old value, around the first difference, with `…` where it was cut. For a created entry,
+    /// it is the inherited one. Absent if there was none, or if it is erased or no longer kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old: Option<String>,
-    /// The same part of the new value.
+    /// The same part of the new value. For a deleted entry, it is the inherited one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new: Option<String>,
     /// The new parents of a namespace, or the first 80 characters of the settings of a policy.
@@ -82,21 +85,59 @@ pub struct RecentDiff {
 }
 
 /// Something that is wrong now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct RecentProblem {
-    /// Of instances: `rejecting` or `crashing`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later
-    /// versions may add more.
+    /// Of instances: `rejecting`, `crashing` or `failing-requests`. Of a change: `rollout-aborted`, `timer-failed` or
+    /// `timer-overdue`. Later versions may add more.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["rejecting"])))]
     pub kind: String,
     pub namespace: String,
+    /// The further namespaces whose instances fail in the same way, after the same write.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub others: Vec<String>,
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["3 of 3 instances reject their values: pool.size: invalid value"])))]
     pub message: String,
     /// The id of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<String>,
-    /// The revision after which the instances began to fail, with what it has changed for them.
+    /// The last revision before the instances began to fail, unless other instances run it well or several revisions are
+    /// in doubt. It may not be the cause: act only on `revert`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<RecentRevision>,
+    /// When the instances began to fail, as far as the nodes remember.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(extend("format" = "date-time", "examples" = [])))]
+    pub since: Option<String>,
+    /// The number of instances that fail in this way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing: Option<u64>,
+    /// The number of instances of these namespaces that run the current values, and do not fail.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub healthy: Option<u64>,
+    /// The last five or fewer writes that reached the instances before they began to fail, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub writes: Vec<RecentRevision>,
+    /// What to take back. It is present only if the evidence leaves one write.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revert: Option<RecentRevert>,
+}
+
+/// The revert of the write that has made instances fail.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct RecentRevert {
+    /// Newest first. There are several for an import, and if later writes have tried to fix the same entries.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [["5:42"]])))]
+    pub revisions: Vec<String>,
+    /// Whether the revert must include secrets.
+    pub has_secrets: bool,
+    /// The secrets that would return, in the namespaces that the key may read.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [[]])))]
+    pub secrets: Vec<super::EntryName>,
 }

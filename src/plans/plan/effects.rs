@@ -215,10 +215,12 @@ impl Plan {
     /// The plan as `POST /api/v1/plans` returns it.
     pub fn into_wire(self) -> wire::Plan {
         let steps = self.steps.iter().map(|step| self.shown(step)).collect();
-        let transactions = match self.notes.change {
+        let mut transactions: Vec<_> = match self.notes.change {
             Some(_) => Vec::new(),
             None => self.direct(false).batches().map(|batch| self.transaction(batch)).collect(),
         };
+        let by_revision = transactions.iter_mut().filter(|_| self.notes.is_by_revision);
+        let restore = by_revision.flat_map(|txn| self.take_secrets(txn)).collect();
         let super::Notes { warnings, problems, skipped, unchanged, format, change, .. } = self.notes;
         let format = format.map(str::to_owned);
         literal!(wire::Plan {
@@ -229,6 +231,7 @@ impl Plan {
             unchanged,
             format,
             transactions,
+            restore,
             change,
             written: None
         })

@@ -284,7 +284,7 @@ impl File {
                 } else {
                     is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
                 };
-            let step = Step { namespace, key, new: Some(new), line: Some(number), origin: None };
+            let step = Step { namespace, key, new: Some(new), line: Some(number), origin: None, is_unread: false };
             match problem {
                 Some((kind, why)) => wanted.notes.problems.push(step.note(kind, why)),
                 None => wanted.steps.push(step),

@@ -157,6 +157,8 @@ pub struct Step {
     pub line: Option<usize>,
     /// The entry that it copies, without its value.
     pub origin: Option<Box<Entry>>,
+    /// Whether `new` lacks its value, because the caller may not read that secret.
+    pub is_unread: bool,
 }
 
 /// What a person must know besides the steps.
@@ -175,6 +177,8 @@ pub struct Notes {
     pub reverted: Vec<AuditEvent>,
     /// The change request to revert. The steps then only show what that does, and must not be written.
     pub change: Option<String>,
+    /// Whether the caller has asked for secrets by their revisions.
+    pub is_by_revision: bool,
     /// The format of the last file.
     pub format: Option<&'static str>,
     /// The options that would help with the files.
@@ -199,7 +203,13 @@ struct Wanted {
 
 impl Step {
     fn new(namespace: &str, key: &str, new: Option<NewValue>) -> Step {
-        Step { namespace: namespace.to_owned(), key: key.to_owned(), new, line: None, origin: None }
+        Step { namespace: namespace.to_owned(), key: key.to_owned(), new, line: None, origin: None, is_unread: false }
+    }
+
+    /// Whether it gives its entry an earlier secret.
+    fn restores_secret(&self) -> bool {
+        let is_own = |origin: &Entry| origin.namespace == self.namespace && origin.key == self.key;
+        self.origin.as_ref().is_some_and(|origin| origin.secret && is_own(origin))
     }
 
     fn note(&self, kind: &str, message: impl Into<String>) -> PlanNote {
@@ -232,7 +242,7 @@ impl Plan {
                 Some(new) if is_secret && new.secret == Some(false) => {
                     notes.problems.push(step.note(kind::SECRET, "a secret cannot become plain. Delete it first"));
                 }
-                Some(new) if !old.is_some_and(|old| is_unchanged(old, new)) => {
+                Some(new) if step.is_unread || !old.is_some_and(|old| is_unchanged(old, new)) => {
                     // With the member, the first node encrypts the value.
                     new.secret = new.secret.or(is_secret.then_some(true));
                     // Without this one, the request is also valid before an upgrade is finished.
@@ -291,6 +301,11 @@ impl Plan {
 
     pub fn is_revert(&self) -> bool {
         !self.notes.reverted.is_empty()
+    }
+
+    /// Whether only a change can write it, because it lacks the value of a secret.
+    pub fn has_unread_secrets(&self) -> bool {
+        self.steps.iter().any(|step| step.is_unread)
     }
 
     fn changes(&self, namespace: &str) -> bool {

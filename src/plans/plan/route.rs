@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Plan, Settings, Step};
 use crate::base::limits::TXN_OPS_MAX;
-use crate::wire::{Compare, TxnOp, TxnRequest};
+use crate::base::literal;
+use crate::wire::{Compare, Restore, TxnOp, TxnRequest};
 
 /// The size of a transaction that is encrypted and sent within the limit of a node.
 const ATOMIC_BYTES_MAX: usize = 5 << 20;
@@ -212,5 +213,24 @@ impl Plan {
             });
         }
         txn
+    }
+
+    /// Takes the earlier secrets out of a transaction of this plan, and returns their revisions instead.
+    pub fn take_secrets(&self, txn: &mut TxnRequest) -> Vec<Restore> {
+        let mut secrets = Vec::new();
+        txn.ops.retain(|op| {
+            let (namespace, key) = op.name();
+            let origin =
+                self.step(namespace, key).filter(|step| step.restores_secret()).and_then(|it| it.origin.as_ref());
+            secrets.extend(origin.map(|origin| {
+                literal!(Restore {
+                    namespace: namespace.to_owned(),
+                    key: key.to_owned(),
+                    revision: origin.revision.clone()
+                })
+            }));
+            origin.is_none()
+        });
+        secrets
     }
 }

@@ -60,7 +60,7 @@ impl Plan {
             evidence.map(|why| {
                 step.note(kind::CREDENTIAL, format!("it looks like a credential ({why}), and is not a secret"))
             })
-        } else if self.notes.change.is_some() {
+        } else if step.is_unread {
             // The plan has not read this secret.
             None
         } else if credentials::is_empty(new.value_type, &new.value) {

@@ -72,6 +72,7 @@ fn is_never_promoted(entry: &Entry) -> bool {
 /// Restores the entries that the namespace stored. Its parents stay.
 pub(super) fn rollback(state: &State, namespace: &str, then: &Stored, rollback: &PlanRollback) -> Wanted {
     let (PlanRollback { keys, keep_secrets, .. }, mut wanted) = (rollback, Wanted::default());
+    wanted.notes.is_by_revision = rollback.by_revision;
     wanted.nesting.insert(namespace.to_owned(), Nesting::RESTORED);
     let all = then.entries.keys().chain(state.entries(namespace).map(|entry| &entry.key));
     let chosen: BTreeSet<&String> = if keys.is_empty() { all.collect() } else { keys.iter().collect() };

@@ -43,8 +43,8 @@ pub use replica::vault::{Keys, Vault};
 pub(crate) use replica::write::trace::Tracer;
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
 pub use rollouts::{
-    Details, End, Followed, History, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report, Requests,
-    Running, Unreadable,
+    Course, Details, End, Followed, History, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report,
+    Requests, Running, Unreadable,
 };
 pub use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::feed::{Feed, Message};
@@ -54,6 +54,7 @@ pub use service::hooks::Hooks;
 pub use service::journal::Journal;
 pub use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::recent::{RecentFilter, RecentPage};
+pub use service::repairs::EarlierValue;
 pub use service::secrets::KeyStatus;
 pub use service::services::Services;
 pub use service::submit::{Submission, SubmitError};

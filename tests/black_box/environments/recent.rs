@@ -107,6 +107,22 @@ fn a_row_has_its_reason_and_a_short_diff_and_no_secret() {
 }
 
 #[test]
+fn a_row_shows_what_applications_saw_and_what_it_reverts() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("base/size", "5");
+    admin.put_secret("base/token", "hunter2");
+    admin.inherit("app", &["base"]).expect(201);
+    admin.put("app/token", "plain");
+    let pin = admin.put("app/size", "0");
+    run(&cluster, &format!("revert {} --yes", text(&pin["revision"])));
+    let printed = admin.says("recent app", 0, &format!("reverts {}", text(&pin["revision"])));
+    for row in ["size: 0 -> 5 (inherited again)", "size: 5 -> 0 (overrides the inherited value)", "token: secret"] {
+        assert!(printed.contains(row), "{printed}");
+    }
+}
+
+#[test]
 fn pages_cross_splits_and_a_lost_group_is_named() {
     let mut cluster = with_keys(5);
     let admin = User::admin(&cluster);
@@ -127,49 +143,6 @@ fn pages_cross_splits_and_a_lost_group_is_named() {
     }
     let printed = User::admin(&cluster).says("recent", 0, "later: (none) -> 1");
     assert!(printed.contains("group 1 does not respond") && printed.contains("node 3 does not respond"), "{printed}");
-}
-
-#[test]
-fn failing_instances_name_the_change_in_their_parent_until_it_is_reverted() {
-    let cluster = with_keys(1);
-    let admin = User::admin(&cluster);
-    admin.put("base/pool", "10");
-    admin.inherit("shop", &["base"]).expect(201);
-    let user = reader(&cluster, "shop");
-    let report = |mut report: Value| {
-        report["name"] = json!("web");
-        report["process"] = json!("1");
-        user.send("POST instances/shop?effective=true", report).with_status(&[200, 204]).expect("a poll")
-    };
-    let current = || {
-        let values = report(json!({})).json();
-        json!({ "tag": values["tag"], "revision": values["revision"] })
-    };
-    let good = current();
-    let bad = admin.put("base/pool", "ten")["revision"].clone();
-    let with_bad = current();
-    let later = admin.put("shop/color", "red")["revision"].clone();
-    let tag = current()["tag"].clone();
-    for (failure, kind, cause) in [
-        (json!({ "applied": with_bad, "crashed": true }), "crashing", &bad),
-        (json!({ "applied": good, "rejected": { "tag": tag, "key": "color" } }), "rejecting", &later),
-        (json!({ "rejected": { "tag": tag, "key": "pool" }, "crashed": true }), "crashing", &bad),
-        (json!({ "applied": good, "rejected": { "tag": tag, "error": "no number" } }), "rejecting", &bad),
-    ] {
-        report(failure);
-        let problem = user.get("recent")["problems"][0].clone();
-        assert_eq!([&problem["kind"], &problem["after"]["revision"]], [&json!(kind), cause], "{problem}");
-    }
-    assert_eq!(admin.get("recent?namespace=base")["problems"], json!([]));
-    let printed = user.says("recent", 0, "Wrong now:\n  shop: 1 of 1 instance rejects its values: no number");
-    assert!(printed.contains(&format!("(the cause can also be revision {})", text(&later))), "{printed}");
-    assert!(printed.contains(&format!("pool: 10 -> ten\n    confman revert {}\n", text(&bad))), "{printed}");
-    // A process that has crashed cannot tell that a later write is no repair.
-    report(json!({ "applied": good, "rejected": { "tag": tag }, "crashed": true }));
-    admin.put("shop/color", "blue");
-    assert_eq!(user.get("recent")["problems"][0]["after"]["revision"], bad);
-    run(&cluster, &format!("revert {} --yes", text(&bad)));
-    assert_eq!(user.get("recent")["problems"], json!([]));
 }
 
 #[test]
@@ -210,59 +183,7 @@ fn failed_timers_and_aborted_rollouts_are_problems_until_somebody_acts() {
     assert_eq!(kinds(&reader(&cluster, "other")), json!([]));
     admin.says("recent", 0, &format!("confman change show {}", text(&timed["id"])));
 
-    admin.step("reject", &staged).expect(200);
+    admin.put("app/b", "2");
     run(&cluster, &format!("change comment {} seen", text(&timed["id"])));
     assert_eq!(kinds(&admin), json!([]));
-}
-
-/// Sends a report of the instance of `app`, and returns the tag and the revision of the current values.
-fn poll(user: &User<'_>, process: &str, mut report: Value) -> Value {
-    report["name"] = json!("web");
-    report["process"] = json!(process);
-    report.as_object_mut().expect("an object").retain(|_, member| !member.is_null());
-    user.send("POST instances/app", report).with_status(&[200, 204]).expect("a poll");
-    let values = user.send("POST instances/app", json!({ "name": "probe", "process": "1" })).expect(200).json();
-    json!({ "tag": values["tag"], "revision": values["revision"] })
-}
-
-/// A process gets the current values, and crashes. Returns the revision that is blamed.
-fn crash(user: &User<'_>, process: &str, applied: &Value, error: &str) -> Value {
-    let rejected = json!({ "tag": poll(user, process, json!({}))["tag"], "error": error });
-    poll(user, process, json!({ "applied": applied, "rejected": rejected, "crashed": true }));
-    let problem = user.get("recent")["problems"][0].clone();
-    assert_eq!(problem["kind"], "crashing");
-    problem["after"]["revision"].clone()
-}
-
-#[test]
-fn a_command_has_died_of_the_newest_values_unless_it_was_killed() {
-    let cluster = with_keys(1);
-    let admin = User::admin(&cluster);
-    admin.put("app/pool", "10");
-    let good = poll(&admin, "1", json!({}));
-    assert_eq!(crash(&admin, "1", &good, "the command died: signal: 9 (SIGKILL)"), Value::Null);
-    admin.put("app/log", "x");
-    let bad = admin.put("app/pool", "0")["revision"].clone();
-    assert_eq!(crash(&admin, "2", &good, "the command died: exit status: 1"), bad);
-    admin.put_secret("app/password", "wrong");
-    let secret = crash(&admin, "3", &good, "the command died: exit status: 1");
-    admin.says("recent", 0, &format!("confman revert {} --secrets", text(&secret)));
-}
-
-#[test]
-fn the_advice_survives_restarts_and_leads_to_the_last_good_value() {
-    let cluster = with_keys(1);
-    let admin = User::admin(&cluster);
-    admin.put("app/pool", "10");
-    let good = poll(&admin, "1", json!({}));
-    let bad = admin.put("app/pool", "0")["revision"].clone();
-    let worse = admin.put("app/pool", "-1")["revision"].clone();
-    admin.put("app/log", "x");
-    let rejected = json!({ "tag": poll(&admin, "1", json!({}))["tag"] });
-    poll(&admin, "1", json!({ "applied": good, "rejected": rejected, "leaving": true }));
-    for (process, cause) in [("2", worse), ("3", bad)] {
-        assert_eq!(crash(&admin, process, &Value::Null, "bad pool"), cause);
-        run(&cluster, &format!("revert {} --yes", text(&cause)));
-    }
-    assert_eq!(admin.get("recent")["problems"], json!([]));
 }

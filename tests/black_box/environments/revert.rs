@@ -66,7 +66,7 @@ fn a_revert_names_all_that_it_leaves() {
 
     admin.put_secret("a/pw", "first");
     let mixed = admin.write_all(&[set("a", "k", "2"), set("a", "pw", "second")]);
-    team.says(&format!("revert {mixed} --secrets"), 3, "may not read the secrets of a");
+    assert!(!team.says(&format!("revert {mixed} --secrets --dry-run"), 0, "dry run: 2 changes").contains("first"));
     team.says(&format!("revert {mixed}"), 0, "skipped a/pw: it is a secret");
     assert_eq!(admin.pairs("a"), "pw=second");
     assert!(!admin.says(&format!("revert {mixed} --secrets"), 0, "1 change").contains("first"));
@@ -150,22 +150,19 @@ fn a_new_entry_and_a_secret_are_repaired_without_stages() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     let writer = User::create(&cluster, "writer", "writer");
-    let established = revision(admin.put("s/old", "1"));
     admin.put_secret("s/pw", "first");
     let rotated = revision(admin.put_secret("s/pw", "second"));
     let rollout = json!({ "stages": [{ "percent": 5, "bake": "1h" }], "principals": ["shop"] });
     admin.send("PUT policies/s", json!({ "rollout": rollout, "rolloutRequired": true })).expect(201);
-    let refusal = writer.says(&format!("revert {established}"), 3, "only a publisher");
-    assert!(refusal.contains("--override"), "{refusal}");
-
     admin.says("set s pool 0 --override hurry", 0, "");
     let created = revision(admin.get("config/s/pool"));
     writer.says(&format!("revert {created}"), 0, "reverted");
-    writer.says("recent", 0, &format!("Revert {created}"));
+    writer.says("recent", 0, &format!("reverts {created}"));
 
     admin.says(&format!("revert {rotated} --secrets"), 0, "reverted");
-    assert_eq!(admin.pairs("s"), "old=1 pw=first");
-    assert!(admin.get("recent")["items"][0]["change"].is_null(), "a secret is repaired by a direct write");
+    assert_eq!(admin.pairs("s"), "pw=first");
+    let again = format!("revert {} --secrets", revision(admin.get("config/s/pw")));
+    assert!(writer.says(&again, 3, "it is not a repair").contains("--no-rollout"));
 }
 
 #[test]

@@ -85,7 +85,7 @@
 <     }
 <   ],
 <   "formats": {
-<     "level": 5
+<     "level": 6
 <   },
 <   "alarms": []
 < }
@@ -216,5 +216,5 @@ The cluster is new, so there is no upgrade to finish.
 < content-type: application/json
 <
 < {
-<   "level": 5
+<   "level": 6
 < }

@@ -87,6 +87,7 @@ The metrics of a node are for those who have a key.
 < confman_api_key_expiry_timestamp_seconds gauge
 < confman_quota_used_ratio gauge
 < confman_instance_processes gauge
+< confman_instance_processes_failing_requests gauge
 < confman_instance_reports_dropped_total counter
 < confman_rollouts_aborted_total counter
 < confman_alarms gauge

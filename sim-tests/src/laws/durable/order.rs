@@ -56,6 +56,7 @@ pub fn logged(payload: &[u8]) -> Logged {
     };
     let lacks_instances = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoInstances));
     let lacks_evidence = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoEvidence));
+    let hindsight = write.hindsight.as_deref().copied();
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
@@ -119,6 +120,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         deleted,
         lacks_instances,
         lacks_evidence,
+        hindsight,
         exposes_hook,
     }
 }

@@ -135,6 +135,7 @@ pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
             new,
             line: None,
             origin: origin.map(Box::new),
+            is_unread: false,
         });
     }
     json!(plan::check_steps(steps, excerpt))

@@ -6,7 +6,7 @@ use super::{Page, rows};
 use crate::model::environments::is_secret;
 use crate::model::reviews::changes::{changed, due, is_readable, may_be_removed};
 use crate::model::reviews::items;
-use crate::model::state::{Id, revision, text};
+use crate::model::state::{Change, Id, revision, text};
 
 impl Page<'_> {
     pub(super) fn check_problems(&self, is_first: bool) -> Result<(), String> {
@@ -43,7 +43,13 @@ impl Page<'_> {
             return (!is_over).then_some("timer-failed");
         }
         let is_aborted = request["state"] == "draft" && request["attempt"].is_object() && request["notice"].is_string();
-        is_aborted.then_some("rollout-aborted")
+        let is_written_since = |item: &Value| {
+            let id = Id::Entry((text(&item["namespace"]).to_owned(), text(&item["key"]).to_owned()));
+            let latest = self.state.changes(&id).rfind(|it| self.cut.has(it.stamp.at));
+            let is_there = |it: &&Change| it.after.is_some() || it.stamp.at.index.0 > self.floor(&it.namespace);
+            latest.filter(is_there).is_some_and(|it| Some(it.stamp.at.index) > revision(request).map(|at| at.index))
+        };
+        (is_aborted && !items(&request["diff"]).iter().any(is_written_since)).then_some("rollout-aborted")
     }
 
     /// Whether an item of the diff of a published change lacks its earlier value, for all that its group knows.
@@ -61,7 +67,9 @@ impl Page<'_> {
     fn allows(&self, problem: &Value) -> bool {
         let namespace = text(&problem["namespace"]);
         let Some(id) = problem["change"].as_str().map(|id| Id::Change(id.to_owned())) else {
-            return self.selects(namespace) && problem.get("after").is_none_or(|row| self.is_readable_row(row));
+            let mut namespaces = items(&problem["others"]).iter().map(text).chain([namespace]);
+            let mut rows = items(&problem["writes"]).iter().chain(problem.get("after"));
+            return namespaces.all(|it| self.selects(it)) && rows.all(|row| self.is_readable_row(row));
         };
         self.state.row(&id, &self.cut).is_some_and(|request| {
             // The clock of a node decides whether a timer is overdue.

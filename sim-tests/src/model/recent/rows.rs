@@ -1,8 +1,9 @@
 //! The item of one revision.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use confman_core::base::WallTime;
+use confman_core::base::{GroupId, WallTime};
 use serde_json::{Value, json};
 
 use super::{Page, is_of_entry};
@@ -43,6 +44,10 @@ impl Page<'_> {
             "revertible": changes.iter().all(|it| (is_of_entry(it) || is_of_parents(it)) && self.is_kept(it)),
         });
         row["continues"] = above.is_some_and(|above| is_one_import(above, &row)).into();
+        row["reverts"] = self.reverted(changes);
+        if let Some(author) = first.author.as_ref().filter(|it| **it != stamp.actor) {
+            row["author"] = if changes.iter().all(|it| self.is_kept(it)) { json!(author) } else { optional(author) };
+        }
         let Some(request) = self.state.row(&Id::Change(text(&row["change"]).to_owned()), &self.cut) else { return row };
         let home = text(&request["home"]);
         let is_at_hand = changes.iter().any(|it| self.owner(&it.namespace, &self.cut) == self.owner(home, &self.cut));
@@ -57,6 +62,43 @@ impl Page<'_> {
             }
         }
         row
+    }
+
+    /// The revision whose writes these changes take back. The model does not know which secrets were encrypted anew.
+    fn reverted(&self, changes: &[&Change]) -> Value {
+        let content =
+            |row: &Option<Arc<Value>>| row.as_deref().map(|it| json!([it["value"], it["type"], it["labels"]]));
+        let mut revisions = BTreeSet::new();
+        let mut is_certain = true;
+        for change in changes {
+            let previous = self.state.changes(&change.id).rfind(|it| it.stamp.at.index < change.stamp.at.index);
+            let Some(previous) = previous.filter(|it| is_of_entry(it) && self.is_kept(it)) else { return Value::Null };
+            let is_hidden = |row: &Value| is_secret(row) || self.state.erasure_of(row).is_some();
+            let is_plain = !self.state.changes(&change.id).flat_map(|it| it.after.as_deref()).any(is_hidden);
+            let new = content(&change.after);
+            if new != content(&previous.before) || (is_plain && new == content(&previous.after)) {
+                return Value::Null;
+            }
+            is_certain &= is_plain;
+            revisions.insert(previous.stamp.at.to_string());
+        }
+        match &Vec::from_iter(revisions)[..] {
+            [revision] if is_certain => json!(revision),
+            [revision] => optional(revision),
+            _ => Value::Null,
+        }
+    }
+
+    /// The entry that the namespace of a change inherits after the log entry with this index.
+    fn inherited(&self, change: &Change, index: u64) -> Option<&Value> {
+        let group = change.stamp.at.group();
+        let mut cut = self.cut.clone();
+        cut.0.retain(|_, _| group != GroupId::MAIN);
+        cut.0.insert(group, index);
+        let sources = self.state.sources(&change.namespace, &cut);
+        let owner = |namespace: &str| self.owner(namespace, &self.cut);
+        let is_together = sources.iter().all(|source| owner(source) == owner(&change.namespace));
+        self.state.winner(&sources, key(change)?, &cut).filter(|_| is_together)
     }
 
     fn is_kept(&self, change: &Change) -> bool {
@@ -78,12 +120,18 @@ impl Page<'_> {
     }
 
     fn add_values(&self, change: &Change, diff: &mut Value) {
-        let latest = self.state.changes(&change.id).rfind(|it| self.cut.has(it.stamp.at)).unwrap_or(change);
         let is_there = |entry: &&Value| self.state.erasure_of(entry).is_none_or(|erasure| !self.cut.has(erasure.at));
-        let old = change.before.as_deref().filter(is_there);
-        let new = change.after.as_deref().filter(is_there);
-        let last = latest.after.as_deref().or(latest.before.as_deref()).filter(is_there);
-        if [old, new, last].into_iter().flatten().any(is_secret) {
+        let last = |id: &Id| {
+            let latest = self.state.changes(id).rfind(|it| self.cut.has(it.stamp.at))?;
+            latest.after.as_deref().or(latest.before.as_deref()).filter(is_there)
+        };
+        let index = change.stamp.at.index.0;
+        let old = change.before.as_deref().or_else(|| self.inherited(change, index - 1));
+        let new = change.after.as_deref().or_else(|| self.inherited(change, index));
+        let id_of = |entry: &Value| Id::Entry((text(&entry["namespace"]).to_owned(), text(&entry["key"]).to_owned()));
+        let ids = old.into_iter().chain(new).map(id_of).chain([change.id.clone()]);
+        let (old, new) = (old.filter(is_there), new.filter(is_there));
+        if old.into_iter().chain(new).chain(ids.filter_map(|id| last(&id))).any(is_secret) {
             diff["secret"] = true.into();
             return;
         }

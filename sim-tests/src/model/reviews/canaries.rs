@@ -156,11 +156,12 @@ impl<'a> Polls<'a> {
     fn check_added(
         &self,
         canary: &Value,
-        Decision { before, after, .. }: &Decision,
+        Decision { before, after, bound, .. }: &Decision,
         at: Duration,
     ) -> Result<(), String> {
         let labels = Vec::from_iter(stage(after)["labels"].as_object().into_iter().flatten());
-        let matches = |poll: &Poll<'_>| poll.has_labels(stage(after));
+        let is_bound = canary[0].as_str().is_some_and(|namespace| bound.contains(namespace));
+        let matches = |poll: &Poll<'_>| is_bound || poll.has_labels(stage(after));
         if !self.of(canary, at).iter().any(matches) {
             return Err(format!("{canary} becomes a canary at {at:.3?}, and has not polled with its labels: {after}"));
         }

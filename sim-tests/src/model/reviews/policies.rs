@@ -136,9 +136,10 @@ impl Writing<'_> {
             _ => return Ok(None),
         };
         let mut overridden = self.obeys_approvals(names.iter().map(|name| name.0.as_str()))?;
-        if !matches!(write, Write::RollBack(name, to, _) if self.is_repairing_rollback(name, *to)) {
-            overridden = overridden.or(self.obeys_stages(names.iter().map(|name| name.0.as_str()))?);
-        }
+        let repair =
+            if let Write::RollBack(name, ..) = write { self.accepts(std::slice::from_ref(name)) } else { None };
+        let of_stages = repair.map_or_else(|| self.obeys_stages(names.iter().map(|name| name.0.as_str())), Ok)?;
+        overridden = overridden.or(of_stages);
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,

@@ -5,7 +5,8 @@
 
 use std::time::Duration;
 
-use confman_core::base::{LogId, WallTime};
+use confman_core::base::WallTime;
+use confman_core::model::{Hindsight, Verdict};
 use serde_json::{Value, json};
 
 use super::changes::{self, changed};
@@ -14,9 +15,10 @@ use super::policies::Policies;
 use super::rollouts::bake;
 use super::steps::require;
 use crate::model::Expected;
-use crate::model::request::{Content, Name, Role};
-use crate::model::state::{Change, Id, text};
-use crate::model::writes::{Writing, written};
+use crate::model::pattern::any;
+use crate::model::request::{Name, Role};
+use crate::model::state::{Id, text};
+use crate::model::writes::Writing;
 
 fn duration(value: &Value) -> Option<Duration> {
     humantime::parse_duration(text(value)).ok()
@@ -85,7 +87,7 @@ impl Writing<'_> {
         let prefixes = self.requiring_stages(namespaces);
         let Some(first) = prefixes.first() else { return Ok(None) };
         require(self.override_reason.is_some(), 403, "rollout-required")
-            .map_err(|it| it.with("policy", json!(first)))?;
+            .map_err(|it| it.with("policy", json!(first)).with("noRepair", any()))?;
         require(prefixes.iter().all(|it| self.caller.has(Role::Admin, Some(it))), 403, "forbidden")?;
         Ok(self.override_reason.map(str::to_owned))
     }
@@ -93,13 +95,11 @@ impl Writing<'_> {
     /// The same for a publishing without stages.
     pub(super) fn waive_stages(&self, change: &mut Value) -> Result<Option<String>, Expected> {
         change["waived"] = self.requiring_stages(changed(change)).into();
-        let is_repair = self.is_repair(change);
-        if is_repair && changes::ops(change).iter().all(|(name, content)| content.is_some() || self.is_new_entry(name))
-        {
-            return Ok(None);
+        if let Some(reason) = self.accepts(&names(change)) {
+            return Ok(reason);
         }
         let lacks_evidence = self.logs.entry(self.stamp.at).is_some_and(|it| it.lacks_evidence);
-        let is_exempt = is_repair || (lacks_evidence && change["publishAt"].is_null());
+        let is_exempt = lacks_evidence && change["publishAt"].is_null();
         let reason = if is_exempt { None } else { self.obeys_stages(changed(change))? };
         require(changed(change).iter().all(|it| self.caller.has(Role::Publisher, Some(it))), 403, "forbidden")?;
         Ok(reason)
@@ -112,67 +112,40 @@ impl Writing<'_> {
         if bake(&change["attempt"]).is_some_and(is_early) { self.obeys_stages(changed(change)) } else { Ok(None) }
     }
 
-    /// The latest write of an entry, unless it was a revert.
-    fn repairable_write(&self, name: &Name) -> Option<&Change> {
-        self.state.changes(&Id::Entry(name.clone())).next_back().filter(|it| !it.is_revert)
-    }
-
-    /// Whether the latest write of an entry is less than a day old, and later than the policies that require its stages.
-    fn is_new_entry(&self, name: &Name) -> bool {
-        let Some(write) = self.repairable_write(name) else { return false };
-        let is_earlier = |prefix: String| {
-            self.state
-                .changes(&Id::Policy(prefix))
-                .rfind(|it| it.after.is_some())
-                .is_some_and(|it| it.stamp.at < write.stamp.at)
+    /// The verdict of its node, unless a key was written after that.
+    fn verdict<'n>(&self, names: impl IntoIterator<Item = &'n Name>) -> Option<Verdict> {
+        if self.stamp.is_dry_run {
+            return (!self.stamp.is_forbidden).then_some(Verdict::Repair);
+        }
+        let Some(Hindsight::Judged { at, verdict }) = self.logs.entry(self.stamp.at)?.hindsight else { return None };
+        let is_overtaken = |(namespace, key): &Name| {
+            let sources = self.state.sources(namespace, &self.now()).into_iter();
+            let mut latest = sources.filter_map(|it| self.state.changes(&Id::Entry((it, key.clone()))).next_back());
+            latest.any(|it| it.stamp.at.index > at.index)
         };
-        let is_recent = self.stamp.time < write.stamp.time.after(Duration::from_secs(86_400));
-        is_recent && self.requiring_stages([name.0.as_str()]).into_iter().all(is_earlier)
+        (self.floor <= at.index.0 && !names.into_iter().any(is_overtaken)).then_some(verdict)
     }
 
-    /// Whether the history has what a revision has replaced.
-    fn is_above_floor(&self, at: LogId) -> bool {
-        at.index.0 > self.floor
-    }
-
-    pub(super) fn is_repairing_rollback(&self, name: &Name, to: LogId) -> bool {
-        let previous = self.state.changes(&Id::Entry(name.clone())).nth_back(1).filter(|it| it.stamp.at == to);
-        let Some((previous, latest)) = previous.zip(self.repairable_write(name)) else { return false };
-        let needed = if previous.after.is_some() { latest.stamp.at } else { to };
-        !self.requiring_stages([name.0.as_str()]).is_empty() && self.is_above_floor(needed)
-    }
-
-    /// Whether a change request skips required stages, and restores what the latest writes of its entries have replaced.
-    pub(super) fn is_repair(&self, change: &Value) -> bool {
-        let skips = change["skipped"] == true && !items(&change["waived"]).is_empty();
-        let ops = self.state.published(change, changes::ops(change), &self.now());
-        skips && ops.iter().all(|(name, content)| self.restores(name, content.as_ref()))
-    }
-
-    fn restores(&self, name: &Name, content: Option<&Content>) -> bool {
-        let Some(latest) = self.repairable_write(name) else { return false };
-        let (Some(content), Some(previous)) = (content, &latest.before) else {
-            return content.is_none() && latest.before.is_none();
-        };
-        let row = written(name, content, latest.after.as_deref().unwrap_or(&Value::Null), Value::Null, "");
-        let is_same = ["value", "type", "labels", "secret"].iter().all(|it| row[it] == previous[it]);
-        let is_kept = self.state.erasure_of(previous).is_none();
-        is_same && is_kept && row["secret"].is_null() && self.is_above_floor(latest.stamp.at)
-    }
-
-    pub(super) fn revert_needs_stages(&self, change: &Value) -> bool {
-        let is_latest = |name: &Name| {
-            self.repairable_write(name).is_some_and(|it| change["publishedRevision"] == it.stamp.at.to_string())
-        };
-        let is_repair = change["reverts"].is_null() && changes::undoing(change).iter().all(|(name, _)| is_latest(name));
-        !is_repair && !self.requiring_stages(changed(change)).is_empty()
-    }
-
-    /// The changes from this one on are reverts. The cluster remembers that where stages are required.
-    pub(in crate::model) fn mark_reverts(&mut self, first: usize) {
-        for number in first..self.state.changes.len() {
-            let is_bound = !self.requiring_stages([self.state.changes[number].namespace.as_str()]).is_empty();
-            self.state.changes[number].is_revert = is_bound;
+    /// Whether a write of these entries skips its stages without an override. An emergency has a reason all the same.
+    pub(super) fn accepts(&self, names: &[Name]) -> Option<Option<String>> {
+        match self.verdict(names)? {
+            Verdict::Repair => Some(None),
+            Verdict::Emergency { failing, instances, .. }
+                if names.iter().all(|name| self.caller.has(Role::Publisher, Some(&name.0))) =>
+            {
+                let found = format!("emergency: {failing} of {instances} instances report failures");
+                Some(Some(self.override_reason.map_or(found, str::to_owned)))
+            }
+            _ => None,
         }
     }
+
+    /// The same for the publishing or the revert of a change request. Without required stages, a revert needs no verdict.
+    pub(super) fn accepts_revert(&self, change: &Value) -> Option<Option<String>> {
+        if self.requiring_stages(changed(change)).is_empty() { Some(None) } else { self.accepts(&names(change)) }
+    }
+}
+
+fn names(change: &Value) -> Vec<Name> {
+    changes::ops(change).into_iter().map(|(name, _)| name).collect()
 }

@@ -15,7 +15,7 @@ use super::policies::Policies;
 use super::required::{is_weaker, plan_of_policy};
 use super::steps::{Stepped, enter, push, require};
 use crate::model::Expected;
-use crate::model::pattern::variable;
+use crate::model::pattern::{some_text, variable};
 use crate::model::request::{Step, is_within};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::Writing;
@@ -28,6 +28,8 @@ pub struct Decision {
     pub has_passed: bool,
     /// Whether the leader has decided to abort.
     pub has_failed: bool,
+    /// The namespaces that must get canaries in this stage, also if no instance there has its labels.
+    pub bound: BTreeSet<String>,
 }
 
 pub fn is_rolling(change: &Value) -> bool {
@@ -60,9 +62,16 @@ fn default_plan(namespace: &str, member: &str, state: &State, cut: &Cut) -> Opti
     plans.rfind(|plan| !items(&plan[member]).is_empty())
 }
 
+/// Whether a namespace requires stages by a policy that is not above the entries of a change request.
+pub fn has_own_policy(change: &Value, namespace: &str, state: &State, cut: &Cut) -> bool {
+    let prefixes = Policies::above(state, cut, [namespace]).requiring_stages();
+    prefixes.iter().any(|prefix| !changed(change).iter().any(|it| is_within(it, prefix)))
+}
+
 /// Whether both a change request and the policies of a namespace allow canaries of a principal.
 pub fn admits(change: &Value, namespace: &str, principal: &str, state: &State, cut: &Cut) -> bool {
-    let plans = [current_plan(change, state, cut), default_plan(namespace, "principals", state, cut)];
+    let of_change = current_plan(change, state, cut).filter(|_| !has_own_policy(change, namespace, state, cut));
+    let plans = [of_change, default_plan(namespace, "principals", state, cut)];
     let mut lists = plans.iter().flatten().map(|plan| items(&plan["principals"]));
     lists.all(|allowed| allowed.is_empty() || allowed.contains(&json!(principal)))
 }
@@ -136,6 +145,8 @@ fn is_at(change: &Value, named: &Value) -> bool {
 impl Writing<'_> {
     /// Returns the reason if it has overridden required stages.
     pub(super) fn choose_rollout(&self, change: &mut Value, skips: bool) -> Result<Option<String>, Expected> {
+        let repair = if change["repairs"] == true { self.accepts_revert(change) } else { None };
+        change["repairs"] = repair.is_some().into();
         let has_plan = plan_of(change, self.state, &self.now()).is_some();
         require(
             !has_plan || self.logs.entry(self.stamp.at).is_none_or(|it| !it.lacks_instances),
@@ -143,7 +154,7 @@ impl Writing<'_> {
             "change-conflict",
         )?;
         (change["skipped"], change["attempt"]) = (json!(has_plan && skips), Value::Null);
-        if has_plan && skips { self.waive_stages(change) } else { Ok(None) }
+        if has_plan && skips { self.waive_stages(change) } else { Ok(repair.flatten()) }
     }
 
     pub(super) fn roll_or_publish(&mut self, change: &mut Value) -> Stepped {
@@ -174,7 +185,8 @@ impl Writing<'_> {
             reached.iter().any(|namespace| self.reaches(other, namespace) || has_canary(*namespace))
         };
         let is_alone = !self.open_changes().iter().any(|it| it["id"] != change["id"] && is_rolling(it) && meets(it));
-        require(is_alone, 409, "change-conflict")
+        let blocking = if self.state.has_repairs { some_text() } else { Value::Null };
+        require(is_alone, 409, "change-conflict").map_err(|it| it.with("blockingChange", blocking))
     }
 
     /// A person advances or aborts.
@@ -226,8 +238,12 @@ impl Writing<'_> {
         };
         let Ok(action) = done else { return Ok(None) };
         let allowed = items(&attempt["plan"]["principals"]);
+        let is_foreign = |it: &&Value| {
+            let is_new = !items(&attempt["canaries"]).contains(it);
+            is_new && !allowed.contains(&it[2]) && !has_own_policy(&change, text(&it[0]), self.state, &self.now())
+        };
         if let Some(canary) =
-            items(&change["attempt"]["canaries"]).iter().find(|it| !allowed.is_empty() && !allowed.contains(&it[2]))
+            items(&change["attempt"]["canaries"]).iter().find(is_foreign).filter(|_| !allowed.is_empty())
         {
             return Err(format!(
                 "{} makes {canary} a canary, whose principal is not one of {allowed:?}",
@@ -235,11 +251,18 @@ impl Writing<'_> {
             ));
         }
         let after = change["attempt"].clone();
+        let is_last = number(&after) == items(&after["plan"]["stages"]).len();
+        let mut bound = BTreeSet::from_iter(items(&after["canaries"]).iter().map(|it| text(&it[0]).to_owned()));
+        bound.retain(|namespace| {
+            let is_required = !self.requiring_stages([namespace.as_str()]).is_empty();
+            has_own_policy(&change, namespace, self.state, &self.now()) || (is_required && is_last)
+        });
         self.store(change, action, None, &Value::Null);
         Ok(Some(Decision {
             id: Id::Change(id.to_owned()),
             before: attempt,
             after,
+            bound,
             has_passed: matches!(step, Pass(..)),
             has_failed: matches!(step, Fail(..) | FailWith(..)),
         }))

@@ -153,11 +153,13 @@ impl Writing<'_> {
             Step::Revert => {
                 must_be(&change, &["unconfirmed", "published"])?;
                 let ops = changes::undoing(&change);
-                let needs_stages = self.revert_needs_stages(&change);
+                let accepted = self.accepts_revert(&change);
+                let needs_stages = accepted.is_none();
+                overridden = accepted.flatten();
                 let must_wait =
                     is_in(&change, &["published"]) && (needs_stages || self.policies(&change).approvals() > 0);
                 if must_wait && self.override_reason.is_some() {
-                    overridden = self.obeys_approvals(changed(&before))?;
+                    overridden = overridden.or(self.obeys_approvals(changed(&before))?);
                     if needs_stages {
                         overridden = self.obeys_stages(changed(&before))?;
                     }
@@ -240,7 +242,7 @@ impl Writing<'_> {
         let mut change = json!({
             "id": id.unwrap_or("a new id"), "home": home, "author": self.stamp.actor, "createdAt": self.stamp.time(),
             "comments": [], "reverts": reverted.map(|it| &it["id"]),
-            "repairs": reverted.is_some_and(|it| !self.revert_needs_stages(it)),
+            "repairs": reverted.is_some_and(|it| self.accepts_revert(it).is_some()),
         });
         self.write_draft(&mut change, draft, reverted.and_then(revision))?;
         Ok(Expected { status: 201, ..self.store(change, "change.create", None, &Value::Null) })
@@ -374,14 +376,10 @@ impl Writing<'_> {
     pub(super) fn publish(&mut self, change: &mut Value) -> Stepped {
         self.must_be_revertible(change)?;
         let first = self.state.changes.len();
-        let is_revert = change["reverts"].is_string() || self.is_repair(change);
         let ops = self.state.published(change, changes::ops(change), &self.now());
         self.write_entries(change, &ops, true)?;
-        if is_rolling(change) && !self.requiring_stages(changed(change)).is_empty() {
+        if self.state.has_repairs && is_in(change, &["scheduled"]) {
             self.state.credit(first, text(&change["author"]));
-        }
-        if is_revert {
-            self.mark_reverts(first);
         }
         let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();
         enter(change, if within.is_some() { "unconfirmed" } else { "published" });
@@ -403,9 +401,7 @@ impl Writing<'_> {
             true => self.obeys_schemas(&values(&ops), revision(change))?,
             false => self.obeys_rules(&ops, revision(change))?,
         }
-        let first = self.state.changes.len();
         self.write_entries(change, &self.kept_secrets(&ops)?, is_in(change, &["published"]))?;
-        self.mark_reverts(first);
         enter(change, "reverted");
         Ok("change.revert")
     }

@@ -111,8 +111,9 @@ impl Running<'_> {
 
     async fn receive(&self, update: &Update) {
         let is_new = update.entries.iter().any(|entry| entry.value == NEW_VALUE);
-        // Like `confman run`, it keeps no published value on which it fails.
-        let is_usable = !(is_new && self.site.fleet.is_direct);
+        // Like `confman run`, it keeps no published value on which it fails at once.
+        let fails_at_once = self.site.fleet.effect.is_some_and(|effect| effect.after == 0);
+        let is_usable = !(is_new && self.site.fleet.is_direct && fails_at_once);
         if let Some(published) = update.published().filter(|_| is_usable) {
             self.reporter.keep(published).await.expect("only a cache can fail");
         }

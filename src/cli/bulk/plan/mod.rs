@@ -19,7 +19,7 @@ use self::notes::{Files, WarningOptions};
 use crate::cli::connection::Format;
 use crate::cli::output::{self, Screen, count};
 use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::Purpose;
+use crate::cli::review::staged::{self, Purpose, WayBack};
 use crate::cli::{Failure, namespaces};
 use crate::client::Client;
 use crate::client::plans::Review;
@@ -92,6 +92,9 @@ pub(in crate::cli) async fn carry_out(
     purpose: Purpose<'_>,
 ) -> Result<Made, Failure> {
     present(plan, options, format)?;
+    if plan.has_unread_secrets() {
+        return restore_unread(client, plan, options, review, reason).await;
+    }
     let writer = review.writer(client.clone());
     let changes = changes(plan);
     let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
@@ -119,16 +122,43 @@ pub(in crate::cli) async fn carry_out(
         must_be_current(client, plan).await?;
     }
     if !route.draft.is_empty() {
-        let draft = change::propose(
-            client,
-            review,
-            review.propose.as_deref().unwrap_or(reason),
-            plan.transaction(&route.draft),
-        );
+        let way_back = WayBack::of_plan(plan, plan.transaction(&route.draft));
+        let draft = change::propose_way_back(client, review, review.propose.as_deref().unwrap_or(reason), &way_back);
         return Ok(Made::Proposed(Box::new(draft.await?)));
     }
     let done = write::execute(&writer, plan, route.writes, purpose, |_| {}).await?;
     Ok(done.revision.map_or(Made::Nothing, Made::Written))
+}
+
+/// Writes a plan with secrets that the key may not read. Only a change can do that.
+async fn restore_unread(
+    client: &Client,
+    plan: &Plan,
+    options: &PlanOptions,
+    review: &ReviewOptions,
+    reason: &str,
+) -> Result<Made, Failure> {
+    if !plan.settings.is_empty() {
+        return Err(Failure::refused("one change cannot hold both secrets and parents")
+            .advise("Nothing was written. Revert one revision at a time"));
+    }
+    let way_back = WayBack::of_plan(plan, plan.transaction(&Vec::from_iter(0..plan.steps.len())));
+    way_back.check(client, reason).await?;
+    if options.dry_run {
+        return Ok(Made::Nothing);
+    }
+    if !options.yes {
+        output::confirm(&format!("{reason}: make {}?", changes(plan)))?;
+    }
+    if let Some(reason) = &review.propose {
+        return Ok(Made::Proposed(Box::new(change::propose_way_back(client, review, reason, &way_back).await?)));
+    }
+    let draft = way_back.prepare(client, reason).await?;
+    if draft.approvals_needed > 0 {
+        return Ok(Made::Proposed(Box::new(change::summary(draft))));
+    }
+    let published = staged::repair_or_roll_out(&review.writer(client.clone()), draft).await?;
+    Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
 }
 
 /// Fails if the namespace is no longer what the plan has shown.

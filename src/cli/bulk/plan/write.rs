@@ -6,7 +6,7 @@ use futures_util::future::{Either, select};
 
 use super::notes::{self, Files};
 use crate::cli::progress::Progress;
-use crate::cli::review::staged::{self, Purpose};
+use crate::cli::review::staged::{self, Purpose, WayBack};
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
 use crate::client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
@@ -41,9 +41,7 @@ pub(in crate::cli) async fn rehearse(
         output::note(&format!("could not check {what}"));
     }
     if rehearsal.needs_stages && route.batches().next().is_some() {
-        output::note(
-            "a policy requires stages for these entries, unless a rollback or a revert takes back their latest write",
-        );
+        output::note("a policy requires stages for these entries, unless the write is a repair");
     }
     Ok(route)
 }
@@ -91,7 +89,7 @@ pub(in crate::cli) async fn execute<'a>(
                 (signals::interrupted(signal), false)
             }
             (Some(Err(Refused::Entries(error))), None) if error.is_rollout_required() => {
-                tell(roll_out(client, &mut execution, purpose).await?);
+                tell(roll_out(client, plan, &mut execution, purpose).await?);
                 continue;
             }
             (Some(Err(refused)), _) => {
@@ -116,11 +114,16 @@ pub(in crate::cli) async fn execute<'a>(
 }
 
 /// Takes the next transaction through its stages.
-async fn roll_out(client: &Client, execution: &mut Execution<'_>, purpose: Purpose<'_>) -> Result<Event, Failure> {
+async fn roll_out(
+    client: &Client,
+    plan: &Plan,
+    execution: &mut Execution<'_>,
+    purpose: Purpose<'_>,
+) -> Result<Event, Failure> {
     let txn = execution.pending_transaction().expect("a refused transaction is still pending");
     let written = match purpose {
         Purpose::NewValues => staged::write(client, txn, None).await.map(|written| written.response()),
-        Purpose::Rollback { reason } => staged::roll_back(client, txn, reason).await,
+        Purpose::Rollback { reason } => WayBack::of_plan(plan, txn).write(client, reason).await,
     };
     match written {
         Ok(response) => Ok(execution.complete(response)),

@@ -70,13 +70,16 @@ async fn prepare_once(client: &Client, request: DraftRequest, key: &str) -> Resu
     Ok(Prepared::Unchanged(created))
 }
 
-/// Creates a change, even if another one is rolling out to its entries.
-pub(super) async fn replace_earlier(client: &Client, txn: TxnRequest, reason: &str) -> Result<ChangeRequest, Failure> {
+/// The draft of earlier values.
+pub(super) fn of_way_back(txn: TxnRequest, reason: &str) -> DraftRequest {
     // A revert can name any number of revisions.
-    let reason = format!("{MARK} {reason:.200}");
-    let created = client.create_change(change::draft(&reason, txn)).await?;
-    reject_replaced(client, &earlier_drafts(client, &created).await?, &created).await;
-    Ok(created)
+    change::draft(&format!("{MARK} {reason:.200}"), txn)
+}
+
+/// Closes the drafts that earlier writes have left on the entries of a new one.
+pub(super) async fn replace_earlier(client: &Client, created: &ChangeRequest) -> Result<(), Failure> {
+    reject_replaced(client, &earlier_drafts(client, created).await?, created).await;
+    Ok(())
 }
 
 fn reason(txn: &TxnRequest) -> String {

@@ -291,6 +291,7 @@ impl<V: View> Transition<'_, V> {
     ) -> Stepped<Outcome, V> {
         let (reverts, source) = (reverted.map(|it| it.id.name.clone()), reverted.and_then(Subject::source));
         let (base, author) = (self.base_of(draft, source)?, self.command.actor.clone());
+        unless(self.refused_copies()?)?;
         self.may_name_plan(draft, plan.as_ref())?;
         let open = self.view.resources(OpenChange::KIND.byte, OPEN_MAX)?;
         let own = open.iter().filter(|record| record.body::<OpenChange>().author == author).count();
@@ -320,6 +321,8 @@ impl<V: View> Transition<'_, V> {
         change.ask_for_outcomes(min_outcomes);
         if let Some(reverted) = reverted {
             change.rollout_terms.is_staged_revert = self.revert_needs_stages(&reverted.change)?;
+            // A draft skips nothing yet.
+            self.notes.override_reason = None;
         }
         let id = ResourceId { kind: ChangeRequest::KIND.byte, name: self.new_id()?, home: Some(home.clone()) };
         let subject = Subject { id, stored: None, change, marked: BTreeSet::new() };

@@ -62,6 +62,9 @@ impl<V: View> Transition<'_, V> {
             _ => return Ok(Vec::new()),
         };
         let Some(draft) = review.draft() else { return Ok(NewValues::of(self.view, op)?.values) };
+        if self.command.write.hindsight.is_some() {
+            return Ok(NewValues::of(self.view, op)?.values);
+        }
         // Each encryption is another text, so an edit has kept the secrets that are equal.
         let old = self.view.resource(ChangeRequest::KIND.byte, &review.id)?.filter(|_| self.has_teams());
         let mut kept = old.map(|old| old.body::<ChangeRequest>().draft.txn.ops().to_vec()).unwrap_or_default();

@@ -203,7 +203,7 @@ fn check(script: &str, expected: Expect) {
             Some(op) => {
                 let request_id = RequestId::parse("r").unwrap();
                 let once = line.split_once(" once ").map(|(_, key)| once(&op, &condition, key));
-                let write = Write { op, condition, once, credential: None, clearance: None };
+                let write = Write { op, condition, once, credential: None, clearance: None, hindsight: None };
                 let Ok(effects) =
                     apply(&state, at, &Command { stamp: WallTime(clock), actor: actor.clone(), request_id, write });
                 effects

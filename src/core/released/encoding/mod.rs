@@ -4,6 +4,7 @@
 mod change_view;
 mod operations;
 mod refusals;
+pub(crate) mod sentences;
 
 pub(crate) use change_view::ChangeViewForm;
 #[cfg(test)]

@@ -34,7 +34,7 @@ pub struct Write {
     pub clearance: Option<Box<Clearance>>,
 }
 
-twin_structs!(Write { op: convert, condition, once, credential, clearance });
+twin_structs!(Write { op: convert, condition, once, credential, clearance } added { hindsight });
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Op {

@@ -18,7 +18,7 @@ pub struct Content {
     pub is_sealed: bool,
 }
 
-twin_structs!(Content { value, value_type, labels, is_sealed });
+twin_structs!(Content { value, value_type, labels, is_sealed } added { is_resolved });
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Kind {

@@ -112,6 +112,8 @@ twin_enums!(Denial {
     Self::TooMany { what, max: 0 } => latest::Denial::ChangeConflict { why: what },
 } to_released {
     Self::RolloutRequired { prefix, .. } => Denial::ChangeRequired { prefix, approvals: 0 },
+    Self::NoRepair { prefix, .. } => Denial::ChangeRequired { prefix, approvals: 0 },
+    Self::RollingOut { change } => Denial::TooMany { what: latest::Denial::rolling_out_text(&change), max: 0 },
     Self::ChangeConflict { why } => Denial::TooMany { what: why, max: 0 },
 });
 

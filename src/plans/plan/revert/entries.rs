@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{general_note, writes_entry};
+use super::{Revert, general_note, writes_entry};
 use crate::base::LogId;
 use crate::plan::make::Source;
 use crate::plan::nesting::Nesting;
 use crate::plan::state::{State, Stored};
-use crate::plan::{Wanted, kind, note, wishes};
+use crate::plan::{Step, Wanted, kind, note, wishes};
 use crate::wire::{AuditEvent, Entry, PlanNote};
 
 /// What the revisions did, by namespace and key.
@@ -18,6 +18,7 @@ pub(super) struct Writes(BTreeMap<String, BTreeMap<String, Write>>);
 struct Write {
     /// The state before the first of them. `None` if that created the entry.
     before: Option<LogId>,
+    digest_before: Option<String>,
     last: LogId,
     /// What the last one wrote. `None` if it deleted the entry.
     digest: Option<String>,
@@ -34,6 +35,8 @@ struct Versions<'a> {
     /// Read only if the entry was written again.
     after: Option<Entry>,
     now: Option<Entry>,
+    /// Whether it is known to have the secret of the last revision again.
+    is_restored: bool,
 }
 
 impl Write {
@@ -54,6 +57,7 @@ impl Writes {
             let keys = self.0.entry(event.namespace.clone()).or_default();
             let write = keys.entry(event.key.clone().unwrap_or_default()).or_insert_with(|| Write {
                 before: event.old_digest.is_some().then(|| preceding(revision)),
+                digest_before: event.old_digest.clone(),
                 last: revision,
                 digest: event.old_digest.clone(),
                 is_interrupted: false,
@@ -77,9 +81,10 @@ impl Writes {
         &self,
         source: &S,
         state: &State,
-        includes_secrets: bool,
+        revert: &Revert,
         wanted: &mut Wanted,
     ) -> Result<(), S::Error> {
+        let includes_secrets = revert.includes_secrets;
         let needs_no_history = wanted.notes.change.is_some() && (includes_secrets || self.are_plain(state));
         let all = match self.versions(source, state).await {
             Err(error) if S::is_compacted(&error) && needs_no_history => {
@@ -99,7 +104,11 @@ impl Writes {
             if wanted.notes.change.is_none()
                 && let Some(problem) = versions.reveal(source, state).await?
             {
-                wanted.notes.problems.push(problem);
+                if revert.by_revision && problem.kind == kind::SECRET {
+                    versions.decide_unread(source, wanted).await?;
+                } else {
+                    wanted.notes.problems.push(problem);
+                }
                 continue;
             }
             versions.decide(wanted);
@@ -127,7 +136,8 @@ impl Writes {
             let mut past = Past { namespace, keys, states: BTreeMap::new() };
             for (key, write) in keys {
                 let now = state.own(namespace, key).cloned();
-                let mut versions = Versions { namespace, key, write, before: None, after: None, now };
+                let mut versions =
+                    Versions { namespace, key, write, before: None, after: None, now, is_restored: false };
                 if let Some(before) = write.before {
                     versions.before = past.entry(source, key, before).await?;
                 }
@@ -211,6 +221,24 @@ impl Versions<'_> {
         Ok(None)
     }
 
+    /// Decides about a secret that the caller may not read. A restored secret has the digest that it had before.
+    async fn decide_unread<S: Source>(mut self, source: &S, wanted: &mut Wanted) -> Result<(), S::Error> {
+        let (Some(now), false) = (&self.now, self.is_latest()) else {
+            self.decide(wanted);
+            return Ok(());
+        };
+        let events = source.events(now.revision.parse().unwrap_or_default()).await?.readable;
+        let is_own = |event: &AuditEvent| event.namespace == self.namespace && event.key.as_deref() == Some(self.key);
+        let digest = events.into_iter().find(is_own).and_then(|event| event.new_digest);
+        if digest.is_some() && digest == self.write.digest_before {
+            wanted.notes.unchanged += 1;
+        } else {
+            self.is_restored = digest.is_some() && digest == self.write.digest;
+            self.decide(wanted);
+        }
+        Ok(())
+    }
+
     fn decide(self, wanted: &mut Wanted) {
         let now = self.now.as_ref();
         let is_now = |then: &Option<Entry>| now.zip(then.as_ref()).is_some_and(|(now, then)| now.has_content_of(then));
@@ -218,8 +246,9 @@ impl Versions<'_> {
             wanted.notes.unchanged += 1;
         } else if self.write.is_interrupted {
             wanted.notes.problems.push(self.note(kind::CHANGED, "another revision has changed it between these"));
-        } else if self.is_latest() || is_now(&self.after) {
-            wanted.steps.push(wishes::exact_copy(self.namespace, self.key, self.before.as_ref()));
+        } else if self.is_latest() || self.is_restored || is_now(&self.after) {
+            let is_unread = self.before.as_ref().is_some_and(|entry| entry.masked);
+            wanted.steps.push(Step { is_unread, ..wishes::exact_copy(self.namespace, self.key, self.before.as_ref()) });
         } else {
             let why = match now {
                 Some(now) => format!("it has changed since, last in revision {} by {}", now.revision, now.updated_by),

@@ -27,6 +27,8 @@ pub struct Revert {
     /// Limits it to this namespace and those below it.
     pub within: Option<String>,
     pub includes_secrets: bool,
+    /// Whether the caller restores secrets by their revisions, so that it need not read them.
+    pub by_revision: bool,
     /// Whether the caller writes the settings of a plan. Otherwise it is told the command that does.
     pub writes_settings: bool,
     /// Whether the caller needs steps to write, even for a revision that published a change request.
@@ -56,6 +58,7 @@ pub(super) async fn wanted<S: Source>(
     revert: &Revert,
 ) -> Result<Wanted, Unplanned<S::Error>> {
     let mut wanted = Wanted::default();
+    wanted.notes.is_by_revision = revert.by_revision;
     let mut writes = Writes::default();
     let mut change = None;
     for &revision in &revert.revisions {
@@ -65,6 +68,8 @@ pub(super) async fn wanted<S: Source>(
                 writes.add(revision, &events);
                 change.clone_from(&event.change);
             }
+            // The events that it sees are only notes on entries that it does not.
+            None if wanted.notes.problems.iter().any(|problem| problem.kind == kind::FORBIDDEN) => {}
             None => settings::take_back(source, state, revert, &events[0], &mut wanted).await?,
         }
     }
@@ -80,7 +85,7 @@ pub(super) async fn wanted<S: Source>(
     {
         wanted.notes.change = Some(id);
     }
-    writes.take_back(source, state, revert.includes_secrets, &mut wanted).await?;
+    writes.take_back(source, state, revert, &mut wanted).await?;
 
     if !wanted.notes.problems.is_empty() {
         wanted.steps.clear();

@@ -18,7 +18,7 @@ pub(super) async fn take_back<S: Source>(
 ) -> Result<(), S::Error> {
     let AuditEvent { namespace, revision, .. } = event;
     // `None` stands for a namespace that does not exist.
-    let written = match (event.action.as_str(), parents_of(event)) {
+    let written = match (event.action.as_str(), event.parents()) {
         ("namespace.delete", _) => None,
         ("namespace.set", Some(parents)) if event.old_digest.is_some() => Some(parents),
         _ => {
@@ -34,7 +34,7 @@ pub(super) async fn take_back<S: Source>(
 
     let events = source.namespace_events(namespace).await?;
     let mut earlier = events.iter().skip_while(|other| other.id != event.id).skip(1);
-    let parents = earlier.find_map(parents_of).unwrap_or_default();
+    let parents = earlier.find_map(AuditEvent::parents).unwrap_or_default();
     let mut needed = vec![namespace.clone()];
     for parent in &parents {
         if find(source, state, parent).await? {
@@ -65,12 +65,4 @@ pub(super) async fn take_back<S: Source>(
         wanted.notes.problems.push(note(kind::CHANGED, namespace, None, why));
     }
     Ok(())
-}
-
-/// The parents after an event, if it changed them.
-fn parents_of(event: &AuditEvent) -> Option<Vec<String>> {
-    match event.detail.as_deref()?.strip_prefix("parents: ")? {
-        "none" => Some(Vec::new()),
-        names => Some(names.split(", ").map(str::to_owned).collect()),
-    }
 }

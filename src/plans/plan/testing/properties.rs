@@ -76,7 +76,7 @@ impl Choice {
             3 => promotion(self.namespaces[1], target, &self.keys),
             4 => Wish::Rollback(
                 target.into(),
-                literal!(PlanRollback { to: "then".into(), keys, keep_secrets: self.flag }),
+                literal!(PlanRollback { to: "then".into(), keys, keep_secrets: self.flag, by_revision: false }),
             ),
             5 => {
                 let edit = |key: &str| {

@@ -227,6 +227,17 @@ fn problem() -> Value {
                 "description": "Of invalid-value: the keys that the format cannot represent. Of change-stale: those that \
                  have changed."
             },
+            "blockingChange": text("Of change-conflict: the change that is rolling out to the same namespace."),
+            "noRepair": {
+                "type": "object",
+                "description": "Of rollout-required: why the write is not a repair.",
+                "required": ["kind", "message", "emergency"],
+                "properties": {
+                    "kind": text("Like partial, uncovers or discarded. Later versions may add more."),
+                    "message": text("The same for a person."),
+                    "emergency": { "type": "boolean", "description": "Whether a publisher could skip the stages." },
+                },
+            },
             "policy": text("Of change-required and rollout-required: the namespace with the policy."),
             "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden or compacted: the secret." },
             "from": text("Of not-found: the namespace from which the entry is inherited."),

@@ -129,7 +129,12 @@ pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
     Err(WriteError::Overloaded.into())
 }
 
-fn submission(headers: &HeaderMap, context: &Context, caller: &Caller, op: Op) -> Result<Submission, Problem> {
+pub(crate) fn submission(
+    headers: &HeaderMap,
+    context: &Context,
+    caller: &Caller,
+    op: Op,
+) -> Result<Submission, Problem> {
     let submission = Submission::checked(op, &caller.grants, caller.credential());
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::problem::Problem;
 use crate::api::Caller;
 use crate::http::request::auth::Authorize;
-use crate::model::{CHANGE_BYTES_MAX, Denial, Missing, Namespace, Shortcut, Violation};
+use crate::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Shortcut, Violation};
 use crate::wire::{self, Slug};
 
 pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
@@ -22,6 +22,10 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
                 .member("policy", prefix.to_string())
         }
         Denial::RolloutRequired { prefix, shortcut } => rollout_required(&prefix, shortcut),
+        Denial::NoRepair { prefix, flaw, is_emergency } => no_repair(&prefix, flaw, is_emergency),
+        Denial::RollingOut { change } => {
+            refuse(Slug::ChangeConflict, Denial::rolling_out_text(&change)).member("blockingChange", change)
+        }
         Denial::Violations(ref found)
             if let [one] = &found[..]
                 && one.message == Violation::REQUIRED =>
@@ -86,6 +90,20 @@ fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
         ),
         Shortcut::EarlyAdvance => (", and the time of this stage has not passed", emergency),
     };
+    needs_stages(prefix, why, &advice)
+}
+
+fn no_repair(prefix: &Namespace, flaw: Flaw, is_emergency: bool) -> Problem {
+    let shortcut = match is_emergency {
+        true => "Most instances fail, so a publisher can send this request".to_owned(),
+        false => format!("In an emergency, an admin of {prefix} can add ?override=REASON"),
+    };
+    let advice = format!("Publish a change with these values, without noRollout. {shortcut}");
+    needs_stages(prefix, &format!(". This is not a repair, because {flaw}"), &advice)
+        .member("noRepair", json!({ "kind": flaw.as_str(), "message": flaw.to_string(), "emergency": is_emergency }))
+}
+
+fn needs_stages(prefix: &Namespace, why: &str, advice: &str) -> Problem {
     let detail = format!("nothing was written: the policy of {prefix} requires stages{why}");
     let mut problem = Problem::new(Slug::ChangeRequired, detail);
     problem.is_rollout_required = true;

@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::change_details::details;
 use super::resources::{self, Served};
-use super::{checks, rollouts, txn};
+use super::{checks, restore, rollouts, txn};
 use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
-use crate::base::{Level, WallTime, literal};
+use crate::base::{Level, LogId, WallTime, literal};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{
@@ -20,7 +20,7 @@ use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
-use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, note, write_values};
+use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, execute, note, on_follower, submission};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{
@@ -40,6 +40,7 @@ const STEPPED: Answer = answer(200, "The change after the step.", &[json::<wire:
 const CREATED: Answer = answer(201, "A new draft.", &[json::<wire::ChangeRequest>()]);
 const PROBLEMS: &[Slug] = &[
     Slug::NotFound,
+    Slug::Compacted,
     Slug::InvalidValue,
     Slug::PayloadTooLarge,
     Slug::PreconditionFailed,
@@ -147,8 +148,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "revertChange",
         summary: "Revert a change",
         description: "Restores what it has replaced, unless an entry has changed since. Where approvals are needed, this \
-                      creates a draft, unless the change is still unconfirmed, or with `override`. So does the revert of \
-                      a revert where stages are required.",
+                      creates a draft, unless the change is still unconfirmed, or with `override`. So does a revert \
+                      that is not a repair, where stages are required.",
         parameters: &[ID, OVERRIDE],
         answers: &[STEPPED, CREATED],
         ..step("/api/v1/changes/{id}/revert", Role::Writer, |s, c| Box::pin(make(s, c, Step::Revert)))
@@ -249,8 +250,19 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let mut asked: DraftRequest = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
     let plan = plan(&state, asked.rollout.take(), asked.rollout_min_outcomes).await?;
-    let (draft, secrecy) = draft(&state, &call.query, asked).await?;
-    send(&state, call, Review { qualifier: plan, ..Review::create(draft) }.into(), secrecy).await
+    let secrets = std::mem::take(&mut asked.restore);
+    // They hold the places of the secrets while names and limits are checked.
+    asked
+        .ops
+        .extend(secrets.iter().map(|it| wire::TxnOp::Delete { namespace: it.namespace.clone(), key: it.key.clone() }));
+    let (mut draft, mut secrecy) = draft(&state, &call.query, asked).await?;
+    let mut copied_at = None;
+    if !secrets.is_empty() {
+        let (reader, caller) = (call.reader(&state), call.caller());
+        copied_at = Some(restore::fill(&state, (&reader, caller), &secrets, &mut draft, &mut secrecy).await?);
+    }
+    let op = Review { qualifier: plan, ..Review::create(draft) }.into();
+    send_with_copies(&state, call, op, secrecy, copied_at).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -347,9 +359,25 @@ pub(super) async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namesp
 }
 
 pub(super) async fn send(state: &HttpState, call: Call, op: Op, secrecy: Secrecy) -> Result<Response, Problem> {
+    send_with_copies(state, call, op, secrecy, None).await
+}
+
+/// `copied_at` is the revision at which secrets of the draft were read from the history.
+async fn send_with_copies(
+    state: &HttpState,
+    call: Call,
+    op: Op,
+    secrecy: Secrecy,
+    copied_at: Option<LogId>,
+) -> Result<Response, Problem> {
     let compares = op.draft().map(|draft| draft.txn.compare().to_vec()).unwrap_or_default();
     let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
-    let applied = write_values(state, &call.headers, &call.context, call.caller, hop, (op, secrecy)).await?;
+    let mut submission = submission(&call.headers, &call.context, call.caller(), op)?;
+    submission.secrecy = secrecy;
+    submission.set_copied_at(copied_at);
+    let caller = call.caller.clone().expect("a write is on no open route");
+    let sender = (&*caller, &*call.headers, hop);
+    let applied = execute(state, &call.context, sender, submission, on_follower(state, &call.headers)).await?;
     let version = Some(applied.revision);
     match applied.outcome {
         Outcome::Reviewed { change, created } => {

@@ -9,8 +9,8 @@ use super::config::EFFECTIVE;
 use super::references::{self, RESOLVE};
 use super::{list, watch};
 use crate::api::{
-    Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal, Rejected,
-    Report, Requests, Running, Unreadable,
+    Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal,
+    Rejected, Report, Requests, Running, Unreadable,
 };
 use crate::base::limits::limits;
 use crate::base::{Level, LogId, literal};
@@ -25,7 +25,7 @@ use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
 use crate::model::{InstanceId, Role};
 use crate::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL};
-use crate::wire::{AppliedValues, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
+use crate::wire::{AppliedValues, Death, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
 
 const INSTANCES: &str = "/api/v1/instances/{namespace}";
 
@@ -112,7 +112,7 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     if let Ok(response) = &mut response
         && state.main().level() >= Level::EVIDENCE
     {
-        response.headers_mut().insert(REPORT_LEVEL, Level::EVIDENCE.0.into());
+        response.headers_mut().insert(REPORT_LEVEL, state.main().level().0.into());
     }
     stale::mark(response, age)
 }
@@ -148,6 +148,8 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
     let rejection = |Rejection { tag, rollout, key, error, .. }| {
         optional(rollout).map(|rollout| Rejected { tag, rollout, key: key.map(cut), error: cut(error) })
     };
+    let mut course = Course::default();
+    course.death = sent.death.or_else(|| Death::of_released_error(&rejected.as_ref()?.error));
     let report = Report {
         followed: followed.clone(),
         sequence,
@@ -164,6 +166,7 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
             wait_seconds: wait.as_secs() as u8,
         },
         history: History::default(),
+        course,
     };
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));

@@ -30,6 +30,7 @@ pub(super) mod quotas;
 pub(super) mod recent;
 mod references;
 mod resources;
+mod restore;
 pub(super) mod rollouts;
 pub(super) mod search;
 pub(super) mod secrets;

@@ -11,7 +11,7 @@ use super::checks;
 use super::past::parse_moment;
 use crate::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
 use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
-use crate::base::{LogId, literal};
+use crate::base::{Level, LogId, literal};
 use crate::formats::{self, Unreadable};
 use crate::host::Work;
 use crate::http::HttpState;
@@ -25,6 +25,7 @@ use crate::plan::{self, Events, File, FileOptions, Listed, Pace, Revert, Secrets
 use crate::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
 
 limits! {
+    FURTHER_REVISIONS_MAX: usize = 100;
     /// The number of plans that a node makes at the same time. Each has all its entries in memory.
     pub(crate) PLANS_MAX: usize = 2;
     /// How long a request waits for its turn.
@@ -77,6 +78,11 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     }
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
+    }
+    // Below that level, a draft needs the values of secrets.
+    if state.main().level() < Level::REPAIRS {
+        request.revert.iter_mut().for_each(|revert| revert.by_revision = false);
+        request.rollback.iter_mut().for_each(|rollback| rollback.by_revision = false);
     }
     if let Some(revert) = &request.revert {
         let revision = reverted_revision(&request, revert)?;
@@ -143,10 +149,14 @@ fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
 
 fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
     if let Some(revert) = &request.revert {
+        let also = revert.also.iter().map(|text| text.parse().ok()).collect::<Option<Vec<LogId>>>();
+        let also = also.filter(|all| all.len() <= FURTHER_REVISIONS_MAX.get());
+        let also = also.ok_or_else(|| Problem::invalid("`also` has up to 100 revisions, like 5:42"))?;
         return Ok(Ok(Wish::Revert(Revert {
-            revisions: [reverted_revision(&request, revert)?].into(),
+            revisions: also.into_iter().chain([reverted_revision(&request, revert)?]).collect(),
             within: request.namespace,
             includes_secrets: revert.secrets,
+            by_revision: revert.by_revision,
             ..Revert::default()
         })));
     }

@@ -126,7 +126,7 @@ fn the_cluster_is_shown_with_what_is_wrong() {
           "cluster": "test",
           "formats": {
             "level": 1,
-            "next": 5,
+            "next": 6,
             "waitsFor": [
               "node 3 does not answer: the peer cannot be reached: connection refused"
             ]

@@ -63,6 +63,23 @@ pub(in crate::api) fn refer_to<'a>(
     })
 }
 
+/// Whether the references of a plain entry cannot be resolved. `find` returns an entry of the effective namespace.
+pub(in crate::api) fn is_broken<E: Clone>(
+    key: &Key,
+    find: impl Fn(&Key) -> Result<Option<Entry>, E>,
+) -> Result<bool, E> {
+    let Some(entry) = find(key)?.filter(|entry| may_refer(entry) && !entry.content.is_sealed) else { return Ok(false) };
+    let mut resolver = Resolver::new(|name: &str| match Key::parse(name) {
+        Ok(key) => Ok(find(&key)?.map(|source| referent(&source, None))),
+        Err(_) => Ok(None),
+    });
+    match resolver.resolve(key.as_str(), referent(&entry, None)) {
+        Ok(_) => Ok(false),
+        Err(Unresolved::Unreadable(error)) => Err(error),
+        Err(Unresolved::Broken(_) | Unresolved::TooLarge) => Ok(true),
+    }
+}
+
 /// `find` returns an entry of the effective namespace.
 pub(in crate::api) fn resolve(
     find: &dyn Fn(&Key) -> Result<Option<Entry>, ReadError>,

@@ -71,6 +71,12 @@ pub(in crate::api) enum RpcKind {
     WriteWarnings,
     Recent,
     Causes,
+    /// This request and the next ones need format level 6.
+    BoundRollout,
+    RecentWithReverts,
+    Explain,
+    Examine,
+    EarlierValues,
 }
 
 /// The place where an [`Rpc`] is executed.
@@ -142,6 +148,8 @@ pub(in crate::api) enum NodeRpcKind {
     /// This request and the next one need format level 5.
     DetailedReports,
     Suspects,
+    /// This request needs format level 6.
+    ReportsWithCourses,
 }
 
 /// An encoded [`NodeRpc`] whose response is a `T`.

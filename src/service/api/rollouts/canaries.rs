@@ -10,7 +10,9 @@ use super::report::InstanceKey;
 use super::status::Targets;
 use super::turnover::is_between_workers;
 use crate::base::WallTime;
-use crate::model::{CanaryRecord, CanaryRecords, Key, Namespace, RolloutAttempt, RolloutPlan};
+use crate::model::{
+    CanaryRecord, CanaryRecords, InstanceId, Key, Namespace, RolloutAttempt, RolloutPlan, Stage, StageId,
+};
 use crate::wire::InstanceStatus;
 
 /// A change request without its values. It is sent between nodes.
@@ -30,6 +32,17 @@ pub(crate) struct RolloutView {
     /// `GetRecordedRollout` encodes this field.
     #[serde(skip)]
     pub records: CanaryRecords,
+    /// Those of `reached` that require stages, from format level 6 on. `GetBoundRollout` encodes this field.
+    #[serde(skip)]
+    pub bound: BTreeMap<Namespace, Binding>,
+}
+
+/// What a namespace that requires stages asks of a rollout. It is sent between nodes.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Binding {
+    /// Whether it inherits the change, and has a policy that the plan does not come from.
+    pub has_own_policy: bool,
+    pub min_outcomes: u64,
 }
 
 /// The single namespace of a change request, and the keys that it changes.
@@ -110,10 +123,33 @@ impl RolloutView {
         if candidates.is_empty() { crashing } else { candidates }
     }
 
-    /// A draft can narrow the principals of a policy, and cannot add any.
+    /// A stage as it applies to one namespace. Labels must not leave one that requires stages without canaries: if none
+    /// of its instances has them, they do not count there. Under the policy of the plan, another stage may be meant for it.
+    pub(super) fn stage_in(&self, namespace: &Namespace, id: StageId, collected: &CollectedReports) -> Option<Stage> {
+        let plan = self.plan.as_ref()?;
+        let mut stage = plan.stage(id)?.clone();
+        let Some(binding) = self.bound.get(namespace) else { return Some(stage) };
+        let has_instances = |stage: &Stage| {
+            let first = InstanceKey { namespace: namespace.clone(), id: InstanceId::default() };
+            let mut instances = collected.instances.range(first..).take_while(|(key, _)| key.namespace == *namespace);
+            instances.any(|(key, processes)| self.admits(key) && processes.have_labels(&stage.labels))
+        };
+        let is_left_out = match binding.has_own_policy {
+            true => !has_instances(&stage),
+            false => plan.stage(id.next()).is_none() && !plan.stages.iter().any(has_instances),
+        };
+        if is_left_out {
+            stage.labels.clear();
+        }
+        Some(stage)
+    }
+
+    /// A draft can narrow the principals of a policy, and cannot add any. A parent does not choose those of its child.
     pub(super) fn admits(&self, key: &InstanceKey) -> bool {
         let allows = |principals: &BTreeSet<String>| principals.is_empty() || principals.contains(&key.id.principal);
-        self.reached.get(&key.namespace).is_some_and(allows) && self.plan.iter().all(|plan| allows(&plan.principals))
+        let has_own_policy = self.bound.get(&key.namespace).is_some_and(|binding| binding.has_own_policy);
+        self.reached.get(&key.namespace).is_some_and(allows)
+            && (has_own_policy || self.plan.iter().all(|plan| allows(&plan.principals)))
     }
 }
 

@@ -8,10 +8,11 @@ use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::canaries::RolloutView;
-use super::collected::{DetailedReports, NodeReports};
+use super::collected::{DetailedReports, NodeReports, ReportsWithCourses};
 use super::offer::{Followed, Offer, Position};
 use super::requests::{
-    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout, GetSuspects,
+    FindAffected, GetBoundRollout, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout,
+    GetReportsWithCourses, GetRollout, GetSuspects,
 };
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
@@ -26,7 +27,7 @@ use crate::api::groups::transport::Transport;
 use crate::api::replica::write::forward;
 use crate::api::{Age, ReadError, Readiness, Wanted};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, NodeId};
+use crate::base::{GroupId, Level, LogId, NodeId};
 use crate::host::Host;
 use crate::model::Namespace;
 use crate::peer::PeerError;
@@ -102,6 +103,11 @@ impl Rollouts {
         self.contacts.is_cut_off(group)
     }
 
+    /// How far this node has applied the group of a namespace, if it has a replica.
+    pub(super) fn applied(&self, namespace: &Namespace) -> Option<LogId> {
+        self.groups.local(self.groups.group_of(namespace))?.view().ok()?.applied()
+    }
+
     /// The age of what this node shows of a namespace.
     pub(super) fn age(&self, namespace: &Namespace) -> Age {
         self.contacts.age(self.groups.group_of(namespace))
@@ -170,8 +176,12 @@ impl Rollouts {
         if self.level() < Level::EVIDENCE {
             return self.ask_owner(home, wanted, GetRollout { id }).await;
         }
-        let found = self.ask_owner(home, wanted, GetRecordedRollout { id }).await?;
-        Ok(found.map(|(records, rollout)| RolloutView { records, ..rollout }))
+        if self.level() < Level::REPAIRS {
+            let found = self.ask_owner(home, wanted, GetRecordedRollout { id }).await?;
+            return Ok(found.map(|(records, rollout)| RolloutView { records, ..rollout }));
+        }
+        let found = self.ask_owner(home, wanted, GetBoundRollout { id }).await?;
+        Ok(found.map(|(bound, records, rollout)| RolloutView { bound, records, ..rollout }))
     }
 
     /// The selections whose entries a change request would change.
@@ -185,11 +195,14 @@ impl Rollouts {
 
     /// Returns `None` if the node does not respond in time.
     pub(super) async fn fetch_reports(&self, node: NodeId, query: &ReportQuery) -> Option<NodeReports> {
+        let query = query.clone();
         if self.level() < Level::EVIDENCE {
-            return self.fetch_pieces(node, query.clone()).await;
+            self.fetch_pieces(node, query).await
+        } else if self.level() < Level::REPAIRS {
+            self.fetch_pieces::<DetailedReports>(node, GetDetailedReports { query }).await.map(Into::into)
+        } else {
+            self.fetch_pieces::<ReportsWithCourses>(node, GetReportsWithCourses { query }).await.map(Into::into)
         }
-        let detailed: DetailedReports = self.fetch_pieces(node, GetDetailedReports { query: query.clone() }).await?;
-        Some(detailed.into())
     }
 
     /// Returns `None` if the node does not respond in time.
@@ -227,7 +240,7 @@ impl Rollouts {
     }
 
     /// Asks a replica of the group that has a namespace.
-    async fn ask_owner<R: Rpc<Response: DeserializeOwned>>(
+    pub(in crate::api) async fn ask_owner<R: Rpc<Response: DeserializeOwned>>(
         &self,
         namespace: &Namespace,
         wanted: &Wanted,

@@ -66,6 +66,16 @@ impl<'a> Cohort<'a> {
         self.others.iter().map(|(_, processes)| *processes)
     }
 
+    /// Whether a quarter of the other instances has lost a process without a report during the rollout.
+    pub fn have_others_died(&self, examiner: &Examiner<'_>) -> bool {
+        let rollout_age = examiner.ago(examiner.attempt.started_at);
+        let has_died = |processes: &&Processes| {
+            processes.reports().any(|it| it.has_vanished() && it.age <= rollout_age + it.wait())
+        };
+        let died = self.other_processes().filter(has_died).count();
+        died > 0 && 4 * died >= self.others.len()
+    }
+
     /// The median, so that one sick host excuses nothing.
     fn habit_of_others(&self, rollout: LogId) -> Endings {
         let present = self.other_processes().filter(|processes| processes.reports().any(|report| report.is_fresh()));

@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::course::Course;
 use super::history::{History, Requests};
 use super::report::{Details, End, InstanceKey, ProcessKey, Rejected, Report};
 use crate::base::{LogId, NodeId};
+use crate::wire::Death;
 
 /// The reports that one node has for a query. It is sent between nodes.
 #[derive(Serialize, Deserialize)]
@@ -37,8 +39,34 @@ impl From<DetailedReports> for NodeReports {
         for ((_, report), (details, history)) in basic.reports.iter_mut().zip(details) {
             report.details = details;
             report.history = history;
+            report.course.death = report.rejected.as_ref().and_then(|it| Death::of_released_error(&it.error));
         }
         basic
+    }
+}
+
+/// [`NodeReports`] with the fields of format level 6.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ReportsWithCourses {
+    detailed: DetailedReports,
+    /// One for each report.
+    courses: Vec<Course>,
+}
+
+impl From<NodeReports> for ReportsWithCourses {
+    fn from(all: NodeReports) -> ReportsWithCourses {
+        let courses = all.reports.iter().map(|(_, report)| report.course).collect();
+        ReportsWithCourses { detailed: all.into(), courses }
+    }
+}
+
+impl From<ReportsWithCourses> for NodeReports {
+    fn from(ReportsWithCourses { detailed, courses }: ReportsWithCourses) -> NodeReports {
+        let mut all = NodeReports::from(detailed);
+        for ((_, report), course) in all.reports.iter_mut().zip(courses) {
+            report.course = course;
+        }
+        all
     }
 }
 
@@ -95,6 +123,7 @@ impl Processes {
             std::mem::swap(&mut **known, &mut report);
         }
         known.history = History::merge(known, &report);
+        known.course = Course::merge(known, &report);
     }
 
     pub fn named(&self) -> impl Iterator<Item = (&String, &Report)> {

@@ -56,7 +56,7 @@ struct Blocked {
 struct Facts {
     collected: CollectedReports,
     timing: Timing,
-    has_records: bool,
+    level: Level,
 }
 
 impl Rollouts {
@@ -105,12 +105,12 @@ impl<L: Leader> Driver<'_, L> {
         let now = host.clock.now();
         let waits = self.rollouts.table().start.get().map(|start| start.waits).unwrap_or_default();
         let namespaces = rolling.iter().flat_map(RolloutView::namespaces).collect();
-        let has_records = self.leader.replica().level() >= Level::EVIDENCE;
+        let level = self.leader.replica().level();
         let collected = self.rollouts.collect(ReportQuery::all(namespaces)).await;
         let timing = self.disruptions.observe(&collected, waits, now, agreed);
         let instances = collected.instances.len();
         let bytes = instances * size_of::<Report>();
-        let facts = Arc::new(Facts { collected, timing, has_records });
+        let facts = Arc::new(Facts { collected, timing, level });
         for rollout in rolling {
             let Some(stage) = rollout.attempt.as_ref().map(|attempt| attempt.progress.stage) else { continue };
             let eligibility = self.rollouts.eligibility(&rollout, &facts.collected).await.ok();
@@ -198,7 +198,8 @@ impl Facts {
             collected: &self.collected,
             candidates: candidates.as_deref(),
             timing: &self.timing,
-            has_records: self.has_records,
+            has_records: self.level >= Level::EVIDENCE,
+            judges_single_deaths: self.level >= Level::REPAIRS,
         };
         step_for(&round, tracker.decide(&round))
     }

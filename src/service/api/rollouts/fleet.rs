@@ -1,6 +1,6 @@
 //! Collects the reports of all nodes, and reads what their instances should run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,18 +9,26 @@ use futures_util::future::{join_all, try_join};
 
 use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
-use super::collected::{CollectedReports, DetailedReports, NodeReports};
+use super::collected::{CollectedReports, DetailedReports, NodeReports, ReportsWithCourses};
+use super::counts::{self, FleetCounts, Guard};
 use super::failing::{self, Failure, Suspects};
 use super::pages::{self, InstancePage, Listing};
+use super::pick::LabelFilter;
 use super::refill::is_recovering;
 use super::report::InstanceKey;
 use super::status::{CanaryTarget, Target, Targets};
 use super::store::ReportQuery;
 use crate::api::replica::write::forward;
 use crate::api::{ReadError, Wanted};
+use crate::base::limits::limits;
 use crate::base::{Level, LogId, NodeId};
 use crate::host::Work;
-use crate::model::{Fate, Namespace};
+use crate::model::{Fate, Namespace, StageId};
+
+limits! {
+    /// A node that responds at all usually does so within this time.
+    RESPONSE_TIME: Duration = Duration::from_millis(500);
+}
 
 impl Rollouts {
     /// The revision that was read, and a page of the instances of a namespace.
@@ -73,12 +81,15 @@ impl Rollouts {
         }
         let newest = Wanted { linearizable: true, ..Wanted::default() };
         let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
-        let Some(first) = rollout.plan.as_ref().and_then(|plan| plan.stages.first()) else { return Ok(false) };
+        if rollout.plan.as_ref().is_none_or(|plan| plan.stages.is_empty()) {
+            return Ok(false);
+        }
         // All instances may report to a node that misses one request.
         for _ in 0..2 {
             let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
             let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
-            if candidates.iter().any(|candidate| candidate.processes.have_labels(&first.labels)) {
+            let mut labels = LabelFilter::new(&rollout, StageId { rollout: LogId::default(), number: 1 }, &collected);
+            if candidates.iter().any(|candidate| labels.admits(candidate.key, candidate.processes)) {
                 return Ok(false);
             }
             if collected.unreachable.is_empty() {
@@ -134,10 +145,22 @@ impl Rollouts {
         unreachable: &mut BTreeSet<NodeId>,
     ) -> Result<Vec<Failure>, ReadError> {
         let nodes = self.members().into_iter().filter(|node| !unreachable.contains(node)).collect();
-        let now = self.host().clock.wall();
+        let asked_at = self.host().clock.wall();
         let reports = self.collect_from(nodes, ReportQuery::all(namespaces)).await;
+        // The ages of reports are from the responses. A failure must not seem earlier than its cause.
+        let now = self.host().clock.wall().min(asked_at.after(RESPONSE_TIME.get()));
         unreachable.extend(&reports.unreachable);
         Ok(failing::failures(&reports, &self.targets(&reports).await?, now))
+    }
+
+    /// Counts the instances of these namespaces, and looks for processes from before a revision.
+    pub(in crate::api) async fn count_instances(
+        &self,
+        guards: &BTreeMap<Namespace, Guard>,
+        revision: Option<LogId>,
+    ) -> Result<FleetCounts, ReadError> {
+        let reports = self.collect(ReportQuery::all(guards.keys().cloned().collect())).await;
+        Ok(counts::count(&reports, &self.targets(&reports).await?, guards, revision))
     }
 
     /// The [`NodeReports`] of this node, encoded for the node that collects them.
@@ -150,8 +173,10 @@ impl Rollouts {
             let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
             if level < Level::EVIDENCE {
                 forward::encode(&reports)
-            } else {
+            } else if level < Level::REPAIRS {
                 forward::encode(&DetailedReports::from(reports))
+            } else {
+                forward::encode(&ReportsWithCourses::from(reports))
             }
         };
         self.host().offload(Work::Compute, encode).await

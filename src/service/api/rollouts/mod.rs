@@ -7,10 +7,12 @@
 //! |---|---|
 //! | `report` | what a process says about itself |
 //! | `history` | what a node remembers of its earlier reports |
+//! | `course` | how a process has fared on published values |
 //! | `store` | which reports a node keeps |
 //! | `collected` | merges the reports of all nodes |
 //! | `status` | whether an instance runs what it should |
-//! | `failing` | which instances fail on published values, and since when |
+//! | `failing`, `symptom` | which instances fail on published values, and what they tell about the cause |
+//! | `counts` | how many instances of each policy fail |
 //! | `canaries` | which instances are canaries, or can be |
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
 //! | `turnover` | how the processes of an instance end and are replaced |
@@ -41,6 +43,8 @@ mod canaries;
 mod cluster;
 mod cohort;
 mod collected;
+mod counts;
+mod course;
 mod delivery;
 mod driver;
 mod failing;
@@ -59,6 +63,7 @@ mod serve;
 mod stage;
 mod status;
 mod store;
+mod symptom;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -74,12 +79,14 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 pub(crate) use self::cluster::Rollouts;
 #[cfg(test)]
-pub(super) use self::collected::{DetailedReports, NodeReports};
+pub(super) use self::collected::{DetailedReports, NodeReports, ReportsWithCourses};
+pub(super) use self::counts::{FleetCounts, Guard};
+pub use self::course::Course;
 pub(super) use self::delivery::PollError;
 pub use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};
 pub use self::driver::Leader;
-pub(super) use self::failing::{Onset, Suspects, Symptom};
+pub(super) use self::failing::{Failure, FailureKind, Suspects};
 pub use self::history::{History, Requests};
 use self::memo::Memo;
 pub use self::offer::Followed;
@@ -90,6 +97,7 @@ pub use self::poll::{News, Poll, Polled};
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub(super) use self::store::ReportQuery;
 use self::store::ReportStore;
+pub(super) use self::symptom::Evidence;
 use self::waits::Waits;
 use crate::base::Monotonic;
 use crate::config::RolloutWaits;
@@ -149,6 +157,11 @@ impl RolloutTable {
             "confman_instance_processes",
             "Processes that have reported to this node within 30 seconds.",
             counts.by_status.into_iter().map(|(status, count)| ([("status", status.as_str())], count as f64)),
+        )?;
+        report.gauge(
+            "confman_instance_processes_failing_requests",
+            "Those of them whose latest requests have nearly all failed.",
+            counts.failing_requests as f64,
         )?;
         let dropped = counts.dropped as f64;
         report.counter("confman_instance_reports_dropped", "Reports beyond the limits of this node.", dropped)?;

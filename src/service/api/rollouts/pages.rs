@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::canaries::{Canary, Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
+use super::failing::failing_requests;
 use super::health::{Examined, Examiner, Health};
 use super::history::Requests;
 use super::report::InstanceKey;
@@ -151,5 +152,6 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
         healthy: None,
         fate: None,
         outcomes: (requests.total() > 0).then_some(literal!(Outcomes { ok: requests.ok, failed: requests.failed })),
+        fails_requests: failing_requests(processes).is_some(),
     })
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::canaries::{Candidate, RolloutView};
-use super::collected::CollectedReports;
+use super::collected::{CollectedReports, Processes};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
-use super::report::End;
+use super::report::{End, InstanceKey};
 use crate::base::limits::limits;
 use crate::base::sha256;
-use crate::model::{CANARIES_MAX, Canaries, Fate, Namespace, StageId};
+use crate::model::{CANARIES_MAX, Canaries, Fate, Namespace, Stage, StageId};
 use crate::wire::InstanceStatus;
 
 limits! {
@@ -23,6 +23,26 @@ struct Pool<'a> {
     /// The number of canaries of earlier stages.
     earlier: usize,
     others: Vec<&'a Candidate<'a>>,
+}
+
+/// Tells which instances have the labels that a stage has in their namespace.
+pub(super) struct LabelFilter<'a> {
+    rollout: &'a RolloutView,
+    id: StageId,
+    collected: &'a CollectedReports,
+    stages: BTreeMap<Namespace, Option<Stage>>,
+}
+
+impl<'a> LabelFilter<'a> {
+    pub fn new(rollout: &'a RolloutView, id: StageId, collected: &'a CollectedReports) -> LabelFilter<'a> {
+        LabelFilter { rollout, id, collected, stages: BTreeMap::new() }
+    }
+
+    pub fn admits(&mut self, key: &InstanceKey, processes: &Processes) -> bool {
+        let read = || self.rollout.stage_in(&key.namespace, self.id, self.collected);
+        let stage = self.stages.entry(key.namespace.clone()).or_insert_with(read);
+        stage.as_ref().is_some_and(|stage| processes.have_labels(&stage.labels))
+    }
 }
 
 /// The new canaries of a stage. `None` if it would have none at all, not even earlier ones. With `is_patient`, also if
@@ -39,15 +59,16 @@ pub(super) fn pick(
     let stage = rollout.plan.as_ref()?.stage(id)?;
     let placed = rollout.canaries().filter(|canary| canary.record.fate().is_none_or(Fate::is_failure));
     let earlier = Vec::from_iter(placed.map(|canary| canary.key));
+    let mut labels = LabelFilter::new(rollout, id, collected);
     let mut pools = BTreeMap::<&Namespace, Pool<'_>>::new();
     for key in &earlier {
-        if collected.processes(key).have_labels(&stage.labels) {
+        if labels.admits(key, collected.processes(key)) {
             pools.entry(&key.namespace).or_default().earlier += 1;
         }
     }
     let has_earlier = !pools.is_empty();
     for candidate in candidates {
-        if !rollout.has_picked(candidate.key) && candidate.processes.have_labels(&stage.labels) {
+        if !rollout.has_picked(candidate.key) && labels.admits(candidate.key, candidate.processes) {
             pools.entry(&candidate.key.namespace).or_default().others.push(candidate);
         }
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::course::Course;
 use super::history::{History, Requests};
 use super::offer::Followed;
 use crate::base::LogId;
@@ -52,6 +53,9 @@ pub struct Report {
     pub details: Details,
     #[serde(skip)]
     pub history: History,
+    /// `ReportsWithCourses` encodes this field.
+    #[serde(skip)]
+    pub course: Course,
 }
 
 /// The part of a report that format level 5 has added.
@@ -158,6 +162,11 @@ impl Report {
             Some(End::Crash) => self.overlay(),
             _ => None,
         }
+    }
+
+    pub(super) fn is_crash_on_published(&self) -> bool {
+        let has_rejected_overlay = self.rejected.as_ref().is_some_and(|rejected| rejected.rollout.is_some());
+        self.end == Some(End::Crash) && self.crashed_on().is_none() && !has_rejected_overlay
     }
 
     /// Whether the process has crashed, and that still counts. Values that it has never run do not become good while it

@@ -1,10 +1,10 @@
 //! The requests about instances and rollouts that nodes send to each other.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::canaries::RolloutView;
+use super::canaries::{Binding, RolloutView};
 use super::offer::{Followed, Offer, Position};
 use super::serve;
 use super::store::ReportQuery;
@@ -75,6 +75,22 @@ impl Rpc for GetRecordedRollout {
     }
 }
 
+/// Requests the same with the namespaces that require stages.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetBoundRollout {
+    pub id: String,
+}
+
+impl Rpc for GetBoundRollout {
+    const KIND: RpcKind = RpcKind::BoundRollout;
+    type Response = Option<(BTreeMap<Namespace, Binding>, CanaryRecords, RolloutView)>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let parts = |mut it: RolloutView| (std::mem::take(&mut it.bound), std::mem::take(&mut it.records), it);
+        Ok(Encoded::new(&serve::rollout(on.replica, self.id).await?.map(parts)))
+    }
+}
+
 /// Requests the selections whose entries a change request would change.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct FindAffected {
@@ -97,7 +113,7 @@ impl NodeRpc for ReportQuery {
     type Response = Result<Piece, ReadError>;
 }
 
-/// Requests the namespaces in which a node has the report of a rejection or a crash. The pieces make up their set.
+/// Requests the namespaces in which a node has the report of a failure. The pieces make up their set.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct GetSuspects;
 
@@ -114,5 +130,16 @@ pub(in crate::api) struct GetDetailedReports {
 
 impl NodeRpc for GetDetailedReports {
     const KIND: NodeRpcKind = NodeRpcKind::DetailedReports;
+    type Response = Result<Piece, ReadError>;
+}
+
+/// Requests the same as `ReportsWithCourses`.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetReportsWithCourses {
+    pub query: ReportQuery,
+}
+
+impl NodeRpc for GetReportsWithCourses {
+    const KIND: NodeRpcKind = NodeRpcKind::ReportsWithCourses;
     type Response = Result<Piece, ReadError>;
 }

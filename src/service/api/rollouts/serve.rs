@@ -2,16 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::canaries::{OnlyNamespace, RolloutView};
+use super::canaries::{Binding, OnlyNamespace, RolloutView};
 use super::offer::{CanaryStamp, Effects, Followed, Layer, Offer, Overlay, Position, Proposal, Replacements, Stamp};
 use crate::api::groups::references::refer_to;
 use crate::api::replica::read::effective::{lineage, page};
 use crate::api::{ApiHandle, ReadError, Selection};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
-use crate::base::{LogId, WallTime};
+use crate::base::{Level, LogId, WallTime};
 use crate::keys::StateView;
-use crate::model::{CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Resource, RolloutPlan, View};
+use crate::model::{
+    CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, RequiredPlan, Resource, RolloutPlan, View,
+};
 
 limits! {
     /// A client reads a larger selection as a list, page by page.
@@ -170,6 +172,7 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
             reached.insert(namespace, principals);
         }
     }
+    let bound = read_bindings(view, &change, reached.keys())?;
     let only = match record.namespaces.first() {
         Some(namespace) if record.namespaces.len() == 1 => {
             let names = change.draft.txn.ops().iter().map(|op| op.name());
@@ -187,5 +190,26 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
         reached,
         only,
         records: change.canary_records,
+        bound,
     }))
+}
+
+fn read_bindings<'a>(
+    view: &StateView,
+    change: &ChangeRequest,
+    reached: impl Iterator<Item = &'a Namespace>,
+) -> Result<BTreeMap<Namespace, Binding>, ReadError> {
+    let mut bound = BTreeMap::new();
+    if view.level() < Level::REPAIRS {
+        return Ok(bound);
+    }
+    let state = model_view(view);
+    let changed = change.draft.changed();
+    for namespace in reached {
+        if let Some(RequiredPlan { prefixes, plan }) = RolloutPlan::required_in(&state, namespace)? {
+            let has_own_policy = prefixes.iter().any(|prefix| !changed.iter().any(|it| it.is_within(prefix)));
+            bound.insert(namespace.clone(), Binding { has_own_policy, min_outcomes: plan.min_outcomes });
+        }
+    }
+    Ok(bound)
 }

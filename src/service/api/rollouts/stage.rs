@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::canaries::{Candidate, RolloutView};
+use super::canaries::{Binding, Candidate, RolloutView};
 use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
-use super::health::{Examiner, Health};
+use super::health::{Examined, Examiner, Health};
 use super::pick::PUNCTUAL_WITHIN;
 use super::refill::{Refill, Share};
 use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
@@ -46,6 +46,8 @@ pub(super) struct Round<'a> {
     pub timing: &'a Timing,
     /// Whether the format level has records of canaries.
     pub has_records: bool,
+    /// Whether the format level lets single deaths of many canaries count.
+    pub judges_single_deaths: bool,
 }
 
 /// What a leader has seen of an attempt.
@@ -62,8 +64,8 @@ struct Phase {
     is_picked: bool,
     since: Monotonic,
     deadline: Deadline,
-    /// The requests that the canaries have recorded.
-    outcomes: u64,
+    /// The requests that the canaries of each namespace have recorded.
+    outcomes: BTreeMap<Namespace, u64>,
     /// The namespaces that other instances have left too.
     shrinking: BTreeSet<Namespace>,
     revised_at: Monotonic,
@@ -119,7 +121,7 @@ impl Tracker {
     ) -> Result<Decision, String> {
         let Round { rollout, attempt, timing, .. } = *round;
         let evidence = self.judge_requests(cohorts, examiner, timing.now);
-        let tally = Tally::of(cohorts, attempt.plan.tolerate_percent);
+        let tally = Tally::of(cohorts, rollout, attempt.plan.tolerate_percent);
         for examined in cohorts.values().flat_map(|cohort| &cohort.canaries) {
             if let Some(rejected) = examined.processes.rejection_of(examiner.rollout()) {
                 return Err(tally.with_fates(describe_rejection(
@@ -150,7 +152,7 @@ impl Tracker {
             return Err(tally.with_fates(why.to_owned()));
         }
         let suspect = evidence.harmful.or(evidence.suspect);
-        let obstacle = phase.obstacle(attempt, &tally, &vacancies, suspect);
+        let obstacle = phase.obstacle(round, cohorts, &tally, &vacancies, suspect);
         let is_undecided = vacancies.is_awaited || suspect.is_some() || (round.has_records && tally.away > 0);
         let revision = if round.has_records { phase.revise(round, cohorts, vacancies.added) } else { None };
         if is_undecided {
@@ -164,6 +166,10 @@ impl Tracker {
                 return Err(tally.with_fates(why));
             }
         } else if attempt.bake().is_some() && timing.leader_wait.is_zero() {
+            if round.judges_single_deaths && retire_if_all_died(cohorts, examiner) {
+                let tally = Tally::of(cohorts, rollout, attempt.plan.tolerate_percent);
+                return Err(tally.with_fates("nearly all canaries have died once, without a report".to_owned()));
+            }
             // A canary that is away may be restarting because of the change. In a large fleet, one always is.
             let is_calm = revision.is_none() && goodbyes.is_empty() && !is_undecided;
             if is_calm || timing.now.since(*phase.proven_since.get_or_insert(timing.now)) > CALM_WAIT.get() {
@@ -192,7 +198,8 @@ impl Tracker {
             let traffic = self.traffic.entry((*namespace).clone()).or_default();
             let (finding, outcomes) = traffic.observe(cohort, examiner, now);
             if is_of_stage {
-                self.phase.outcomes = self.phase.outcomes.saturating_add(outcomes);
+                let sum = self.phase.outcomes.entry((*namespace).clone()).or_default();
+                *sum = sum.saturating_add(outcomes);
             }
             match finding {
                 Finding::Normal => {}
@@ -229,13 +236,15 @@ impl Phase {
         may_pick: bool,
     ) -> Vacancies {
         let mut vacancies = Vacancies::default();
-        let Some(stage) = round.attempt.plan.stage(round.attempt.progress.stage) else { return vacancies };
         if !self.is_picked || !round.has_records {
             return vacancies;
         }
         let Some(all) = round.candidates else { return Vacancies { is_awaited: true, ..vacancies } };
         let mut room = CANARIES_MAX.saturating_sub(tally.placed).min(NAMES_MAX.get().saturating_sub(tally.all));
         for (&namespace, cohort) in cohorts {
+            let Some(stage) = &round.rollout.stage_in(namespace, round.attempt.progress.stage, round.collected) else {
+                continue;
+            };
             let first = all.partition_point(|candidate| candidate.key.namespace < *namespace);
             let end = all.partition_point(|candidate| candidate.key.namespace <= *namespace);
             let refill = Refill { cohort, candidates: &all[first..end], examiner, stage };
@@ -271,12 +280,12 @@ impl Phase {
     /// Why the stage cannot pass, in the words for an abort at its deadline.
     fn obstacle(
         &self,
-        attempt: &RolloutAttempt,
+        round: &Round<'_>,
+        cohorts: &Cohorts<'_>,
         tally: &Tally,
         vacancies: &Vacancies,
         suspect: Option<Sample>,
     ) -> Option<String> {
-        let needed = attempt.plan.min_outcomes;
         Some(if !self.is_picked {
             "no instance could be picked as a canary before the deadline".to_owned()
         } else if let Some(sample) = suspect {
@@ -285,11 +294,24 @@ impl Phase {
             tally.describe_deadline()
         } else if vacancies.is_awaited {
             "the stage did not have its share of the instances at the deadline".to_owned()
-        } else if self.outcomes < needed {
-            format!("the canaries recorded {} of {needed} required outcomes before the deadline", self.outcomes)
         } else {
-            return None;
+            return self.lacking_outcomes(round, cohorts);
         })
+    }
+
+    /// The plan asks for outcomes of all canaries together, and each namespace that requires stages for its own.
+    fn lacking_outcomes(&self, round: &Round<'_>, cohorts: &Cohorts<'_>) -> Option<String> {
+        let describe = |whose: &str, has: u64, needs: u64| {
+            (has < needs).then(|| format!("{whose} recorded {has} of {needs} required outcomes before the deadline"))
+        };
+        let of_namespace = |(namespace, binding): (&Namespace, &Binding)| {
+            cohorts.get(namespace)?.canaries.iter().find(|examined| examined.has_place())?;
+            let has = self.outcomes.get(namespace).copied().unwrap_or_default();
+            describe("the canaries of a namespace", has, binding.min_outcomes)
+        };
+        let all = self.outcomes.values().fold(0, |sum, outcomes| outcomes.saturating_add(sum));
+        describe("the canaries", all, round.attempt.plan.min_outcomes)
+            .or_else(|| round.rollout.bound.iter().find_map(of_namespace))
     }
 
     /// The records that are due. A canary whose time begins now moves the deadline.
@@ -312,6 +334,23 @@ impl Phase {
         self.revised_at = round.timing.now;
         Some(records)
     }
+}
+
+/// One death can be chance. If nearly all canaries of a namespace have had one, and the other instances have not, they
+/// have failed. Returns whether any has.
+fn retire_if_all_died(cohorts: &mut Cohorts<'_>, examiner: &Examiner<'_>) -> bool {
+    let has_died =
+        |it: &Examined<'_>| it.has_place() && it.record.setbacks.vanished > 0 && it.record.habit.vanished == 0;
+    let mut has_retired = false;
+    for cohort in cohorts.values_mut() {
+        let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
+        let died = cohort.canaries.iter().filter(|examined| has_died(examined)).count();
+        if died > 1 && 4 * died >= 3 * placed && !cohort.have_others_died(examiner) {
+            cohort.canaries.iter_mut().filter(|it| has_died(it)).for_each(|it| examiner.retire(it, Fate::Vanished));
+            has_retired = true;
+        }
+    }
+    has_retired
 }
 
 fn changed_records(cohorts: &Cohorts<'_>) -> CanaryRecords {

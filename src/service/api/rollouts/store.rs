@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::course::Course;
 use super::history::History;
 use super::report::{End, FRESH_FOR, InstanceKey, ProcessKey, Report};
 use crate::base::limits::limits;
@@ -47,6 +48,7 @@ struct Stored {
 pub(super) struct Counts {
     /// The processes with a fresh report, by what they have done with their last response.
     pub by_status: BTreeMap<InstanceStatus, usize>,
+    pub failing_requests: usize,
     /// The number of reports that have exceeded a limit.
     pub dropped: u64,
 }
@@ -62,10 +64,13 @@ impl ReportStore {
     /// Keeps a report, unless it was overtaken or exceeds a limit.
     pub fn add(&mut self, key: ProcessKey, mut report: Report, now: Monotonic) {
         let old = self.reports.get(&key);
-        report.history = match old {
+        (report.history, report.course) = match old {
             Some(old) if old.report.sequence > report.sequence => return,
-            Some(old) => History::extend(&old.report, &report, now.since(old.arrived_at)),
-            None => History::begin(&report),
+            Some(old) => {
+                let elapsed = now.since(old.arrived_at);
+                (History::extend(&old.report, &report, elapsed), Course::extend(&old.report, &report, elapsed))
+            }
+            None => (History::begin(&report), Course::begin(&report)),
         };
         let old_bytes = old.map_or(0, |old| estimate_bytes(&key, &old.report));
         let new_bytes = estimate_bytes(&key, &report);
@@ -153,10 +158,12 @@ impl ReportStore {
         found
     }
 
-    /// The namespaces with the report of a rejection or a crash.
+    /// The namespaces with the report of a rejection, a crash or failing requests.
     pub fn suspects(&self) -> BTreeSet<Namespace> {
         let reports = self.reports.values().map(|stored| &stored.report);
-        let failed = reports.filter(|report| report.rejected.is_some() || report.end == Some(End::Crash));
+        let failed = reports.filter(|report| {
+            report.rejected.is_some() || report.end == Some(End::Crash) || report.course.failing_requests().is_some()
+        });
         failed.map(|report| report.followed.namespace.clone()).collect()
     }
 
@@ -164,10 +171,12 @@ impl ReportStore {
         use InstanceStatus::{Current, Outdated, Rejected};
         let mut by_status = BTreeMap::from([(Current, 0), (Outdated, 0), (Rejected, 0)]);
         let fresh = self.reports.values().filter(|stored| now.since(stored.arrived_at) <= FRESH_FOR.get());
+        let fails_requests = |report: &Report| report.end.is_none() && report.course.failing_requests().is_some();
+        let failing_requests = fresh.clone().filter(|stored| fails_requests(&stored.report)).count();
         for status in fresh.filter_map(|stored| super::status::by_last_response(&stored.report)) {
             *by_status.entry(status).or_default() += 1;
         }
-        Counts { by_status, dropped: self.dropped }
+        Counts { by_status, failing_requests, dropped: self.dropped }
     }
 
     fn bytes_of(&self, principal: &str) -> usize {

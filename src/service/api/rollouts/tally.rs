@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::canaries::RolloutView;
-use super::cohort::Cohorts;
+use super::cohort::{Cohort, Cohorts};
 use super::health::Health;
 use super::report::InstanceKey;
 use super::windows::Sample;
@@ -23,37 +23,53 @@ pub(super) struct Tally {
     /// Whether a namespace has canaries, and no healthy one.
     lacks_namespace: bool,
     tolerate_percent: usize,
+    /// Those of the namespaces that require stages. Each must pass by itself.
+    bound: Vec<Tally>,
 }
 
 impl Tally {
-    pub fn of(cohorts: &Cohorts<'_>, tolerate_percent: u8) -> Tally {
-        let mut tally = Tally { tolerate_percent: tolerate_percent.into(), ..Tally::default() };
-        for cohort in cohorts.values() {
-            let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
-            let healthy = cohort.canaries.iter().filter(|examined| examined.health == Health::Healthy).count();
-            tally.all += cohort.canaries.len();
-            tally.placed += placed;
-            tally.healthy += healthy;
-            tally.lacks_namespace |= placed > 0 && healthy == 0;
-            for examined in &cohort.canaries {
-                tally.away += usize::from(examined.health == Health::Away);
-                tally.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));
-                if let Some(fate) = last_fate(examined.health) {
-                    *tally.fates.entry(fate).or_default() += 1;
-                }
+    pub fn of(cohorts: &Cohorts<'_>, rollout: &RolloutView, tolerate_percent: u8) -> Tally {
+        let empty = || Tally { tolerate_percent: tolerate_percent.into(), ..Tally::default() };
+        let mut tally = empty();
+        for (namespace, cohort) in cohorts {
+            tally.add(cohort);
+            if rollout.bound.contains_key(*namespace) {
+                let mut own = empty();
+                own.add(cohort);
+                tally.bound.extend((own.placed > 0).then_some(own));
             }
         }
         tally
+    }
+
+    fn add(&mut self, cohort: &Cohort<'_>) {
+        let placed = cohort.canaries.iter().filter(|examined| examined.has_place()).count();
+        let healthy = cohort.canaries.iter().filter(|examined| examined.health == Health::Healthy).count();
+        self.all += cohort.canaries.len();
+        self.placed += placed;
+        self.healthy += healthy;
+        self.lacks_namespace |= placed > 0 && healthy == 0;
+        for examined in &cohort.canaries {
+            self.away += usize::from(examined.health == Health::Away);
+            self.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));
+            if let Some(fate) = last_fate(examined.health) {
+                *self.fates.entry(fate).or_default() += 1;
+            }
+        }
     }
 
     pub fn passes(&self) -> bool {
         let staying = self.placed - self.away;
         let has_majority = 2 * self.healthy > self.placed;
         let is_tolerated = 100 * (staying - self.healthy) <= self.tolerate_percent * staying;
-        has_majority && is_tolerated && !self.lacks_namespace
+        has_majority && is_tolerated && !self.lacks_namespace && self.bound.iter().all(Tally::passes)
     }
 
     pub fn has_too_many_failures(&self) -> bool {
+        self.exceeds_tolerance() || self.bound.iter().any(Tally::exceeds_tolerance)
+    }
+
+    fn exceeds_tolerance(&self) -> bool {
         100 * self.failed > self.tolerate_percent * self.placed
     }
 
@@ -62,7 +78,10 @@ impl Tally {
     }
 
     pub fn describe_failures(&self) -> String {
-        format!("{} of {} canaries failed", self.failed, self.placed)
+        match self.bound.iter().find(|own| own.exceeds_tolerance() && !self.exceeds_tolerance()) {
+            Some(own) => format!("{} of {} canaries of a namespace failed", own.failed, own.placed),
+            None => format!("{} of {} canaries failed", self.failed, self.placed),
+        }
     }
 
     pub fn describe_deadline(&self) -> String {

@@ -9,6 +9,7 @@ pub(super) mod hooks;
 pub(super) mod journal;
 pub(super) mod reader;
 pub(super) mod recent;
+pub(super) mod repairs;
 pub(super) mod requests;
 pub(super) mod search;
 pub(super) mod secrets;

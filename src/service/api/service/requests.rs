@@ -7,7 +7,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::hooks::{EffectiveHookLag, HookLag};
-use super::recent::{CauseQuery, RecentQuery};
+use super::recent::{CauseQuery, ExplainFailures, RecentQuery, RecentWithReverts};
+use super::repairs::{ExamineWrite, GetEarlierValues};
 use super::search::SearchQuery;
 use super::secrets::ListMasterKeys;
 use super::services::Services;
@@ -31,7 +32,8 @@ use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
 use crate::api::rollouts::ReportQuery;
 use crate::api::rollouts::requests::{
-    FindAffected, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout, GetRollout, GetSuspects,
+    FindAffected, GetBoundRollout, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout,
+    GetReportsWithCourses, GetRollout, GetSuspects,
 };
 use crate::api::{EntryQuery, ResourceQuery, Written};
 use crate::base::{GroupId, Level};
@@ -70,6 +72,7 @@ requests! {
         Reports(ReportQuery),
         DetailedReports(GetDetailedReports),
         Suspects(GetSuspects),
+        ReportsWithCourses(GetReportsWithCourses),
     }
 }
 
@@ -113,6 +116,11 @@ requests! {
         WriteWarnings(WarningsQuery),
         Recent(RecentQuery),
         Causes(CauseQuery),
+        BoundRollout(GetBoundRollout),
+        RecentWithReverts(RecentWithReverts),
+        Explain(ExplainFailures),
+        Examine(ExamineWrite),
+        EarlierValues(GetEarlierValues),
     }
 }
 
@@ -155,6 +163,11 @@ impl Question {
             Question::WriteWarnings(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Recent(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Causes(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::BoundRollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::RecentWithReverts(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Explain(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::Examine(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::EarlierValues(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -189,6 +202,9 @@ impl Services {
             GroupRequest::DetailedReports(request) => {
                 request.respond(&self.rollouts.send_reports(request.query.clone(), Level::EVIDENCE).await)
             }
+            GroupRequest::ReportsWithCourses(request) => {
+                request.respond(&self.rollouts.send_reports(request.query.clone(), Level::REPAIRS).await)
+            }
         })
     }
 
@@ -212,7 +228,7 @@ mod pinned {
     use super::*;
     use crate::api::ReadError;
     use crate::api::groups::relay::Relays;
-    use crate::api::rollouts::{DetailedReports, NodeReports};
+    use crate::api::rollouts::{DetailedReports, NodeReports, ReportsWithCourses};
     use crate::api::service::hooks::Hooks;
     use crate::api::service::search::Search;
     use crate::base::pins::Pins;
@@ -233,6 +249,8 @@ mod pinned {
             pins.check::<<GetDetailedReports as NodeRpc>::Response>("Response.DetailedReports");
             pins.check::<DetailedReports>("DetailedReports");
             pins.check::<<GetSuspects as NodeRpc>::Response>("Response.Suspects");
+            pins.check::<<GetReportsWithCourses as NodeRpc>::Response>("Response.ReportsWithCourses");
+            pins.check::<ReportsWithCourses>("ReportsWithCourses");
             pins.check_value::<ReadError>("ReadError");
             for request in pins.variants_of("GroupRequest") {
                 pins.require(&format!("Response.{request}"));
@@ -279,6 +297,11 @@ mod pinned {
             pins.check::<<WarningsQuery as Rpc>::Response>("Response.WriteWarnings");
             pins.check::<<RecentQuery as Rpc>::Response>("Response.Recent");
             pins.check::<<CauseQuery as Rpc>::Response>("Response.Causes");
+            pins.check::<<GetBoundRollout as Rpc>::Response>("Response.BoundRollout");
+            pins.check::<<RecentWithReverts as Rpc>::Response>("Response.RecentWithReverts");
+            pins.check::<<ExplainFailures as Rpc>::Response>("Response.Explain");
+            pins.check::<<ExamineWrite as Rpc>::Response>("Response.Examine");
+            pins.check::<<GetEarlierValues as Rpc>::Response>("Response.EarlierValues");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::repairs::Repairs;
 use super::secrets::Secrets;
 use crate::api::groups::erasure::erase;
 use crate::api::groups::locator::Locator;
@@ -11,8 +12,8 @@ use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
 use crate::base::{Level, LogId, SessionToken};
 use crate::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, IdempotencyKey, Key, Missing,
-    Namespace, Once, Op, Qualifier, Step, Write,
+    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, Hindsight, IdempotencyKey, Key,
+    Missing, Namespace, Once, Op, Qualifier, Step, Write,
 };
 use crate::secrets::DataKeys;
 
@@ -23,6 +24,8 @@ pub struct Submission {
     credential: Option<Credential>,
     /// See [`Checked::source`].
     checked_at: Option<LogId>,
+    /// See [`Hindsight::Copied`].
+    copied_at: Option<LogId>,
     pub condition: Condition,
     /// Ignored in a dry run.
     pub idempotency_key: Option<IdempotencyKey>,
@@ -57,6 +60,7 @@ impl Submission {
             op,
             credential,
             checked_at: None,
+            copied_at: None,
             condition,
             idempotency_key: None,
             override_reason: None,
@@ -70,6 +74,12 @@ impl Submission {
     #[doc(hidden)]
     pub fn set_checked_at(&mut self, at: Option<LogId>) {
         self.checked_at = at;
+    }
+
+    /// See [`Hindsight::Copied`].
+    #[doc(hidden)]
+    pub fn set_copied_at(&mut self, at: Option<LogId>) {
+        self.copied_at = at;
     }
 
     pub fn op(&self) -> &Op {
@@ -92,7 +102,8 @@ impl Submission {
         let checked = self.checked_at.map(|at| Checked { source: Some(at), ..Checked::default() });
         let clearance = Clearance { checked, override_reason, is_dry_run, plain, ..Clearance::default() };
         let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
-        let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance };
+        let hindsight = self.copied_at.map(|at| Box::new(Hindsight::Copied { at }));
+        let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance, hindsight };
         if let Some(keys) = keys {
             vault.seal_write(keys, &mut write, |name| secrecy.get(name) == Some(&true))?;
         }
@@ -105,6 +116,7 @@ pub struct Submissions {
     groups: Arc<Locator>,
     writes: Arc<Writes>,
     rollouts: Rollouts,
+    repairs: Repairs,
     secrets: Arc<Secrets>,
 }
 
@@ -119,6 +131,7 @@ impl Submissions {
             groups: groups.clone(),
             writes: writes.clone(),
             rollouts: rollouts.clone(),
+            repairs: Repairs::new(rollouts),
             secrets: secrets.clone(),
         })
     }
@@ -158,6 +171,16 @@ impl Submissions {
             return Box::pin(erase(&self.writes, request, namespace, key)).await;
         }
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
+        if matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_))
+            && self.groups.main().level() >= Level::REPAIRS
+        {
+            match Box::pin(self.repairs.judge(&request.operation.op)).await {
+                Ok(Some(verdict)) => request.operation.hindsight = Some(Box::new(verdict)),
+                // An override works without a verdict.
+                Err(_) if request.operation.override_reason().is_none() => return Err(WriteError::NoLeader),
+                Ok(None) | Err(_) => {}
+            }
+        }
         if let Op::Review(review) = &mut request.operation.op
             && review.qualifier.is_none()
             && matches!(review.step, Step::Publish(_))

@@ -25,12 +25,17 @@ impl Reports<'_> {
         let reached = if missing.is_empty() { self.members(exchange) } else { Default::default() };
         let collection =
             Collection { began: exchange.began, ended: exchange.ended(), reached, unreachable: Vec::new() };
-        let problems = Vec::from_iter(items(&told.body["problems"]).iter().filter(|it| it["change"].is_null()));
-        for problem in &problems {
-            let instances = self.collect(text(&problem["namespace"]), &collection);
+        let mut listed = Vec::new();
+        for problem in items(&told.body["problems"]).iter().filter(|it| it["change"].is_null()) {
+            listed.push((text(&problem["namespace"]), problem));
+            listed.extend(items(&problem["others"]).iter().map(|other| (text(other), problem)));
+        }
+        for (namespace, problem) in &listed {
+            let instances = self.collect(namespace, &collection);
             let mut reports = instances.values().flat_map(|processes| processes.values()).flat_map(|it| &it.last);
             let explains = |last: &Last<'_>| match text(&problem["kind"]) {
                 "crashing" => last.poll.report["crashed"] == true,
+                "failing-requests" => last.poll.report["outcomes"]["failed"].as_u64() > Some(0),
                 kind => kind == "rejecting" && last.poll.report["rejected"].is_object(),
             };
             if !reports.any(explains) {
@@ -38,7 +43,7 @@ impl Reports<'_> {
             }
         }
         for namespace in self.polls.namespaces().filter(|it| is_within(it, top) && caller.reads(it)) {
-            if problems.iter().any(|problem| problem["namespace"] == namespace) {
+            if listed.iter().any(|(it, _)| *it == namespace) {
                 continue;
             }
             let states = self.model.states_since(namespace, told.version.unwrap_or_default(), collection.ended);

@@ -3,7 +3,9 @@
 use super::{Stepped, Subject, refuse, unless};
 use crate::model::apply::Transition;
 use crate::model::rollout::RolloutAttempt;
-use crate::model::{ChangeRequest, Denial, Draft, Policies, Role, RolloutPlan, Shortcut, View};
+use crate::model::{
+    ChangeRequest, ChangeState, Denial, Draft, Policies, Role, RolloutPlan, Shortcut, TxnOp, Verdict, View,
+};
 
 impl<V: View> Transition<'_, V> {
     fn policies_of(&self, draft: &Draft) -> Result<Policies, V::Error> {
@@ -18,18 +20,36 @@ impl<V: View> Transition<'_, V> {
         unless(prefix.map(|prefix| Denial::RolloutRequired { prefix, shortcut: Shortcut::OwnPlan }))
     }
 
+    /// The verdict on publishing or reverting a change request.
+    fn verdict_on(&self, change: &ChangeRequest) -> Result<Option<Verdict>, V::Error> {
+        self.current_verdict(change.draft.txn.ops().iter().map(TxnOp::name))
+    }
+
+    /// The draft of a revert gets stages if it has ceased to be a repair while it waited for approvals.
+    pub(super) fn judge_revert_again(&mut self, change: &mut ChangeRequest) -> Result<(), V::Error> {
+        if self.has_repairs() && change.is_repairing_revert() && self.policies_of(&change.draft)?.require_stages() {
+            let verdict = self.verdict_on(change)?;
+            change.rollout_terms.is_staged_revert = !self.accepts(verdict, &change.draft.changed());
+        }
+        Ok(())
+    }
+
     /// Checks a publishing without stages, and records the policies whose stages it may skip.
     pub(super) fn waive_stages(&mut self, subject: &mut Subject, lacks_evidence: bool) -> Stepped<(), V> {
         let policies = self.policies_of(&subject.change.draft)?;
         subject.change.rollout_terms.waived = policies.requiring_stages().cloned().collect();
-        if policies.require_stages() && subject.change.restores_previous_values(self.view)? {
+        let verdict = self.verdict_on(&subject.change)?;
+        if self.accepts(verdict, &subject.change.draft.changed()) {
+            return Ok(());
+        }
+        if !self.has_repairs() && policies.require_stages() && subject.change.restores_previous_values(self.view)? {
             // Most entries were written only once, so almost any delete takes back the latest write.
             let is_risky = subject.change.deletes_established_entry(self.view, self.effects.log_time)?;
             return self.must_have_role(if is_risky { Role::Publisher } else { Role::Writer }, subject);
         }
         // Instances may report again by the time of a schedule.
         if !lacks_evidence || subject.change.draft.publish_at.is_some() {
-            unless(self.refused_shortcut(&policies, Shortcut::NoRollout))?;
+            unless(self.refused_as_no_repair(&policies, Shortcut::NoRollout, verdict))?;
         }
         self.must_have_role(Role::Publisher, subject)
     }
@@ -64,21 +84,40 @@ impl<V: View> Transition<'_, V> {
         Ok(())
     }
 
-    /// The leader publishes nearly all changes under required stages, so their entries name the author instead.
+    /// The entries of a change request name its author if the leader or a stage publishes it. Below format level 6, they
+    /// do so only under required stages.
     pub(super) fn credit_author(&mut self, change: &ChangeRequest) -> Result<(), V::Error> {
-        if change.is_rolling() && self.policies_of(&change.draft)?.require_stages() {
+        let is_credited = match self.has_repairs() {
+            true => change.state == ChangeState::Scheduled,
+            false => change.is_rolling() && self.policies_of(&change.draft)?.require_stages(),
+        };
+        if is_credited {
             self.author = Some(change.author.clone());
         }
         Ok(())
     }
 
-    pub(super) fn revert_needs_stages(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
-        Ok(self.policies_of(&change.draft)?.require_stages() && !change.is_repairable(self.view)?)
+    pub(super) fn revert_needs_stages(&mut self, change: &ChangeRequest) -> Result<bool, V::Error> {
+        if !self.policies_of(&change.draft)?.require_stages() {
+            return Ok(false);
+        }
+        if !self.has_repairs() {
+            return Ok(!change.is_repairable(self.view)?);
+        }
+        let verdict = self.verdict_on(change)?;
+        Ok(!self.accepts(verdict, &change.draft.changed()))
     }
 
     /// Whether its publication counts as a revert, so that taking it back is not a repair.
     pub(super) fn is_revert(&self, change: &ChangeRequest) -> Result<bool, V::Error> {
         let is_waived = change.rollout.is_skipped && !change.rollout_terms.waived.is_empty();
-        Ok(change.reverts.is_some() || (is_waived && change.restores_previous_values(self.view)?))
+        if change.reverts.is_some() || !is_waived {
+            return Ok(change.reverts.is_some());
+        }
+        if !self.has_repairs() {
+            return change.restores_previous_values(self.view);
+        }
+        let goes_back = matches!(self.verdict_on(change)?, Some(Verdict::Repair | Verdict::Emergency { .. }));
+        Ok(goes_back || self.takes_back_bound_writes(&change.ops_to_publish(self.view)?)?)
     }
 }

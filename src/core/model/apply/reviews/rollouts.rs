@@ -40,6 +40,7 @@ impl Subject {
 impl<V: View> Transition<'_, V> {
     /// Decides whether this publishing goes through stages.
     pub(super) fn choose_rollout(&mut self, subject: &mut Subject, qualifier: Option<&Qualifier>) -> Stepped<(), V> {
+        self.judge_revert_again(&mut subject.change)?;
         let has_plan = subject.change.rollout.plan_for(self.view, &subject.change)?.is_some();
         let qualifier = qualifier.filter(|_| has_plan);
         if qualifier == Some(&Qualifier::NoInstances) {
@@ -83,11 +84,10 @@ impl<V: View> Transition<'_, V> {
                 && other.change.is_rolling()
                 && !(&other.change.draft.reached(self.view)? | &other.marked).is_disjoint(&reached)
             {
-                return refuse(Denial::change_conflict(format!(
-                    "the change {} is rolling out to the same namespace. Wait for it, abort it, or publish with \
-                     --no-rollout",
-                    open.id.name
-                )));
+                return refuse(match self.has_repairs() {
+                    true => Denial::RollingOut { change: open.id.name },
+                    false => Denial::change_conflict(Denial::rolling_out_text(&open.id.name)),
+                });
             }
         }
         Ok(())
@@ -113,6 +113,9 @@ impl<V: View> Transition<'_, V> {
         }
         if matches!(step, RolloutStep::Advance(_)) {
             self.may_advance(&subject.change)?;
+        }
+        if self.has_repairs() && step.has_failed_canary() {
+            self.mark_as_failed(&subject.change.ops_to_publish(self.view)?)?;
         }
         let (action, detail) = match step {
             RolloutStep::Advance(_) => self.spread(&mut subject, stage.next(), self.effects.log_time, None)?,

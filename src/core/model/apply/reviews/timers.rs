@@ -73,6 +73,7 @@ impl<V: View> Transition<'_, V> {
             }
             Denial::Violations(_) => "a schema refuses one of the values".to_owned(),
             Denial::ChangeConflict { why } => why.clone(),
+            Denial::RollingOut { change } => Denial::rolling_out_text(change),
             Denial::SecretTooLarge(_) => format!(
                 "it makes an entry a secret, whose old value is too large for a revert: a secret has at most \
                  {SECRET_BYTES_MAX} bytes"

@@ -71,7 +71,14 @@ fn a_repeat_returns_an_identical_outcome() {
     let mut index = 0;
     let mut send = |state: &mut State, op: &Op, condition: &Condition, key: Option<&str>| {
         let once = key.map(|key| once(op, condition, key));
-        let write = Write { op: op.clone(), condition: condition.clone(), once, credential: None, clearance: None };
+        let write = Write {
+            op: op.clone(),
+            condition: condition.clone(),
+            once,
+            credential: None,
+            clearance: None,
+            hindsight: None,
+        };
         let request_id = RequestId::parse("r").unwrap();
         let command = Command { stamp: WallTime(10 + index), actor: "ann".into(), request_id, write };
         let at = LogId::new(1, index);
@@ -116,6 +123,7 @@ fn a_repeat_returns_an_identical_outcome() {
     let fingerprint = Fingerprint::of_request(&asked[0].0, &none);
     let write = Write {
         clearance: None,
+        hindsight: None,
         op: asked[10].0.clone(),
         condition: none.clone(),
         once: Some(Box::new(Once { key: IdempotencyKey::parse("0").unwrap(), fingerprint })),

@@ -63,7 +63,8 @@ pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> 
     let voters = members.iter().filter(|member| member.voter);
     let clocks = Vec::from_iter(voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
     let (ahead, latest) = clocks.iter().copied().max_by_key(|(_, clock)| *clock)?;
-    let earlier_than = |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
+    let earlier_than =
+        |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
     // A leader may know more clocks than this node.
     if log_time.after(RUNS_WITHIN.get()) > latest || earlier_than(latest).is_empty() {
         return None;

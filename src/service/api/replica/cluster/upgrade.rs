@@ -13,7 +13,7 @@ use crate::base::{Level, NodeId};
 use crate::model::Op;
 
 /// The first version that reads each level. Older versions name it when they refuse the data.
-const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
+const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
 
 /// The formats that this node supports, and its upgrade settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

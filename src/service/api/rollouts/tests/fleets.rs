@@ -1,6 +1,6 @@
 //! Whole stages, in fleets whose processes crash, restart, come and go.
 
-use super::world::{START, World};
+use super::world::{Process, START, World};
 use super::*;
 use crate::api::rollouts::stage::Tracker;
 use crate::model::Fate;
@@ -38,6 +38,19 @@ fn a_tolerated_failure_gets_the_published_values_and_no_replacement() {
 }
 
 #[test]
+fn a_value_on_which_all_canaries_die_once_is_aborted() {
+    let after_deaths = |dies: fn(usize) -> bool| {
+        World::new(8, 50).run(|world| {
+            let is_due = world.time == START + 5;
+            world.end(None, Some(1), |it| is_due && dies(it.host));
+        })
+    };
+    assert_eq!(after_deaths(|host| host < 4), "nearly all canaries have died once, without a report (4 vanished)");
+    assert_eq!(after_deaths(|host| host < 2), "pass");
+    assert_eq!(after_deaths(|_| true), "pass");
+}
+
+#[test]
 fn processes_that_keep_vanishing_fail_their_canary() {
     for life in [1, 7, 30, BAKE - 1] {
         for mut world in [World::new(2, 50), World::new(2, 50).with_parents()] {
@@ -59,7 +72,8 @@ fn after_one_restart_the_time_begins_again() {
     for end in [None, GOODBYE] {
         for pause in [1, 20] {
             let mut world = World::new(2, 100);
-            assert_eq!(world.run(|world| world.end(end, Some(pause), |it| it.age == START + 50)), "pass");
+            let ends = |it: &Process| it.age == START + 50 && (end.is_some() || it.host == 0);
+            assert_eq!(world.run(|world| world.end(end, Some(pause), ends)), "pass");
             assert!(world.time >= START + 50 + pause + BAKE, "{end:?} {pause}: {}", world.time);
         }
     }

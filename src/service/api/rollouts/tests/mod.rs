@@ -86,6 +86,7 @@ fn running(time: u64) -> Report {
         age: Duration::ZERO,
         details: Details::default(),
         history: History::default(),
+        course: Default::default(),
     }
 }
 
@@ -145,6 +146,7 @@ fn rolling(canaries: usize, percent: u8) -> RolloutView {
         reached: [(shop(), [].into())].into(),
         only: Some(OnlyNamespace { namespace: shop(), keys: [key("pool")].into() }),
         records: [].into(),
+        bound: [].into(),
     }
 }
 

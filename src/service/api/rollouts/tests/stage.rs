@@ -34,6 +34,7 @@ impl Scene {
             candidates: None,
             timing: &timing,
             has_records: false,
+            judges_single_deaths: false,
         };
         match self.tracker.decide(&round) {
             Decision::Revise { .. } => panic!("older nodes cannot read a revision"),

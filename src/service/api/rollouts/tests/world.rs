@@ -167,6 +167,7 @@ impl World {
             candidates: Some(&candidates),
             timing,
             has_records: true,
+            judges_single_deaths: true,
         };
         self.attempt().progress.deadline = match self.tracker.decide(&round) {
             Decision::Wait => return None,

@@ -2,8 +2,9 @@
 
 use super::{Reader, Refusal};
 use crate::api::AuditRecord;
+use crate::api::service::repairs::{EarlierValue, Repairs};
 use crate::base::LogId;
-use crate::model::{Action, Role};
+use crate::model::{Action, Key, Namespace, Role};
 use crate::wire::PlanEvents;
 
 impl Reader<'_> {
@@ -20,5 +21,16 @@ impl Reader<'_> {
         }
         found.incomplete &= !found.events.is_empty();
         Ok(found)
+    }
+
+    /// The revision that was read, and what each entry got at its revision, for a draft that restores them. Secrets are
+    /// encrypted, and no value may be shown.
+    #[doc(hidden)]
+    pub async fn earlier_values(
+        &self,
+        wanted: Vec<(Namespace, Key, LogId)>,
+    ) -> Result<(LogId, Vec<EarlierValue>), Refusal> {
+        wanted.iter().try_for_each(|(namespace, ..)| self.require_role(Role::Writer, Some(namespace)))?;
+        self.confirmed(Repairs::new(&self.services.rollouts).earlier_values(wanted).await)
     }
 }

@@ -11,7 +11,8 @@ use crate::base::{WallTime, literal};
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
-    ChangeRequest, ChangeState, Content, FailedChange, Grants, KeyState, Namespace, OpenChange, Record, Resource, View,
+    ChangeRequest, ChangeState, Content, FailedChange, Grants, KeyState, Namespace, OpenChange, Record, Resource,
+    TxnOp, View,
 };
 use crate::wire::RecentProblem;
 
@@ -31,7 +32,7 @@ impl ChangeProblem {
             namespace: self.namespace.to_string(),
             message: self.message.clone(),
             change: Some(self.id.clone()),
-            after: None,
+            ..RecentProblem::default()
         })
     }
 }
@@ -55,7 +56,10 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
         }
         // Only a restore takes the timer from an unconfirmed change request.
         let is_suspended = change.state == ChangeState::Unconfirmed && change.timer.is_none();
-        let was_rolling = change.state == ChangeState::Draft && change.rollout.attempt.is_some();
+        // An abort is history once somebody has written one of its entries.
+        let was_rolling = change.state == ChangeState::Draft
+            && change.rollout.attempt.is_some()
+            && !is_overtaken(scope.view, &change, &record)?;
         let (kind, message) = match (change.timer, change.notice) {
             (Some(timer), _) if timer.due < now.before(OVERDUE_AFTER.get()) => {
                 let action = if change.state == ChangeState::Scheduled { "published" } else { "reverted" };
@@ -72,6 +76,16 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
     }
     problems.reverse();
     Ok(problems)
+}
+
+/// Whether an entry of a change request was written after its last step.
+fn is_overtaken(view: &StateView, change: &ChangeRequest, record: &Record) -> Result<bool, StoreError> {
+    for (namespace, key) in change.draft.txn.ops().iter().map(TxnOp::name) {
+        if view.read_key_state(namespace, key)?.is_some_and(|state| state.revision().index > record.revision.index) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Whether all entries of a change request have their earlier values again. Secrets cannot be compared.

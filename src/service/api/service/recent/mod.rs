@@ -5,18 +5,24 @@
 //! | here | asks the groups and the nodes, and names those that do not respond |
 //! | `page` | the rows of one group, and their merge |
 //! | `scope`, `walk` | which events a request sees, and how it finds them |
-//! | `row` | the summary of a revision |
+//! | `row`, `values` | the summary of a revision |
 //! | `changes` | aborted rollouts and failed timers |
-//! | `suspects`, `cause` | the revision after which instances began to fail |
+//! | `reached`, `suspects` | the writes that failing instances got, and which of them can be the cause |
+//! | `explain`, `problems` | one problem for all failures after the same write |
+//! | `level5` | the same for older nodes |
 //!
 //! Unlike the audit log, a page waits for no common log time. So it needs no leader.
 
-mod cause;
 mod changes;
+mod explain;
+mod level5;
 mod page;
+mod problems;
+mod reached;
 mod row;
 mod scope;
 mod suspects;
+mod values;
 mod walk;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,11 +32,14 @@ use std::time::Duration;
 use futures_util::future::{try_join, try_join_all};
 use serde::de::DeserializeOwned;
 
-use self::cause::Cause;
-pub(super) use self::cause::CauseQuery;
 use self::changes::ChangeProblem;
-pub(super) use self::page::RecentQuery;
+pub(super) use self::explain::ExplainFailures;
+use self::explain::Explanation;
+pub(super) use self::level5::CauseQuery;
+use self::page::RecentShare;
+pub(super) use self::page::{RecentQuery, RecentWithReverts};
 use self::walk::Place;
+pub(super) use self::walk::States;
 use crate::api::groups::gateway::Gateway;
 use crate::api::groups::locator::Locator;
 use crate::api::groups::rpc::Rpc;
@@ -79,6 +88,8 @@ pub struct RecentPage {
 #[derive(Default)]
 struct Gaps {
     groups: BTreeMap<GroupId, ReadError>,
+    /// The groups whose failures have no explanation.
+    histories: BTreeMap<GroupId, ReadError>,
     nodes: BTreeSet<NodeId>,
     has_only_own_reports: bool,
 }
@@ -121,7 +132,7 @@ impl Recent {
     async fn read(&self, query: &RecentQuery, signed: &[u8], wanted: &Wanted) -> Result<RecentPage, ReadError> {
         let groups = self.groups.listed_groups("", &query.selected);
         let ask = |group| async move {
-            match self.ask(group, wanted, query.clone()).await {
+            match self.share(group, wanted, query.clone()).await {
                 Err(error) if group == GroupId::MAIN || matches!(error, ReadError::UnknownVersion(_)) => Err(error),
                 response => Ok(response),
             }
@@ -171,7 +182,7 @@ impl Recent {
         }
         let mut problems = Vec::new();
         for (group, namespaces) in by_group {
-            match self.failures_in(group, namespaces, &query.grants, &mut gaps.nodes).await {
+            match self.failures_in(group, namespaces, &query.grants, gaps).await {
                 Ok(found) => problems.extend(found),
                 Err(error) => drop(gaps.groups.insert(group, error)),
             }
@@ -184,41 +195,38 @@ impl Recent {
         group: GroupId,
         namespaces: BTreeSet<Namespace>,
         grants: &Arc<Grants>,
-        unreachable: &mut BTreeSet<NodeId>,
+        gaps: &mut Gaps,
     ) -> Result<Vec<RecentProblem>, ReadError> {
-        let failures = self.rollouts.failures(namespaces, unreachable).await?;
-        let symptoms = failures.iter().map(|failure| failure.symptom.clone()).collect();
-        let causes = self.ask(group, &Wanted::default(), CauseQuery { grants: grants.clone(), symptoms }).await?;
-        let mut problems = Vec::new();
-        for (failure, cause) in failures.into_iter().zip(causes) {
-            let mut message = failure.message;
-            let after = match cause {
-                Cause::Unknown => None,
-                Cause::Revision { row, others } => {
-                    message.push_str(&cause::doubt(&others));
-                    Some(row.show(None))
-                }
-                Cause::Mended => continue,
-            };
-            let namespace = failure.symptom.followed.namespace.to_string();
-            problems.push(literal!(RecentProblem {
-                kind: failure.kind.to_owned(),
-                namespace,
-                message,
-                change: None,
-                after
-            }));
+        let failures = self.rollouts.failures(namespaces, &mut gaps.nodes).await?;
+        if failures.is_empty() {
+            return Ok(Vec::new());
         }
-        Ok(problems)
+        let evidence = failures.iter().map(|failure| failure.evidence.clone()).collect();
+        let request = ExplainFailures { grants: grants.clone(), failures: evidence };
+        let explanations = self.ask(group, &Wanted::default(), Level::REPAIRS, request).await.unwrap_or_else(|error| {
+            gaps.histories.insert(group, error);
+            (0..failures.len()).map(|n| Explanation { failures: vec![n], ..Explanation::default() }).collect()
+        });
+        Ok(explanations.into_iter().map(|explanation| problems::show(explanation, &failures)).collect())
     }
 
+    async fn share(&self, group: GroupId, wanted: &Wanted, query: RecentQuery) -> Result<RecentShare, ReadError> {
+        if self.groups.local(group).is_none() && self.groups.main().level() < Level::REPAIRS {
+            return self.ask(group, wanted, Level::EVIDENCE, query).await;
+        }
+        let (reverts, share) = self.ask(group, wanted, Level::REPAIRS, RecentWithReverts { query }).await?;
+        Ok(share.with_reverts(reverts))
+    }
+
+    /// Other nodes know the request from `level` on.
     async fn ask<R: Rpc<Response: DeserializeOwned>>(
         &self,
         group: GroupId,
         wanted: &Wanted,
+        level: Level,
         request: R,
     ) -> Result<R::Response, ReadError> {
-        if self.groups.local(group).is_none() && self.groups.main().level() < Level::EVIDENCE {
+        if self.groups.local(group).is_none() && self.groups.main().level() < level {
             return Err(ReadError::UpgradeInProgress);
         }
         let response = self.gateway.ask(group, wanted, request);
@@ -241,6 +249,9 @@ impl Gaps {
                 _ => format!("cannot be read, because {error}"),
             };
             all.push(format!("group {group} {why}: its changes and problems are missing"));
+        }
+        for (group, error) in &self.histories {
+            all.push(format!("the writes before the failures in group {group} cannot be read, because {error}"));
         }
         for node in &self.nodes {
             all.push(format!("node {node} does not respond: the reports of its instances are missing"));

@@ -47,6 +47,35 @@ impl Rpc for RecentQuery {
     }
 }
 
+/// Requests the same with the revision that each row reverts.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct RecentWithReverts {
+    pub(super) query: RecentQuery,
+}
+
+impl Rpc for RecentWithReverts {
+    const KIND: RpcKind = RpcKind::RecentWithReverts;
+    type Response = (Vec<Option<LogId>>, RecentShare);
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let now = on.groups.host().clock.wall();
+        let read = move |states: &States| {
+            let share = self.query.read(states, now)?;
+            Ok(Encoded::new(&(share.rows.iter().map(|row| row.reverts).collect(), share)))
+        };
+        States::read(&on, read).await
+    }
+}
+
+impl RecentShare {
+    pub(super) fn with_reverts(mut self, reverts: Vec<Option<LogId>>) -> RecentShare {
+        for (row, reverts) in self.rows.iter_mut().zip(reverts) {
+            row.reverts = reverts;
+        }
+        self
+    }
+}
+
 impl RecentQuery {
     fn read(&self, states: &States, now: WallTime) -> Result<RecentShare, StoreError> {
         let scope = Scope::within(&states.own, &self.selected)?;

@@ -6,20 +6,18 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::scope::writes_entry;
+use super::values::{Excerpts, excerpt, reverted_by};
 use super::walk::{Place, Visit};
 use crate::apply::model_view;
 use crate::base::limits::limits;
-use crate::base::{LogIndex, literal};
+use crate::base::{LogId, WallTime, literal};
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::{AuditEvent, ChangeRequest, Content, Grants, Key, KeyState, Namespace, Resource, View};
+use crate::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, View};
 use crate::wire::{RecentDiff, RecentRevision};
 
 limits! {
     DIFFS_MAX: usize = 5;
-    /// The length of an excerpt, and of its part before the first difference.
-    EXCERPT_CHARS: usize = 80;
-    CONTEXT_CHARS: usize = 20;
     /// The transactions of an import have at least this many entries, and follow each other within this time.
     IMPORT_ENTRIES_MIN: u64 = 20;
     IMPORT_PAUSE_MAX: Duration = Duration::from_secs(10);
@@ -38,6 +36,9 @@ pub(in crate::api) struct Row {
     count: u64,
     diffs: Vec<RowDiff>,
     is_revertible: bool,
+    /// [`FullRow`] encodes this field.
+    #[serde(skip)]
+    pub(super) reverts: Option<LogId>,
 }
 
 /// See [`RecentDiff`].
@@ -53,11 +54,56 @@ struct RowDiff {
     detail: Option<String>,
 }
 
-#[derive(Default, Serialize, Deserialize)]
-struct Excerpts {
-    is_secret: bool,
-    old: Option<String>,
-    new: Option<String>,
+/// A row with the fields of format level 6.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) struct FullRow {
+    row: Row,
+    reverts: Option<LogId>,
+}
+
+impl FullRow {
+    pub(super) fn place(&self) -> Place {
+        self.row.place
+    }
+}
+
+impl From<Row> for FullRow {
+    fn from(row: Row) -> FullRow {
+        FullRow { reverts: row.reverts, row }
+    }
+}
+
+impl From<FullRow> for Row {
+    fn from(FullRow { row, reverts }: FullRow) -> Row {
+        Row { reverts, ..row }
+    }
+}
+
+/// What tells whether a revision is a part of an import.
+pub(super) struct Outline<'a> {
+    time: WallTime,
+    actor: &'a str,
+    is_bulk: bool,
+}
+
+impl<'a> From<&'a Row> for Outline<'a> {
+    fn from(row: &'a Row) -> Outline<'a> {
+        let is_bulk = row.change.is_none() && row.count >= IMPORT_ENTRIES_MIN.get();
+        Outline { time: row.place.time, actor: &row.actor, is_bulk }
+    }
+}
+
+impl<'a> From<&'a Visit> for Outline<'a> {
+    fn from(Visit { place, events }: &'a Visit) -> Outline<'a> {
+        let is_direct = events[0].notes.as_ref().is_none_or(|notes| notes.change.is_none());
+        let is_bulk = is_direct && events.len() as u64 >= IMPORT_ENTRIES_MIN.get();
+        Outline { time: place.time, actor: &events[0].actor, is_bulk }
+    }
+}
+
+pub(super) fn are_of_one_import(older: Outline<'_>, newer: Outline<'_>) -> bool {
+    let is_close = newer.time <= older.time.after(IMPORT_PAUSE_MAX.get());
+    older.is_bulk && newer.is_bulk && is_close && older.actor == newer.actor
 }
 
 impl Row {
@@ -71,7 +117,7 @@ impl Row {
         let mut row = Row {
             place: *place,
             actor: first.actor.clone(),
-            author: None,
+            author: if has_values && notes.change.is_some() { credited(view, first)? } else { None },
             change: notes.change,
             reason: None,
             override_reason: notes.override_reason,
@@ -79,6 +125,7 @@ impl Row {
             count: events.len() as u64,
             diffs: diffs.collect::<Result<_, _>>()?,
             is_revertible: has_values || (is_kept && first.is_of_parents()),
+            reverts: if has_values { reverted(view, events)? } else { None },
         };
         if let Some(id) = &row.change
             && let Some(record) = model_view(view).resource(ChangeRequest::KIND.byte, id)?
@@ -105,6 +152,7 @@ impl Row {
         self.diffs.sort_by_key(|diff| diff.n);
         self.diffs.truncate(DIFFS_MAX.get());
         self.is_revertible &= other.is_revertible;
+        self.reverts.take_if(|own| Some(*own) != other.reverts);
     }
 
     /// `newer` is the row before it on the page.
@@ -116,20 +164,38 @@ impl Row {
             author: self.author.clone(),
             change: self.change.clone(),
             reason: self.reason.clone(),
+            reverts: self.reverts.map(|revision| revision.to_string()),
             override_reason: self.override_reason.clone(),
             namespaces: self.namespaces.iter().map(Namespace::to_string).collect(),
             count: self.count,
             diffs: self.diffs.iter().map(RowDiff::show).collect(),
             revertible: self.is_revertible,
-            continues: newer.is_some_and(|newer| self.is_of_same_import(newer)),
+            continues: newer.is_some_and(|newer| are_of_one_import(self.into(), newer.into())),
         })
     }
+}
 
-    fn is_of_same_import(&self, newer: &Row) -> bool {
-        let is_bulk = |row: &Row| row.change.is_none() && row.count >= IMPORT_ENTRIES_MIN.get();
-        let is_close = newer.place.time <= self.place.time.after(IMPORT_PAUSE_MAX.get());
-        is_bulk(self) && is_bulk(newer) && is_close && self.actor == newer.actor
+/// The revision that all these writes take back.
+fn reverted(view: &StateView, events: &[AuditEvent]) -> Result<Option<LogId>, StoreError> {
+    let mut common = None;
+    for event in events {
+        let (Some(namespace), Some(key)) = (&event.namespace, &event.key) else { return Ok(None) };
+        let own = reverted_by(view, namespace, key, event.id.revision.index)?;
+        if own.is_none() || *common.get_or_insert(own) != own {
+            return Ok(None);
+        }
     }
+    Ok(common.flatten())
+}
+
+/// The principal that the entry of an event names, if that is not its actor.
+fn credited(view: &StateView, event: &AuditEvent) -> Result<Option<String>, StoreError> {
+    let (Some(namespace), Some(key)) = (&event.namespace, &event.key) else { return Ok(None) };
+    let name = view.read_key_state_at(namespace, key, event.id.revision.index)?.map(|state| match state {
+        KeyState::Live(entry) => entry.updated_by,
+        KeyState::Deleted(tombstone) => tombstone.deleted_by,
+    });
+    Ok(name.filter(|name| *name != event.actor))
 }
 
 impl RowDiff {
@@ -168,48 +234,4 @@ impl RowDiff {
             detail: self.detail.clone(),
         })
     }
-}
-
-impl Excerpts {
-    /// The values of an entry before and after the revision with this index.
-    fn read(view: &StateView, namespace: &Namespace, key: &Key, at: LogIndex) -> Result<Excerpts, StoreError> {
-        let content_before = |index: LogIndex| -> Result<Option<Content>, StoreError> {
-            let state = view.read_key_state_at(namespace, key, LogIndex(index.0 - 1))?;
-            Ok(state.and_then(KeyState::live).map(|entry| entry.content).filter(|content| !content.is_erased()))
-        };
-        let old = content_before(at)?;
-        let new = content_before(at.next())?;
-        // Deleting a secret must not uncover its old plain values.
-        let last = match view.read_key_state(namespace, key)? {
-            Some(KeyState::Live(entry)) => Some(entry.content),
-            Some(KeyState::Deleted(tombstone)) => content_before(tombstone.revision.index)?,
-            None => None,
-        };
-        if [&old, &new, &last].into_iter().flatten().any(|content| content.is_sealed) {
-            return Ok(Excerpts { is_secret: true, old: None, new: None });
-        }
-        let start = old.as_ref().zip(new.as_ref()).map_or(0, |(old, new)| start_of_excerpts(&old.value, &new.value));
-        let cut = |content: Content| excerpt(&content.value, start);
-        Ok(Excerpts { is_secret: false, old: old.map(cut), new: new.map(cut) })
-    }
-}
-
-/// The number of characters to skip, so that both excerpts have the first difference.
-fn start_of_excerpts(old: &str, new: &str) -> usize {
-    let fits = |text: &str| text.chars().nth(EXCERPT_CHARS.get()).is_none();
-    if old == new || (fits(old) && fits(new)) {
-        return 0;
-    }
-    let common = old.chars().zip(new.chars()).take_while(|(one, other)| one == other).count();
-    common.saturating_sub(CONTEXT_CHARS.get())
-}
-
-fn excerpt(text: &str, start: usize) -> String {
-    let mut rest = text.chars().skip(start);
-    let mut excerpt = String::from(if start > 0 { "…" } else { "" });
-    excerpt.extend(rest.by_ref().take(EXCERPT_CHARS.get()));
-    if rest.next().is_some() {
-        excerpt.push('…');
-    }
-    excerpt
 }

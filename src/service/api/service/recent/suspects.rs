@@ -1,141 +1,183 @@
-//! The revisions that can have made an instance fail.
-//!
-//! For each entry, the suspect is the first write of its present value since the last good values. A revert of that leads
-//! to a value that was first written earlier. So one revert after the other ends at the good value.
+//! The writes that can have made instances fail: those after their last good values, and before the failure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use super::scope::writes_entry;
-use super::walk::{Place, Visit, Walk};
-use crate::api::rollouts::{Onset, Symptom};
-use crate::base::WallTime;
+use super::reached::Reached;
+use super::row::are_of_one_import;
+use super::walk::{Place, Visit};
+use crate::api::rollouts::Evidence;
 use crate::base::limits::limits;
 use crate::host::StoreError;
-use crate::model::{AuditEvent, Digest, Key, Namespace};
+use crate::model::{AuditEvent, Digest};
 
 limits! {
-    /// How far back it looks if it knows neither good values nor a key.
-    REVISIONS_MAX: usize = 200;
+    /// How many revisions are read for one failure, and how many writes are shown.
+    REVISIONS_MAX: usize = 1000;
+    SHOWN_MAX: usize = 5;
+    /// The time of a write is from the clock of the leader, and that of a failure from the clock of another node.
+    CLOCK_SLACK: Duration = Duration::from_millis(500);
 }
 
-/// An entry, or without a key the parents of a namespace.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Subject {
-    namespace: Option<Namespace>,
-    key: Option<Key>,
+/// The writes that have reached some failing instances. All lists begin with the newest.
+pub(super) struct Suspects {
+    /// Those from after the beginning of the failure. None of them is its cause.
+    later: Vec<Visit>,
+    /// Those from before it, as far back as needed.
+    earlier: Vec<Visit>,
+    /// The indexes of the suspects in `earlier`.
+    suspects: Vec<usize>,
+    /// Whether there are no further suspects.
+    is_complete: bool,
 }
 
-/// Where the present value of a subject comes from.
-struct Origin {
-    value: Option<Digest>,
-    /// `None` if the value is older than the revisions that were read.
-    write: Option<Place>,
-}
-
-impl Subject {
-    fn of(event: &AuditEvent) -> Subject {
-        Subject { namespace: event.namespace.clone(), key: event.key.clone() }
-    }
-}
-
-/// The revisions whose values are in effect now, or were at a time. The most likely one is first.
-pub(super) fn find(walk: Walk<'_>, symptom: &Symptom, at: Option<WallTime>) -> Result<Vec<Visit>, StoreError> {
-    let mut visits = since_good_values(walk, symptom)?;
-    visits.retain(|visit| at.is_none_or(|time| visit.place.time <= time));
-    let origins = origins(&visits, symptom);
-    for Visit { place, events } in &mut visits {
-        events.retain(|event| origins.get(&Subject::of(event)).is_some_and(|origin| origin.write == Some(*place)));
-        // A row shows only the first events.
-        events.sort_by_key(|event| !is_of_rejected_key(symptom, event));
-    }
-    visits.retain(|visit| !visit.events.is_empty());
-    // A process that lives on has tried each revision, and got no further than the first bad one.
-    if matches!(symptom.onset, Onset::After(_)) && symptom.died_at.is_none() {
-        visits.reverse();
-    }
-    visits.sort_by_key(|visit| !is_before_failure(symptom, visit.place));
-    if symptom.key.is_some() {
-        let writes_key = |visit: &Visit| is_of_rejected_key(symptom, &visit.events[0]);
-        let last_write = visits.iter().filter(|visit| writes_key(visit)).map(|visit| visit.place).max();
-        // New parents can have changed the key, unless it was written afterwards.
-        let may_change_key = |visit: &Visit| visit.events[0].is_of_parents() && Some(visit.place) > last_write;
-        visits.sort_by_key(|visit| !writes_key(visit) && !may_change_key(visit));
-    }
-    Ok(visits)
-}
-
-/// Newest first.
-fn since_good_values(mut walk: Walk<'_>, symptom: &Symptom) -> Result<Vec<Visit>, StoreError> {
-    let knows_good_values = matches!(symptom.onset, Onset::After(_));
-    let mut visits = Vec::new();
-    while let Some(mut visit) = walk.step()? {
-        let is_good = matches!(symptom.onset, Onset::After(good) if visit.place.revision.index <= good.index);
-        if is_good || symptom.proven_until.is_some_and(|time| visit.place.time < time) {
-            break;
-        }
-        visit.events.retain(|event| reaches(symptom, event));
-        if !visit.events.is_empty() {
-            visits.push(visit);
-        }
-        if walk.is_exhausted() || (!knows_good_values && symptom.key.is_none() && visits.len() >= REVISIONS_MAX.get()) {
-            break;
-        }
-    }
-    Ok(visits)
-}
-
-fn origins(visits: &[Visit], symptom: &Symptom) -> BTreeMap<Subject, Origin> {
-    let mut origins = BTreeMap::<Subject, Origin>::new();
-    let mut set_keys = BTreeSet::<&Key>::new();
-    for Visit { place, events } in visits {
-        for event in events {
-            let subject = Subject::of(event);
-            let is_overridden = event.key.as_ref().is_some_and(|key| set_keys.contains(key));
-            if !origins.contains_key(&subject) && !is_overridden {
-                origins.insert(Subject::of(event), Origin { value: event.new_digest, write: Some(*place) });
-                set_keys.extend(event.key.iter().filter(|_| event.new_digest.is_some()));
+impl Suspects {
+    pub fn find(mut reached: Reached<'_, '_>, evidence: &Evidence) -> Result<Suspects, StoreError> {
+        let mut found = Suspects { later: Vec::new(), earlier: Vec::new(), suspects: Vec::new(), is_complete: false };
+        let mut writes = 0;
+        for _ in 0..REVISIONS_MAX.get() {
+            let Some(visit) = reached.step()? else {
+                found.is_complete = true;
+                break;
+            };
+            if visit.events.is_empty() {
+                continue;
             }
-            if let Some(origin) = origins.get_mut(&subject).filter(|_| event.key.is_some()) {
-                origin.add_earlier(event, *place, symptom);
+            if is_after_failure(evidence, visit.place) {
+                found.later.push(visit);
+                continue;
+            }
+            if has_worked(evidence, visit.place) {
+                found.is_complete = true;
+                // Without a suspect, the last write is still worth knowing.
+                found.earlier.extend(found.earlier.is_empty().then_some(visit));
+                break;
+            }
+            writes += usize::from(!found.earlier.last().is_some_and(|newer| continues(&visit, newer)));
+            let has_key = may_change_key(evidence, &visit);
+            found.suspects.push(found.earlier.len());
+            found.earlier.push(visit);
+            let has_enough = match evidence.key {
+                Some(_) => has_key && !evidence.knows_good_values(),
+                None => writes >= SHOWN_MAX.get() && !evidence.is_stuck,
+            };
+            if has_enough {
+                break;
             }
         }
-    }
-    origins
-}
-
-impl Origin {
-    fn add_earlier(&mut self, event: &AuditEvent, place: Place, symptom: &Symptom) {
-        // Each entry was absent once, which does not show that the instance can do without it.
-        let is_suspect_deletion = self.value.is_none()
-            && !matches!(symptom.onset, Onset::After(_))
-            && self.write.is_some_and(|deletion| is_before_failure(symptom, deletion));
-        if is_suspect_deletion {
-            return;
+        if found.earlier[..found.suspects.len()].iter().any(|visit| may_change_key(evidence, visit)) {
+            found.suspects.retain(|n| may_change_key(evidence, &found.earlier[*n]));
         }
-        if event.old_digest == self.value {
-            self.write = None;
-        } else if event.new_digest == self.value {
-            self.write = Some(place);
+        Ok(found)
+    }
+
+    /// The suspects, or else the last write before the failure.
+    pub fn shown(&self) -> Vec<&Visit> {
+        let suspects = Vec::from_iter(self.suspects().take(SHOWN_MAX.get()));
+        if suspects.is_empty() { self.earlier.iter().collect() } else { suspects }
+    }
+
+    fn suspects(&self) -> impl DoubleEndedIterator<Item = &Visit> {
+        self.suspects.iter().map(|n| &self.earlier[*n])
+    }
+
+    fn likeliest(&self, evidence: &Evidence) -> Option<&Visit> {
+        if evidence.is_stuck { self.suspects().next_back() } else { self.suspects().next() }
+    }
+
+    /// The last write before the failure, unless something speaks against it or for another one.
+    pub fn last_before(&self, evidence: &Evidence) -> Option<&Visit> {
+        let is_alone = match evidence.knows_good_values() {
+            true => self.is_one_write(),
+            false => !evidence.may_be_older || evidence.key.is_some(),
+        };
+        let last = self.suspects().next().filter(|last| !self.is_taken_back(last))?;
+        (is_alone && !evidence.is_refuted).then_some(last)
+    }
+
+    fn is_one_write(&self) -> bool {
+        let all = Vec::from_iter(self.suspects());
+        self.is_complete && all.windows(2).all(|pair| continues(pair[1], pair[0]))
+    }
+
+    /// The revisions to take back, if the evidence leaves one write.
+    pub fn culprit(&self, evidence: &Evidence) -> Option<Vec<&Visit>> {
+        self.last_before(evidence).filter(|_| evidence.knows_good_values())?;
+        let mut parts = Vec::from_iter(self.suspects());
+        // An import goes on after the part that does the harm.
+        let newer = self.later.iter().chain(&self.earlier[..self.suspects[0]]);
+        for visit in Vec::from_iter(newer.clone()).into_iter().rev() {
+            if continues(parts[0], visit) {
+                parts.insert(0, visit);
+            }
         }
+        for visit in &self.earlier[self.suspects[self.suspects.len() - 1] + 1..] {
+            if continues(visit, parts[parts.len() - 1]) {
+                parts.push(visit);
+            }
+        }
+        // A later write to one of the entries must go too. That is right only if it has written nothing else.
+        let own = Vec::from_iter(parts.iter().flat_map(|part| &part.events));
+        let has_changed = |event: &&&AuditEvent| self.current_digest(event) != event.new_digest;
+        let changed = Vec::from_iter(own.iter().filter(has_changed).copied());
+        let is_part = |visit: &Visit| parts.iter().any(|part| part.place == visit.place);
+        let touches = |visit: &&Visit| !is_part(visit) && visit.events.iter().any(|event| has_entry(&changed, event));
+        let mut all = Vec::from_iter(newer.filter(touches));
+        if all.iter().flat_map(|fix| &fix.events).any(|event| !has_entry(&own, event)) {
+            return None;
+        }
+        all.extend(parts);
+        Some(all)
+    }
+
+    /// Whether a write after the last crash has replaced the values that were suspected. A dead process cannot say so.
+    pub fn is_mended(&self, evidence: &Evidence) -> bool {
+        let (Some(crashed_at), Some(suspect)) = (evidence.crashed_at, self.likeliest(evidence)) else { return false };
+        let is_new = |visit: &&Visit| visit.place.time > crashed_at && visit.place > suspect.place;
+        let all = || self.later.iter().chain(&self.earlier).take_while(|visit| visit.place >= suspect.place);
+        let has_failed = |event: &AuditEvent| {
+            let mut before = all().filter(|visit| !is_new(visit)).flat_map(|visit| &visit.events);
+            before.any(|old| old.key == event.key && old.new_digest == self.current_digest(event))
+        };
+        let mut rewrites = all().filter(is_new).flat_map(|visit| &visit.events);
+        rewrites.any(|event| suspect.events.iter().any(|own| own.key == event.key) && !has_failed(event))
+    }
+
+    fn is_taken_back(&self, visit: &Visit) -> bool {
+        visit.events.iter().all(|event| self.current_digest(event) == event.old_digest)
+    }
+
+    /// The digest of the entry of an event now.
+    fn current_digest(&self, event: &AuditEvent) -> Option<Digest> {
+        let mut all = self.later.iter().chain(&self.earlier).flat_map(|visit| &visit.events);
+        all.find(|other| is_same_entry(other, event)).and_then(|newest| newest.new_digest)
     }
 }
 
-fn is_before_failure(symptom: &Symptom, place: Place) -> bool {
-    match symptom.onset {
-        Onset::After(_) => symptom.died_at.is_none_or(|time| place.time <= time),
-        Onset::With(revision) => place.revision.index <= revision.index,
-        Onset::Since(time) => place.time <= time,
+fn is_after_failure(evidence: &Evidence, place: Place) -> bool {
+    match evidence.failed_with {
+        Some(revision) => place.revision.index > revision.index,
+        None => place.time > evidence.since.after(CLOCK_SLACK.get()),
     }
 }
 
-/// Whether the event can have changed the values of the instance.
-pub(super) fn reaches(Symptom { followed, .. }: &Symptom, event: &AuditEvent) -> bool {
-    match &event.key {
-        Some(key) => writes_entry(event) && (followed.resolves || key.as_str().starts_with(&followed.prefix)),
-        None => event.is_of_parents() && (followed.resolves || followed.is_effective),
-    }
+fn has_worked(evidence: &Evidence, place: Place) -> bool {
+    evidence.good.is_some_and(|good| place.revision.index <= good.index) || Some(place.time) < evidence.proven_until
 }
 
-pub(super) fn is_of_rejected_key(symptom: &Symptom, event: &AuditEvent) -> bool {
-    event.key.as_ref().is_some_and(|key| Some(key.as_str()) == symptom.key.as_deref())
+/// New parents can change any key.
+fn may_change_key(evidence: &Evidence, visit: &Visit) -> bool {
+    let Some(key) = &evidence.key else { return false };
+    visit.events.iter().any(|event| event.key.as_ref().is_none_or(|own| own.as_str() == key))
+}
+
+fn continues(older: &Visit, newer: &Visit) -> bool {
+    are_of_one_import(older.into(), newer.into())
+}
+
+fn is_same_entry(one: &AuditEvent, other: &AuditEvent) -> bool {
+    one.key == other.key && one.namespace == other.namespace
+}
+
+fn has_entry(events: &[&AuditEvent], event: &AuditEvent) -> bool {
+    events.iter().any(|other| is_same_entry(other, event))
 }

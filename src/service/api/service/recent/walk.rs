@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::scope::Scope;
+use super::scope::{Scope, writes_entry};
 use crate::api::ReadError;
 use crate::api::groups::rpc::Serving;
 use crate::base::limits::limits;
@@ -32,7 +32,7 @@ pub(super) struct Place {
 }
 
 /// The state of a group, and that of group 0 on the same node, which has its events from before the split.
-pub(super) struct States {
+pub(in crate::api::service) struct States {
     pub own: StateView,
     main: StateView,
 }
@@ -48,9 +48,18 @@ impl States {
         let found = host.until(on.replica.read_deadline(), host.offload(Work::Read, move || read(&states))).await;
         Ok(found.ok_or(ReadError::Overloaded)??)
     }
+
+    /// The events of all entries that a revision has written, also of those that a split has taken to other groups.
+    pub fn writes_of(&self, revision: LogId) -> Result<Vec<AuditEvent>, StoreError> {
+        let log = if revision.group() == self.own.group() { &self.own } else { &self.main };
+        let mut events = log.revision_before(revision.index.next())?;
+        events.retain(|event| event.id.revision == revision && writes_entry(event));
+        Ok(events)
+    }
 }
 
 /// A revision with its visible events. It may have none.
+#[derive(Clone)]
 pub(super) struct Visit {
     pub place: Place,
     pub events: Vec<AuditEvent>,

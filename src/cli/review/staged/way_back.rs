@@ -1,0 +1,111 @@
+//! A change that brings back earlier values. It skips the stages if the cluster accepts it as a repair.
+
+use super::{StagedWrite, draft, publish, secret};
+use crate::cli::review::change;
+use crate::cli::{Failure, output};
+use crate::client::{ChangeAction, Client, Error};
+use crate::plan::Plan;
+use crate::wire::{ChangeRequest, DraftRequest, Restore, Slug, TxnAnswer, TxnRequest};
+
+pub(in crate::cli) struct WayBack {
+    pub txn: TxnRequest,
+    /// The operations of `txn` that restore a secret. The cluster cannot compare secrets, so it needs their revisions.
+    pub secrets: Vec<Restore>,
+    /// Whether `txn` has their values too. A cluster below format level 6 needs those.
+    pub has_values: bool,
+}
+
+impl WayBack {
+    /// `txn` is a transaction of the plan.
+    pub fn of_plan(plan: &Plan, txn: TxnRequest) -> WayBack {
+        let secrets = plan.take_secrets(&mut txn.clone());
+        WayBack { txn, secrets, has_values: !plan.has_unread_secrets() }
+    }
+
+    /// Sends a draft of the transaction. `None` if it has secrets, and the cluster is too old to restore them.
+    async fn send(
+        &self,
+        client: &Client,
+        mut request: DraftRequest,
+        is_dry_run: bool,
+    ) -> Result<Option<ChangeRequest>, Failure> {
+        request.ops.retain(|op| !self.secrets.iter().any(|it| op.name() == (&it.namespace, &it.key)));
+        request.restore.clone_from(&self.secrets);
+        let sent = if is_dry_run { client.dry_run_change(&request).await } else { client.create_change(request).await };
+        // An older node does not know the member.
+        let is_too_old = |error: &Error| matches!(error.slug(), Some(Slug::InvalidRequest | Slug::UpgradeInProgress));
+        match sent {
+            Err(error) if is_too_old(&error) && self.has_values && !self.secrets.is_empty() => Ok(None),
+            Err(error) if is_too_old(&error) && !self.has_values => Err(Failure::from(error)
+                .advise("Your key may not read these secrets. Restoring them without that needs format level 6")),
+            sent => Ok(Some(sent?)),
+        }
+    }
+
+    /// Lets the cluster check a draft that has secrets by their revisions.
+    pub async fn check(&self, client: &Client, reason: &str) -> Result<(), Failure> {
+        self.send(client, change::draft(reason, self.txn.clone()), true).await.map(drop)
+    }
+
+    /// Creates a draft. `request` has the operations of the transaction.
+    pub async fn propose(&self, client: &Client, request: DraftRequest) -> Result<ChangeRequest, Failure> {
+        match self.send(client, request.clone(), false).await? {
+            Some(created) => Ok(created),
+            None => Ok(client.create_change(request).await?),
+        }
+    }
+
+    /// Creates a draft that replaces those of earlier attempts.
+    pub async fn prepare(&self, client: &Client, reason: &str) -> Result<ChangeRequest, Failure> {
+        let created = self.propose(client, draft::of_way_back(self.txn.clone(), reason)).await?;
+        draft::replace_earlier(client, &created).await?;
+        Ok(created)
+    }
+
+    /// Writes it where a policy requires stages, and no approvals.
+    pub async fn write(&self, client: &Client, reason: &str) -> Result<TxnAnswer, Failure> {
+        if let ([only], [_]) = (&self.secrets[..], &self.txn.ops[..])
+            && let Some(response) = Box::pin(secret::repair(client, only)).await?
+        {
+            return Ok(response);
+        }
+        let change = repair_or_roll_out(client, self.prepare(client, reason).await?).await?;
+        Ok(StagedWrite { change }.response())
+    }
+
+    /// Takes it through the stages. The cluster has refused it as a repair.
+    pub async fn roll_out(&self, client: &Client, reason: &str) -> Result<StagedWrite, Failure> {
+        Ok(StagedWrite { change: publish(client, self.prepare(client, reason).await?).await? })
+    }
+}
+
+/// Publishes a draft at once if it is a repair, and otherwise in its stages.
+pub(in crate::cli) async fn repair_or_roll_out(
+    client: &Client,
+    draft: ChangeRequest,
+) -> Result<ChangeRequest, Failure> {
+    let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
+    match client.act_on_change(&draft.id, repair).await {
+        Err(error) if matches!(&error, Error::Refused(refusal) if refusal.status == 403) => {
+            tell_why_staged(&error);
+            publish(client, draft).await
+        }
+        repaired => Ok(repaired?),
+    }
+}
+
+/// Says why the cluster has refused a repair, and who could skip the stages.
+pub(in crate::cli) fn tell_why_staged(error: &Error) {
+    let Error::Refused(refusal) = error else { return };
+    let member = refusal.problem.as_ref().and_then(|problem| problem.members.get("noRepair"));
+    let why = match member.and_then(|member| member["message"].as_str()) {
+        Some(why) => why,
+        None if error.is_rollout_required() => "it is not a repair",
+        None => "it is not a repair, and only a publisher may skip them here",
+    };
+    let who = match member.is_some_and(|member| member["emergency"] == true) {
+        true => "Most instances fail, so the same command skips them with the key of a publisher",
+        false => "In an emergency, an admin can run this command with --override REASON",
+    };
+    output::note(&format!("this needs stages, because {why}. {who}"));
+}
