@@ -541,6 +541,11 @@ export interface components {
             /** @description The namespaces whose secrets it may read, each with all below it. `*` is all. An admin needs no entry here. */
             secrets?: string[];
         };
+        /**
+         * @description How a program has ended without being asked to. `failed`: It has failed by itself. `killed`: Something else has ended it, with SIGKILL or SIGTERM. Its values are not suspected.
+         * @enum {string}
+         */
+        Death: "failed" | "killed";
         /** @description Something that this node has done or seen. */
         DebugEvent: {
             /** @description They depend on the kind. */
@@ -674,6 +679,8 @@ export interface components {
              * @example Move to the new database
              */
             reason: string;
+            /** @description Secrets that return to earlier values. The key need not be able to read them. `ops` can then be empty. */
+            restore?: components["schemas"]["Restore"][];
             /** @description Its stages. An edit without this member keeps them, and `null` removes them. */
             rollout?: null | components["schemas"]["Rollout"];
             /** @description The number of outcomes that each stage waits for. An edit without this member keeps it, and 0 removes it. */
@@ -990,6 +997,8 @@ export interface components {
         Instance: {
             /** @description The time since its last report. Absent if no node has one. */
             ageMs?: number;
+            /** @description Whether nearly all of its latest requests have failed, on published values. */
+            failsRequests?: boolean;
             /** @description Why a canary no longer takes part: `rejected`, `crashed`, `vanished`, `restarted`, `failed-requests`, `left` or `unaffected`. Later versions may add more. */
             fate?: string;
             /** @description Of a canary while its change rolls: whether it counts for the stage. */
@@ -1026,6 +1035,8 @@ export interface components {
             applied?: components["schemas"]["AppliedValues"];
             /** @description The process ends because of a failure. The response is 204, at once. */
             crashed?: boolean;
+            /** @description How the program has ended that this process runs. Send it only after a response whose `X-Confman-Report-Level` is 6 or more. */
+            death?: components["schemas"]["Death"];
             /**
              * @example {
              *       "zone": "a"
@@ -1320,6 +1331,8 @@ export interface components {
             format?: string;
             /** @description What cannot be written, and has no step. With a problem, a file deletes nothing, and a revert has no steps. */
             problems: components["schemas"]["PlanNote"][];
+            /** @description With `byRevision`, the secrets that the transaction lacks. Propose both together, as one change. */
+            restore?: components["schemas"]["Restore"][];
             /** @description What is left alone on purpose. */
             skipped: components["schemas"]["PlanNote"][];
             /** @description In the order in which they are written: sets, then deletes. */
@@ -1444,6 +1457,10 @@ export interface components {
         };
         /** @description A revert, with the options of `confman revert`. */
         PlanRevert: {
+            /** @description Further revisions for the same plan. */
+            also?: string[];
+            /** @description With `secrets`: name the secrets in `restore`, instead of giving their values. The key need not be able to read them. */
+            byRevision?: boolean;
             /**
              * @description Return only `written`, for a client that makes the plan itself. By default false.
              * @example false
@@ -1459,6 +1476,8 @@ export interface components {
         };
         /** @description A rollback, with the options of `confman rollback --to`. */
         PlanRollback: {
+            /** @description Name the secrets in `restore`, instead of giving their values. */
+            byRevision?: boolean;
             /**
              * @description Leave secrets as they are now. By default false.
              * @example false
@@ -1550,6 +1569,8 @@ export interface components {
         Principal: string;
         /** @description An error (RFC 9457). */
         Problem: {
+            /** @description Of change-conflict: the change that is rolling out to the same namespace. */
+            blockingChange?: string;
             /** @description `detail` without its advice about headers, parameters and paths. Absent if it has none. */
             cause?: string;
             /** @description Of invalid-value: the column where the value does not parse, from 1. */
@@ -1581,6 +1602,15 @@ export interface components {
             leader?: string;
             /** @description Of invalid-value: the line where the value does not parse, from 1. */
             line?: number;
+            /** @description Of rollout-required: why the write is not a repair. */
+            noRepair?: {
+                /** @description Whether a publisher could skip the stages. */
+                emergency: boolean;
+                /** @description Like partial, uncovers or discarded. Later versions may add more. */
+                kind: string;
+                /** @description The same for a person. */
+                message: string;
+            };
             /** @description Of compacted: the oldest revision that can still be read. */
             oldest?: string;
             /** @description Of a transaction: the number of the operation, from 0. */
@@ -1684,9 +1714,9 @@ export interface components {
             detail?: string;
             key?: components["schemas"]["Key"];
             namespace: components["schemas"]["NamespacePath"];
-            /** @description The same part of the new value. */
+            /** @description The same part of the new value. For a deleted entry, it is the inherited one. */
             new?: string;
-            /** @description Up to 80 characters of the old value, around the first difference, with `…` where it was cut. Absent if there was none, or if it is erased or no longer kept. */
+            /** @description Up to 80 characters of the old value, around the first difference, with `…` where it was cut. For a created entry, it is the inherited one. Absent if there was none, or if it is erased or no longer kept. */
             old?: string;
             /** @description Whether the entry was or is a secret. It has no values then. */
             secret: boolean;
@@ -1707,23 +1737,55 @@ export interface components {
         };
         /** @description Something that is wrong now. */
         RecentProblem: {
-            /** @description The revision after which the instances began to fail, with what it has changed for them. */
+            /** @description The last revision before the instances began to fail, unless other instances run it well or several revisions are in doubt. It may not be the cause: act only on `revert`. */
             after?: components["schemas"]["RecentRevision"];
             /** @description The id of the change. */
             change?: string;
+            /** @description The number of instances that fail in this way. */
+            failing?: number;
+            /** @description The number of instances of these namespaces that run the current values, and do not fail. */
+            healthy?: number;
             /**
-             * @description Of instances: `rejecting` or `crashing`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later versions may add more.
+             * @description Of instances: `rejecting`, `crashing` or `failing-requests`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later versions may add more.
              * @example rejecting
              */
             kind: string;
             /** @example 3 of 3 instances reject their values: pool.size: invalid value */
             message: string;
             namespace: components["schemas"]["NamespacePath"];
+            /** @description The further namespaces whose instances fail in the same way, after the same write. */
+            others?: string[];
+            /** @description What to take back. It is present only if the evidence leaves one write. */
+            revert?: components["schemas"]["RecentRevert"];
+            /**
+             * Format: date-time
+             * @description When the instances began to fail, as far as the nodes remember.
+             */
+            since?: string;
+            /** @description The last five or fewer writes that reached the instances before they began to fail, newest first. */
+            writes?: components["schemas"]["RecentRevision"][];
+        };
+        /** @description The revert of the write that has made instances fail. */
+        RecentRevert: {
+            /** @description Whether the revert must include secrets. */
+            hasSecrets: boolean;
+            /**
+             * @description Newest first. There are several for an import, and if later writes have tried to fix the same entries.
+             * @example [
+             *       "5:42"
+             *     ]
+             */
+            revisions: string[];
+            /**
+             * @description The secrets that would return, in the namespaces that the key may read.
+             * @example []
+             */
+            secrets: components["schemas"]["EntryName"][];
         };
         /** @description What one revision has changed in the selected namespaces. */
         RecentRevision: {
             actor: components["schemas"]["Principal"];
-            /** @description The author of the change that it has published, if the key may read that change. */
+            /** @description The author of the change that it has published. Show it instead of `actor`. */
             author?: components["schemas"]["Principal"];
             /** @description The change that it has published or reverted. */
             change?: string;
@@ -1739,12 +1801,14 @@ export interface components {
              *     ]
              */
             namespaces: string[];
-            /** @description Why an admin has skipped approvals or stages. */
+            /** @description Why somebody has skipped approvals or stages. */
             override?: string;
             /** @description The reason of that change, if the key may read it. A revert has `Revert: ` before it. */
             reason?: string;
             /** @description Whether it has written entries or parents, and history has the state before it. */
             revertible: boolean;
+            /** @description The revision that it takes back: each of its entries has the value from before that one again. */
+            reverts?: string;
             revision: components["schemas"]["Revision"];
             timestamp: components["schemas"]["Time"];
         };
@@ -1798,6 +1862,13 @@ export interface components {
          * @example 0d6f6f2b0f9a4c3e8b7a6d5c4b3a2910
          */
         RequestId: string;
+        /** @description Gives an entry the value, the type and the labels that it got at a revision, as a secret. */
+        Restore: {
+            key: components["schemas"]["Key"];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description A revision from the history of the entry. */
+            revision: components["schemas"]["Revision"];
+        };
         /**
          * Format: version-token
          * @description The version token of a write. Opaque; it never repeats and never goes back.

@@ -28,9 +28,10 @@ type State = keyof typeof TONES;
 const STATES = Object.keys(TONES) as State[];
 
 /** Only the canaries of a rolling change are baking or healthy. A fate outlasts their later reports. */
-export function stateOf({ status, healthy, fate }: Instance): State {
+export function stateOf({ status, healthy, fate, failsRequests }: Instance): State {
   const known = STATES.find((state) => state === (fate === "failed-requests" ? "with failed requests" : fate));
   if (known) return known;
+  if (failsRequests && status === "current") return "with failed requests";
   return healthy ? "healthy" : healthy === false && status === "current" ? "baking" : status;
 }
 

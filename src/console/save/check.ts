@@ -55,7 +55,10 @@ export async function checkChange(
   txns: Schemas["TxnRequest"][],
   signal: AbortSignal,
   warn?: Warn,
+  restore?: Schemas["Restore"][],
 ): Promise<Schemas["ChangeRequest"] | undefined> {
   if (txns.length > 1) throw new Error("A change has at most 512 entries or 4 MiB. Save fewer at a time.");
-  return txns[0] && dryRun<Schemas["ChangeRequest"]>("changes", { ...txns[0], reason: "dry run" }, {}, signal, warn);
+  return (
+    txns[0] && dryRun<Schemas["ChangeRequest"]>("changes", { ...txns[0], restore, reason: "dry run" }, {}, signal, warn)
+  );
 }

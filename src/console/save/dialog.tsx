@@ -34,8 +34,7 @@ const HINTS = {
   approvals: "A policy wants a review of this.",
   stages: "A policy requires stages. The edits are published when their rollout has passed.",
 };
-const REPAIR_HINT =
-  "A policy requires stages. Taking back the latest write is immediate. Older values and secrets are rolled out.";
+const REPAIR_HINT = "A policy requires stages. A repair is immediate, and other values are rolled out.";
 
 export interface Saved {
   /** The id of a change, if the edits were proposed. */
@@ -79,9 +78,22 @@ function repairVerb({ revert, rollback }: Wanted): string | undefined {
   return rollback && "Roll back";
 }
 
+function byRevision({ revert, rollback, ...rest }: Wanted): Wanted {
+  return {
+    ...rest,
+    revert: revert && { ...revert, byRevision: true },
+    rollback: rollback && { ...rollback, byRevision: true },
+  };
+}
+
 export function SaveDialog(props: Props): VNode {
   const { title, verb, wanted, choices, edits, options, onClose, onSaved, onConflict } = props;
-  const planning = usePlan(wanted, choices, edits);
+  const [wantsOverride, setWantsOverride] = useState(false);
+  /** Whether earlier secrets must return by their revisions: the user cannot read them, or they go into a change. */
+  const [needsRevisions, setNeedsRevisions] = useState(false);
+  const isByRevision = needsRevisions && !wantsOverride;
+  const planned = useMemo(() => (isByRevision ? byRevision(wanted) : wanted), [wanted, isByRevision]);
+  const planning = usePlan(planned, choices, edits);
   const { plan, shown } = planning;
   const isRevert = wanted.revert !== undefined;
   const repair = repairVerb(wanted);
@@ -91,10 +103,10 @@ export function SaveDialog(props: Props): VNode {
   const [requirement, setRequirement] = useState<Requirement>();
   const [requiredStages, setRequiredStages] = useState<Rollout>();
   const rules = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]).data;
-  const mayRepair = requirement === "stages" && repair !== undefined;
-  const [wantsOverride, setWantsOverride] = useState(false);
+  const restores = Boolean(shown?.restore?.length);
+  const mayRepair = requirement === "stages" ? repair !== undefined : restores && !requirement;
   const overrides = requirement !== undefined && wantsOverride;
-  const proposes = requirement ? !overrides : wantsChange;
+  const proposes = requirement ? !overrides : wantsChange || restores;
   // Required stages make a revert a change, which is published in the same step.
   const revertsAtOnce = isRevert && mayRepair && proposes;
   const { terms, problem, fields } = termsIn(form, requiredStages);
@@ -117,8 +129,20 @@ export function SaveDialog(props: Props): VNode {
       const rest = plan.transactions.slice(progress.done);
       const disarmed = new Set<string>();
       const warn = (warnings: string[]): void => warnings.forEach((warning) => disarmed.add(warning));
+      if (plan.restore?.length) {
+        const draft = await checkChange(rest, signal, warn, plan.restore).catch(noticeConflict);
+        if (signal.aborted || !draft) return undefined;
+        setRequirement(draft.approvalsNeeded > 0 ? "approvals" : draft.rolloutRequired ? "stages" : undefined);
+        setRequiredStages(draft.rolloutRequired ? draft.rollout : undefined);
+        return { disarmed: [...disarmed] };
+      }
       const found = await checkWrites(rest, signal, warn).catch(noticeConflict);
       if (!signal.aborted) setRequirement(found);
+      const isUnreadable = isRevert && plan.problems.some(({ kind }) => kind === "secret");
+      if (repair && !needsRevisions && (isUnreadable || (found && plan.steps.some(({ after }) => after?.secret)))) {
+        setNeedsRevisions(true);
+        return undefined;
+      }
       if (found && wantsOverride) {
         await checkOverride(rest, signal, warn).catch(noticeConflict);
       } else if (found || wantsChange) {
@@ -132,7 +156,7 @@ export function SaveDialog(props: Props): VNode {
 
   const disarmed = check.data?.disarmed ?? [];
 
-  const save = async ({ steps, transactions }: Plan, isStarted: boolean): Promise<void> => {
+  const save = async ({ steps, transactions, restore }: Plan, isStarted: boolean): Promise<void> => {
     let change: Schemas["ChangeRequest"] | undefined;
     /** A change may have been published since the dry run. */
     const unseen: string[] = [];
@@ -142,7 +166,7 @@ export function SaveDialog(props: Props): VNode {
         const idempotencyKey = progress.key;
         if (proposes)
           change = await request<Schemas["ChangeRequest"]>("POST", "changes", {
-            body: { ...txn, ...terms, reason: reason.trim() },
+            body: { ...txn, ...terms, restore, reason: reason.trim() },
             idempotencyKey,
           });
         else {
@@ -251,7 +275,7 @@ export function SaveDialog(props: Props): VNode {
           hint={
             overrides
               ? "This takes effect at once. The audit log records why."
-              : mayRepair
+              : mayRepair && requirement
                 ? REPAIR_HINT
                 : requirement && HINTS[requirement]
           }
@@ -281,7 +305,10 @@ async function publish({ id, digest }: { id: string; digest: string }, mayRepair
     await request("POST", `changes/${id}/publish`, { body, idempotencyKey: randomId() });
   } catch (error) {
     // Only the cluster knows whether it is a repair.
-    if (mayRepair && error instanceof ApiError && error.status === 403) return publish({ id, digest }, false);
+    if (mayRepair && error instanceof ApiError && error.status === 403) {
+      toast(`This needs stages, because ${error.problem?.noRepair?.message ?? "it is not a repair"}.`);
+      return publish({ id, digest }, false);
+    }
     toast(`The change is saved, but publishing it has failed. ${messageOf(error)}`);
   }
 }

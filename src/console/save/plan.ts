@@ -6,10 +6,7 @@ import { useLoad } from "../ui/load";
 import { type Content, type Edit, labelsText, own } from "./edit";
 import { type Strays, straysIn } from "./strays";
 
-export type Wanted = Schemas["PlanRequest"] & {
-  /** With `revert`: the other revisions of the same import. */
-  earlier?: string[];
-};
+export type Wanted = Schemas["PlanRequest"];
 export type Step = Schemas["PlanStep"];
 export type Note = Schemas["PlanNote"];
 /** Whether the value of a key is stored as a secret. */
@@ -36,20 +33,6 @@ function ask(body: Schemas["PlanRequest"], signal?: AbortSignal): Promise<Schema
   return request("POST", "plans", { body, signal, isRead: true });
 }
 
-/** A revert brings back exactly what was stored, so it has no offers. */
-async function planRevert(revert: Schemas["PlanRevert"], earlier: string[], signal?: AbortSignal): Promise<Plan> {
-  const plan = await ask({ revert }, signal);
-  for (const revision of earlier) {
-    const part = await ask({ revert: { ...revert, revision } }, signal);
-    if (plan.change ?? part.change) throw new Error("These revisions include a change. Revert them one by one.");
-    plan.steps.push(...part.steps);
-    plan.transactions.push(...part.transactions);
-    plan.unchanged += part.unchanged;
-    for (const notes of ["warnings", "problems", "skipped"] as const) plan[notes].push(...part[notes]);
-  }
-  return { ...plan, offers: new Map(), suspects: new Set() };
-}
-
 /** Only a revert can have several namespaces. `cleaned` replaces the values of its keys. */
 export async function planOf(
   wanted: Wanted,
@@ -57,7 +40,8 @@ export async function planOf(
   signal?: AbortSignal,
   cleaned?: Map<string, string>,
 ): Promise<Plan> {
-  if (wanted.revert) return planRevert(wanted.revert, wanted.earlier ?? [], signal);
+  // A revert brings back exactly what was stored, so it has no offers.
+  if (wanted.revert) return { ...(await ask(wanted, signal)), offers: new Map(), suspects: new Set() };
   let plan = await ask(wanted, signal);
   const suspects = new Set(plan.warnings.filter(({ kind }) => OFFERS.includes(kind)).map(({ key }) => key));
   const isChosen = (step: Step): boolean =>

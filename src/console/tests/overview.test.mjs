@@ -135,6 +135,23 @@ test("a revert names conflicts, spans namespaces, and includes secrets only if a
   assert.deepEqual(await values("pay/us"), ["newest", "newest"]);
 });
 
+test("under required stages, a writer takes back a secret that it cannot read, with its user", async () => {
+  const write = (value) => cluster.set("vault", { user: value, password: { value: `of-${value}`, secret: true } });
+  await write("blue");
+  const bad = await write("green");
+  const rollout = { stages: [{ percent: 50, bake: "5m" }] };
+  await cluster.api("PUT policies/vault", { approvals: 0, rollout, rolloutRequired: true });
+  const page = await cluster.open("start?ns=vault", { key: alice });
+  const dialog = page.getByRole("dialog");
+  await button(rowOf(page, bad), "Revert").click();
+  await says(dialog, /takes back only a part/);
+  await page.getByLabel("Include secrets").check();
+  await says(dialog, /2 edits/);
+  assert.doesNotMatch(await dialog.innerText(), /of-blue|only a part/);
+  await confirm(page);
+  assert.deepEqual(await values("vault"), ["of-blue", "blue"]);
+});
+
 test("an import is one row, and is reverted as a whole", async () => {
   // It has more revisions than the first page.
   for (let part = 0; part < 23; part++)

@@ -44,7 +44,7 @@ export function Revert(props: StepProps): VNode {
         {needsReview && !overrides
           ? "A policy requires approvals, so this creates a new draft."
           : change.rolloutRequired && !overrides
-            ? "This takes effect at once. If the change was itself a revert, this creates a draft with the required stages."
+            ? "A repair takes effect at once. Otherwise this creates a draft with the required stages."
             : "This takes effect at once."}
       </p>
       {needsReview && !lacksFor("admin", change) && (

@@ -19,14 +19,21 @@ export function whyNotRevert(namespaces: string[]): string | undefined {
   return namespaces.map((namespace) => lacks("writer", namespace)).find(Boolean);
 }
 
+interface Props {
+  revisions: Revisions;
+  /** Without it, the user chooses. */
+  includesSecrets?: boolean;
+  onClose: () => void;
+}
+
 /** A revert that has become a change continues on the page of that change. */
-export function RevertRevisions({ revisions, onClose }: { revisions: Revisions; onClose: () => void }): VNode {
+export function RevertRevisions({ revisions, includesSecrets, onClose }: Props): VNode {
   const [revision, ...earlier] = revisions;
-  const [secrets, setSecrets] = useState<boolean>();
+  const [secrets, setSecrets] = useState(includesSecrets ? true : undefined);
   // After a conflict, the next plan names the entries that have changed.
   const [conflicts, setConflicts] = useState(0);
   const [published, setPublished] = useState<Change>();
-  const wanted = useMemo(() => ({ revert: { revision, secrets }, earlier }), [revision, secrets]);
+  const wanted = useMemo(() => ({ revert: { revision, secrets, also: earlier } }), [revision, secrets]);
   const finish = ({ change }: Saved): void => {
     onClose();
     if (change) go(link("changes", { id: change }));
@@ -46,7 +53,7 @@ export function RevertRevisions({ revisions, onClose }: { revisions: Revisions; 
         earlier.length > 0 ? `Revert ${revisions.length} revisions up to ${revision}` : `Revert revision ${revision}`
       }
       wanted={wanted}
-      options={(plan) => <IncludeSecrets plan={plan} isIncluded={secrets} onInput={setSecrets} />}
+      options={(plan) => <IncludeSecrets isRevert plan={plan} isIncluded={secrets} onInput={setSecrets} />}
       onClose={onClose}
       onSaved={finish}
       onConflict={() => setConflicts(conflicts + 1)}

@@ -15,6 +15,7 @@ import { allOpen } from "../changes/waiting";
 import { useAddresses } from "../connect/address";
 import { word } from "../connect/recipes";
 import { RevertRevisions, type Revisions } from "../history/revert";
+import type { OnRevert } from "./revision";
 import { refreshFeeds } from "./feed";
 import { Health } from "./health";
 import { Import } from "./import";
@@ -26,7 +27,8 @@ const [NAMESPACES_SHOWN, CHANGES_SHOWN] = [24, 5];
 export function Start(): VNode {
   const all = namespaces.use();
   const [namespace, setNamespace] = useState("");
-  const [reverting, setReverting] = useState<Revisions>();
+  const [reverting, setReverting] = useState<{ revisions: Revisions; includesSecrets?: boolean }>();
+  const onRevert: OnRevert = (revisions, includesSecrets) => setReverting({ revisions, includesSecrets });
   const closeRevert = (): void => {
     setReverting(undefined);
     refreshFeeds();
@@ -39,10 +41,10 @@ export function Start(): VNode {
       subtitle={isEmpty ? welcome : all && count(all.length, "namespace")}
     >
       <div class="stack start">
-        <Health onRevert={setReverting} />
+        <Health onRevert={onRevert} />
         {all ? (
           <div class={isEmpty ? undefined : "start-columns"}>
-            {!isEmpty && <Recent onRevert={setReverting} />}
+            {!isEmpty && <Recent onRevert={onRevert} />}
             <div class="stack start-side">
               <OpenChanges />
               {!isEmpty && <TopLevel all={all} />}
@@ -54,7 +56,7 @@ export function Start(): VNode {
           <Loading />
         )}
       </div>
-      {reverting && <RevertRevisions revisions={reverting} onClose={closeRevert} />}
+      {reverting && <RevertRevisions {...reverting} onClose={closeRevert} />}
     </Screen>
   );
 }

@@ -1,74 +1,109 @@
-// What is wrong with instances, rollouts and timers, and the changes after which that began.
+// What is wrong with instances, rollouts and timers, and the evidence about its cause.
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { Schemas } from "../../api/client";
 import { Button } from "../../ui/controls";
 import { Icon } from "../../ui/icon";
-import { count, Notice } from "../../ui/layout";
+import { Age, count, Notice } from "../../ui/layout";
 import { messageOf } from "../../ui/load";
 import { link } from "../../ui/route";
+import { keysText } from "../../save/notes";
+import { whyNotRevert } from "../history/revert";
 import { type OnRevert, WriteRow } from "./revision";
 
 type Problem = Schemas["RecentProblem"];
 
-const CAUSES_SHOWN = 5;
-const PROBLEMS_PER_CAUSE_SHOWN = 3;
+const PROBLEMS_SHOWN = 5;
 
-/** A bad value in a parent can break hundreds of namespaces, so the problems with one cause share a card. */
+/** Those with advice come first. */
 export function Problems({ problems, onRevert }: { problems: Problem[]; onRevert: OnRevert }): VNode {
   const [showsAll, setShowsAll] = useState(false);
-  const causes = new Map<string, Problem[]>();
-  for (const problem of problems) {
-    const cause = problem.after?.revision ?? problem.change ?? problem.kind;
-    if (!causes.has(cause)) causes.set(cause, []);
-    causes.get(cause)?.push(problem);
-  }
-  const shown = [...causes].slice(0, showsAll ? undefined : CAUSES_SHOWN);
+  const sorted = [...problems.filter(({ revert }) => revert), ...problems.filter(({ revert }) => !revert)];
+  const shown = sorted.slice(0, showsAll ? undefined : PROBLEMS_SHOWN);
   return (
     <>
-      {shown.map(([cause, problems]) => (
-        <Cause key={cause} problems={problems} onRevert={onRevert} />
+      {shown.map((problem) => (
+        <Card key={`${problem.kind} ${problem.change ?? problem.namespace}`} {...{ problem, onRevert }} />
       ))}
-      {shown.length < causes.size && (
-        <Button onClick={() => setShowsAll(true)}>Show {count(causes.size - shown.length, "more problem")}</Button>
+      {shown.length < problems.length && (
+        <Button onClick={() => setShowsAll(true)}>Show {count(problems.length - shown.length, "more problem")}</Button>
       )}
     </>
   );
 }
 
-function Cause({ problems, onRevert }: { problems: Problem[]; onRevert: OnRevert }): VNode {
-  const { after, kind } = problems[0] ?? {};
-  const others = problems.slice(PROBLEMS_PER_CAUSE_SHOWN);
+interface Props {
+  problem: Problem;
+  onRevert: OnRevert;
+}
+
+function Card({ problem, onRevert }: Props): VNode {
+  const { kind, namespace, others = [], message, change, since, healthy = 0 } = problem;
+  const href = change ? link("changes", { id: change }) : link("instances", { ns: namespace });
   return (
     <div class="start-problem">
       <Notice tone={kind === "rollout-aborted" ? "warning" : "danger"}>
         <Icon name="warning" />
         <div class="grow">
-          {problems.slice(0, PROBLEMS_PER_CAUSE_SHOWN).map(sentence)}
+          <p>
+            <a href={href}>{namespace}</a>: {messageOf(message)}
+          </p>
+          {since && (
+            <p>
+              This began <Age time={since} />. {count(healthy, "instance runs", "instances run")} the current values
+              well.
+            </p>
+          )}
           {others.length > 0 && (
             <details>
-              <summary>{count(others.length, "more", "more")}</summary>
-              {others.map(sentence)}
+              <summary>Also in {count(others.length, "other namespace")}</summary>
+              {others.map((ns) => (
+                <div key={ns}>
+                  <a href={link("instances", { ns })}>{ns}</a>
+                </div>
+              ))}
             </details>
           )}
         </div>
       </Notice>
-      {after && (
-        <div class="start-cause">
-          <small class="muted">This began after</small>
-          <WriteRow isSuspect write={[after]} onRevert={onRevert} />
-        </div>
-      )}
+      <Evidence {...{ problem, onRevert }} />
     </div>
   );
 }
 
-function sentence({ namespace, message, change }: Problem): VNode {
-  const href = change ? link("changes", { id: change }) : link("instances", { ns: namespace });
+/** The writes before a failure. Only advice gets a button. */
+function Evidence({ problem: { writes = [], revert }, onRevert }: Props): VNode | null {
+  if (writes.length === 0) return null;
+  const [newest, ...earlier] = revert?.revisions ?? [];
+  const secrets = revert?.secrets.map(({ namespace, key }) => `${namespace}/${key}`) ?? [];
   return (
-    <p>
-      <a href={href}>{namespace}</a>: {messageOf(message)}
-    </p>
+    <div class="start-cause">
+      <small class="muted">
+        {revert
+          ? "This began after"
+          : "The last writes before that. The evidence does not prove that one is the cause."}
+      </small>
+      {writes.map((write) => (
+        <WriteRow key={write.revision} write={[write]} />
+      ))}
+      {newest && (
+        <div class="row">
+          <Button
+            kind="primary"
+            icon="undo"
+            whyNot={whyNotRevert(writes.flatMap(({ namespaces }) => namespaces))}
+            onClick={() => onRevert([newest, ...earlier], revert?.hasSecrets)}
+          >
+            Revert
+          </Button>
+          {revert?.hasSecrets && (
+            <span class="muted">
+              This also takes back the secrets {secrets.length > 0 ? keysText(secrets) : "of other namespaces"}.
+            </span>
+          )}
+        </div>
+      )}
+    </div>
   );
 }

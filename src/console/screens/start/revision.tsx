@@ -13,7 +13,7 @@ import { type Revisions, whyNotRevert } from "../history/revert";
 import type { Revision, Write } from "./feed";
 
 type Diff = Schemas["RecentDiff"];
-export type OnRevert = (revisions: Revisions) => void;
+export type OnRevert = (revisions: Revisions, includesSecrets?: boolean) => void;
 
 const NAMESPACES_SHOWN = 3;
 const ACTIONS: Record<string, string> = {
@@ -30,14 +30,13 @@ const ACTIONS: Record<string, string> = {
 
 interface Props {
   write: Write;
-  onRevert: OnRevert;
-  /** Whether a problem began after it. */
-  isSuspect?: boolean;
+  /** Without it, the row has no button. */
+  onRevert?: OnRevert;
 }
 
-export function WriteRow({ write, onRevert, isSuspect }: Props): VNode {
+export function WriteRow({ write, onRevert }: Props): VNode {
   const [newest, ...earlier] = write;
-  const { revision, actor, author = actor, change, override, diffs } = newest;
+  const { revision, actor, author = actor, change, override, reverts, diffs } = newest;
   const namespaces = [...new Set(write.flatMap((it) => it.namespaces))];
   const others = write.reduce((sum, it) => sum + it.count, 0) - diffs.length;
   const title = useTitle(newest.reason, namespaces[0]);
@@ -46,8 +45,8 @@ export function WriteRow({ write, onRevert, isSuspect }: Props): VNode {
       <div class="recent-about">
         <Places namespaces={namespaces} of={newest} />{" "}
         <span class="muted">
-          {author}
-          {author !== actor && `, applied by ${actor}`} · <Age time={newest.timestamp} /> · <code>{revision}</code>
+          {author} · <Age time={newest.timestamp} /> · <code>{revision}</code>
+          {reverts && ` · reverts ${reverts}`}
         </span>
         {change && (
           <div class="clip" title={title}>
@@ -60,14 +59,16 @@ export function WriteRow({ write, onRevert, isSuspect }: Props): VNode {
           </div>
         )}
       </div>
-      <Button
-        kind={isSuspect ? "primary" : "quiet"}
-        icon="undo"
-        whyNot={whyIrreversible(newest) ?? whyNotRevert(namespaces)}
-        onClick={() => onRevert([revision, ...earlier.map((it) => it.revision)])}
-      >
-        Revert
-      </Button>
+      {onRevert && (
+        <Button
+          kind="quiet"
+          icon="undo"
+          whyNot={whyIrreversible(newest) ?? whyNotRevert(namespaces)}
+          onClick={() => onRevert([revision, ...earlier.map((it) => it.revision)])}
+        >
+          Revert
+        </Button>
+      )}
       <div class="recent-diffs">
         {diffs.map((diff) => (
           <ShortDiff diff={diff} showsNamespace={namespaces.length > 1} />
@@ -112,7 +113,8 @@ function ShortDiff({ diff, showsNamespace }: { diff: Diff; showsNamespace: boole
   const name = [showsNamespace && namespace, key].filter(Boolean).join("/");
   const hasBoth = old !== undefined && diff.new !== undefined;
   const verb = created && action === "config.set" ? "added" : (ACTIONS[action] ?? action);
-  if (hasBoth && old === diff.new)
+  const layer = created ? "overrides the inherited value" : action === "config.delete" && "inherited again";
+  if (hasBoth && old === diff.new && !layer)
     return (
       <div>
         <code>{name}</code> <span class="muted">{detail ?? "saved with the same value"}</span>
@@ -124,6 +126,7 @@ function ShortDiff({ diff, showsNamespace }: { diff: Diff; showsNamespace: boole
       {old !== undefined && <del class="mono">{visible(old) || <i>empty</i>}</del>}
       {hasBoth && <span class="muted"> → </span>}
       {diff.new !== undefined && <ins class="mono">{visible(diff.new) || <i>empty</i>}</ins>}
+      {hasBoth && layer && <span class="muted"> · {layer}</span>}
       {detail && <span class="muted">· {detail}</span>}
     </div>
   );
