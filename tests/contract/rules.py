@@ -158,6 +158,7 @@ def names_a_key_twice(sent, kind):
     if kind != "invalid-request" or not isinstance(sent.body, dict) or "ops" not in sent.body:
         return False
     changed = [tuple(sorted(names(part).items())) for op in sent.body["ops"] for part in op.values()]
+    changed += [tuple(sorted(names(part).items())) for part in sent.body.get("restore", [])]
     compared = [tuple(sorted(names(part).items())) for part in sent.body.get("compare", [])]
     return len(set(changed)) < len(changed) or len(set(compared)) < len(compared)
 

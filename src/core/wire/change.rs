@@ -9,6 +9,10 @@ use crate::base::limits::TXN_OPS_MAX;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[cfg_attr(
+    feature = "node",
+    schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "restore": { "maxItems": 0 } } }))
+)]
 #[non_exhaustive]
 pub struct DraftRequest {
     /// Why it is needed.
