@@ -14,6 +14,8 @@ limits! {
     /// A process fails its requests if so many in a row have failed, and hardly any between them has succeeded.
     FAILED_REQUESTS_MIN: u64 = 10;
     FAILED_PERCENT_MIN: u64 = 80;
+    /// So many failures in one report show that they began before the values that it has just got.
+    FAILED_BEFORE_MIN: u64 = 5;
     /// A shorter series may be a hiccup.
     STREAK_MIN: Duration = Duration::from_secs(8);
     /// A process that records no request for this long no longer counts as failing them.
@@ -168,12 +170,14 @@ impl Spell {
 
 impl Streak {
     fn extend(old: &Report, new: &Report, elapsed: Duration) -> Option<Streak> {
-        // A process reports new values at once, so it has served these requests with those of its previous report.
         let served = new.details.requests.since(old.details.requests);
         if served.ok > served.failed || (old.rollout().is_some() && old.course.streak.is_none()) {
             return None;
         }
-        let held = revision_of(old).map_or(Held::Nothing, Held::Running);
+        // A few failures may all be from the moment between new values and their report.
+        let has_failed_before = served.failed >= FAILED_BEFORE_MIN.get()
+            && new.applied.as_ref().is_none_or(|applied| applied.time < elapsed / 4);
+        let held = revision_of(if has_failed_before { old } else { new }).map_or(Held::Nothing, Held::Running);
         let first =
             Streak { spell: Spell { lasted: Duration::ZERO, held }, requests: Requests::default(), idle_for: elapsed };
         let before = old.course.streak.or((served.failed > 0).then_some(first))?;

@@ -12,6 +12,7 @@ use crate::model::Exchange;
 use crate::model::reviews::changes::is_in;
 use crate::model::reviews::instances::Selection;
 use crate::model::reviews::items;
+use crate::model::reviews::policies::Policies;
 use crate::model::reviews::rollouts::{Decision, admits, current_plan, fate};
 use crate::model::state::{Cut, Id, revision, text};
 
@@ -89,7 +90,12 @@ impl<'a> Reports<'a> {
         let collection = Collection { began: exchange.began, ended: logged.seen, reached, unreachable: Vec::new() };
         let candidates = self.candidates(id, &states, &collection);
         if has_started && !logged.lacks_evidence {
-            let has_one = candidates.iter().any(|it| it.label_matches(&plans).any(|matches| matches));
+            // Labels must not leave a namespace that requires stages without canaries.
+            let is_bound = |namespace: &str| {
+                let policies = |cut| Policies::above(&model.state, cut, [namespace]);
+                model.state.has_repairs && states.iter().any(|cut| !policies(cut).requiring_stages().is_empty())
+            };
+            let has_one = candidates.iter().any(|it| is_bound(it.namespace) || it.label_matches(&plans).any(|it| it));
             let has_looked = self.knows_the_level(exchange);
             return if has_one || !has_looked { Ok(()) } else { Err("no instance could be a canary".to_owned()) };
         }
