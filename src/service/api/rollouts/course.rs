@@ -74,7 +74,7 @@ pub(super) struct Streak {
 }
 
 impl Held {
-    /// For a report that says that its process fails.
+    /// The report must say that its process fails.
     pub fn of(report: &Report) -> Held {
         let Some(applied) = &report.applied else { return Held::Nothing };
         let Some(revision) = applied.revision else { return Held::Nothing };
@@ -105,7 +105,7 @@ impl Course {
         course.got_until = match new.seen == old.seen {
             true => old.course.got_until,
             // After a gap, the values may be from a node that is further.
-            false => new.course.got_until.filter(|_| new.sequence <= old.sequence.saturating_add(1)),
+            false => new.course.got_until.filter(|_| is_next(old, new)),
         };
         if let (Some(spell), Some(before)) = (&mut course.rejecting, old.course.rejecting) {
             *spell = before.longer_by(elapsed);
@@ -175,8 +175,7 @@ impl Streak {
             return None;
         }
         // A few failures may all be from the moment between new values and their report.
-        let has_failed_before = served.failed >= FAILED_BEFORE_MIN.get()
-            && new.applied.as_ref().is_none_or(|applied| applied.time < elapsed / 4);
+        let has_failed_before = served.failed >= FAILED_BEFORE_MIN.get() && has_just_got_values(old, new, elapsed);
         let held = revision_of(if has_failed_before { old } else { new }).map_or(Held::Nothing, Held::Running);
         let first =
             Streak { spell: Spell { lasted: Duration::ZERO, held }, requests: Requests::default(), idle_for: elapsed };
@@ -185,6 +184,18 @@ impl Streak {
         let streak = Streak { spell: before.spell.longer_by(elapsed), requests: before.requests + served, idle_for };
         (idle_for <= IDLE_MAX.get()).then_some(streak)
     }
+}
+
+/// Whether a process had only the values of its old report until shortly before the new one. It reports a response at
+/// once, but may apply that much later.
+fn has_just_got_values(old: &Report, new: &Report, elapsed: Duration) -> bool {
+    let had_no_others = old.applied.as_ref().is_some_and(|applied| old.seen.as_ref() == Some(&applied.tag));
+    let is_just_applied = new.applied.as_ref().is_none_or(|applied| applied.time < elapsed / 4);
+    had_no_others && is_next(old, new) && is_just_applied
+}
+
+fn is_next(old: &Report, new: &Report) -> bool {
+    new.sequence <= old.sequence.saturating_add(1)
 }
 
 fn revision_of(report: &Report) -> Option<LogId> {

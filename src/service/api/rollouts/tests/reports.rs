@@ -99,3 +99,26 @@ fn only_a_crash_on_values_that_never_ran_keeps_counting() {
     assert!(Report { applied: None, ..never_ran.clone() }.has_crashed());
     assert!(!Report { applied: on_version("published").applied, ..never_ran }.has_crashed());
 }
+
+#[test]
+fn failed_requests_belong_to_old_values_only_if_the_process_had_no_others() {
+    use crate::api::rollouts::course::Held;
+    let report = |sequence: u64, seen: u64, applied: u64, failed: u64| {
+        let revision = Some(LogId::new(1, applied));
+        let applied = Some(Running { tag: applied.to_string(), revision, rollout: None, time: Duration::ZERO });
+        let details = Details { requests: Requests { ok: 0, failed }, ..Details::default() };
+        Report { sequence, seen: Some(seen.to_string()), applied, details, ..running(0) }
+    };
+    let blamed = |old: Report, new: Report| {
+        let mut store = ReportStore::default();
+        store.add(process(0, 1), old, at(0));
+        store.add(process(0, 1), new, at(4));
+        let (_, last) = store.select(&ReportQuery::all([shop()].into()), at(4)).remove(0);
+        last.course.streak.expect("requests have failed").spell.held
+    };
+    let [old, new] = [7, 8].map(|index| Held::Running(LogId::new(1, index)));
+    assert_eq!(blamed(report(1, 7, 7, 0), report(2, 8, 8, 20)), old);
+    assert_eq!(blamed(report(1, 7, 7, 0), report(2, 8, 8, 2)), new);
+    assert_eq!(blamed(report(1, 8, 7, 0), report(2, 8, 8, 20)), new);
+    assert_eq!(blamed(report(1, 7, 7, 0), report(3, 8, 8, 20)), new);
+}
