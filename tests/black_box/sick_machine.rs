@@ -99,3 +99,13 @@ fn a_leader_without_file_descriptors_hands_over() {
     wait_named(&cluster, other, "descriptors-exhausted", &[leader]);
     wait_for("the other node to lead", || cluster.leader_seen_by(other)?.such_that(|seen| *seen == other));
 }
+
+#[test]
+fn a_leader_says_that_it_cannot_be_reached_at_its_new_address() {
+    let mut cluster = Cluster::start(1, "");
+    let unused = cluster.network.new_address();
+    cluster.node(1).stop();
+    cluster.node(1).edit(|text| text.replace("[peer]\n", &format!("[peer]\naddress = \"{unused}\"\n")));
+    cluster.node(1).run();
+    wait_named(&cluster, 1, "address-wrong", &[1]);
+}

@@ -177,7 +177,7 @@ fn is_log(path: &str) -> bool {
     path.starts_with("log/")
 }
 
-fn is_snapshot(path: &str) -> bool {
+pub(super) fn is_snapshot(path: &str) -> bool {
     path.starts_with("snapshot/")
 }
 

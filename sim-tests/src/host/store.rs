@@ -481,7 +481,7 @@ impl Store for SimStore {
     fn shred(&self) -> Result<bool, StoreError> {
         self.persist()?;
         let inner = self.shelf.lock();
-        let free = inner.disk.free();
+        let free = if inner.disk.has_quota() { 0 } else { inner.disk.free() };
         if inner.stores.get(&self.name).is_some_and(|contents| contents.row_bytes > free) {
             Cost::FileBytes.add(free as usize);
             return Err(error(&self.name, "no space left on device"));

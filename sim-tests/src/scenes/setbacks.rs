@@ -1,4 +1,4 @@
-//! Log time, a hook, a move and a promotion cannot advance. Each says so, and goes on when its cause has ended.
+//! Log time, a hook, an erasure, copies, a move and a promotion cannot advance. Each says so, and goes on when its cause has ended.
 
 use serde_json::json;
 
@@ -6,6 +6,7 @@ use super::checked::{Checked, require};
 use super::new_cluster::{self, RESERVE_BYTES};
 use super::requests::{MEMBERS, lead};
 use super::stage::{CAUSE, SECOND, Stage, soon};
+use super::tight_disk::erase_a_value;
 use crate::host::files::DiskFault;
 use crate::plain::Plain;
 use crate::receiver::HOST;
@@ -18,6 +19,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     new_cluster::start(stage).await?;
     slow_clock(stage).await?;
     failing_hook(stage).await?;
+    disk_with_a_quota(stage).await?;
     move_to_a_full_disk(stage).await?;
     full_learner(stage).await
 }
@@ -63,10 +65,32 @@ async fn failing_hook(stage: &mut Stage) -> Checked {
     stage.has_no_warning(2).await
 }
 
+async fn disk_with_a_quota(stage: &mut Stage) -> Checked {
+    stage.steps.push("an erasure, a snapshot and a split, while node 3 has a quota".to_owned());
+    let disk = stage.cluster.world().disk(3);
+    for alarm in ["erasure-unfinished", "snapshot-failing", "replica-failing"] {
+        disk.disturb(CAUSE, DiskFault::Quota);
+        match alarm {
+            "erasure-unfinished" => erase_a_value(stage).await?,
+            "snapshot-failing" => {
+                stage.cluster.end(3).await;
+                erase_a_value(stage).await?;
+                sleep(SECOND * 15).await;
+                stage.cluster.start(3);
+            }
+            _ => drop(stage.expect(1, Plain::post("/api/v1/groups", Some(json!({ "take": ["a"] }))), &[202]).await?),
+        }
+        sleep(SECOND * 20).await;
+        stage.warns(2, &format!("{alarm}: node 3")).await?;
+        disk.mend(CAUSE);
+        sleep(SECOND * 60).await;
+        stage.has_no_warning(2).await?;
+    }
+    Ok(())
+}
+
 async fn move_to_a_full_disk(stage: &mut Stage) -> Checked {
     stage.steps.push("a group moves to node 4, whose disk is full".to_owned());
-    stage.ok(1, Plain::post("/api/v1/groups", Some(json!({ "take": ["a"] })))).await?;
-    sleep(SECOND * 5).await;
     stage.ok(1, Plain::post(MEMBERS, Some(stage.newcomer(4).await))).await?;
     let move_to = |voters: [u64; 3]| Plain::post("/api/v1/groups/1/move", Some(json!({ "voters": voters })));
     soon(async || stage.expect(1, move_to([1, 2, 3]), &[200]).await).await?;

@@ -27,7 +27,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     split_waits(stage).await
 }
 
-async fn erase_a_value(stage: &Stage) -> Checked {
+pub(super) async fn erase_a_value(stage: &Stage) -> Checked {
     for value in [VALUE, "new"] {
         stage.ok(1, Plain::set("a/k", value)).await?;
     }

@@ -345,6 +345,10 @@ impl Disk {
         self.lock().wrongs.table_fails()
     }
 
+    pub(in crate::host) fn has_quota(&self) -> bool {
+        !self.lock().wrongs.quotas.is_empty()
+    }
+
     /// Starts a sync. Returns its time, and whether it fails.
     pub(super) fn begin_sync(&self, incarnation: u32) -> (Duration, bool) {
         let mut inner = self.lock();
@@ -391,6 +395,9 @@ impl Disk {
 
     pub(super) fn create(&self, path: &str) -> io::Result<File> {
         check_path(path)?;
+        if self.has_quota() && crate::host::points::is_snapshot(path) {
+            return Err(io::ErrorKind::QuotaExceeded.into());
+        }
         let mut inner = self.lock();
         if !inner.names.has_folder(parent(path)) {
             return Err(not_found(path));

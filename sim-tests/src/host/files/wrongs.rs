@@ -36,6 +36,8 @@ pub enum DiskFault {
     StuckSyncs,
     /// All calls of the stores wait while the fault lasts.
     HungStores,
+    /// A quota, which the free space does not show, refuses new snapshots and the rewriting of stores.
+    Quota,
 }
 
 /// The current faults of a disk by cause, so that the end of one does not end another.
@@ -56,6 +58,7 @@ pub(super) struct Wrongs {
     late_syncs: BTreeMap<u64, Duration>,
     stuck_syncs: BTreeSet<u64>,
     hung_stores: BTreeSet<u64>,
+    pub(super) quotas: BTreeSet<u64>,
 }
 
 impl Wrongs {
@@ -74,6 +77,7 @@ impl Wrongs {
             DiskFault::LateSyncs(by) => _ = self.late_syncs.insert(cause, by),
             DiskFault::StuckSyncs => _ = self.stuck_syncs.insert(cause),
             DiskFault::HungStores => _ = self.hung_stores.insert(cause),
+            DiskFault::Quota => _ = self.quotas.insert(cause),
             DiskFault::FailTable => _ = self.tables_to_fail.insert(cause),
         }
     }
@@ -97,6 +101,7 @@ impl Wrongs {
         self.late_syncs.remove(&cause);
         self.stuck_syncs.remove(&cause);
         self.hung_stores.remove(&cause);
+        self.quotas.remove(&cause);
     }
 
     pub(super) fn access_slowness(&self) -> u32 {
