@@ -62,11 +62,7 @@ impl Error {
     /// Whether a node has refused a query parameter that it does not know.
     #[doc(hidden)]
     pub fn is_unknown_parameter(&self) -> bool {
-        let Error::Refused(Refusal { problem: Some(problem), .. }) = self else { return false };
-        // Nodes up to version 0.3.0 send no member. Their text can no longer change.
-        let is_of_old_node = problem.detail.starts_with("unknown query parameter ");
-        self.slug() == Some(Slug::InvalidRequest)
-            && (problem.members.contains_key("unknownParameter") || is_of_old_node)
+        matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.is_of_unknown_parameter())
     }
 
     /// Whether the request needs a value that was erased.

@@ -42,12 +42,11 @@ impl From<Error> for Failure {
 fn without_http_terms(error: &Error) -> Option<String> {
     let Error::Refused(Refusal { status, problem: Some(problem) }) = error else { return None };
     let slug = problem.slug()?;
-    let is_unknown = error.is_unknown_parameter()
-        || slug == Slug::MethodNotAllowed
-        || problem.detail.starts_with("there is no such path");
+    let is_unknown =
+        problem.is_of_unknown_parameter() || problem.is_of_unknown_path() || slug == Slug::MethodNotAllowed;
     let cause = if is_unknown {
         "the node is too old for this command, or for one of its options: upgrade the cluster"
-    } else if problem.detail.starts_with("q is the text to find") {
+    } else if problem.invalid_parameter() == Some("q") {
         "the text to find must have 1 to 256 characters"
     } else if slug == Slug::HeaderTooLarge {
         "an argument or the API key is too long"
@@ -110,12 +109,10 @@ fn advice_for(problem: &Problem) -> Option<String> {
         Slug::ChangeConflict if member("state") == Some("scheduled") => Some(
             "If it is rolling out, `confman change abort` stops it, and `confman change advance` passes a stage".into(),
         ),
-        // The text of nodes up to version 0.3.0, which can no longer change.
-        Slug::InvalidRequest if problem.detail.contains("unknown field `rollout`") => {
+        Slug::InvalidRequest if problem.unknown_member() == Some("rollout") => {
             Some("The cluster is too old: rollouts need version 0.4.0".into())
         }
-        // Likewise for `rolloutRequired` and `rolloutMinOutcomes` in version 0.4.0.
-        Slug::InvalidRequest if problem.detail.contains("unknown field `rollout") => {
+        Slug::InvalidRequest if matches!(problem.unknown_member(), Some("rolloutRequired" | "rolloutMinOutcomes")) => {
             Some("The cluster is too old: required stages and a minimum of outcomes need version 0.5.0".into())
         }
         Slug::ChangeRequired => Some(format!(
@@ -125,9 +122,7 @@ fn advice_for(problem: &Problem) -> Option<String> {
         )),
         Slug::IdempotencyMismatch => Some("Give --idempotency-key another value".to_owned()),
         Slug::MembershipConflict | Slug::SchemaViolation | Slug::SecretConflict => {
-            // Nodes up to version 0.3.0 have it only in their text.
-            let of_old_node = || Some(problem.detail.rsplit_once(". force=true ")?.1);
-            member("ifForced").or_else(of_old_node).map(|effect| format!("--force {effect}"))
+            problem.if_forced().map(|effect| format!("--force {effect}"))
         }
         _ => None,
     }

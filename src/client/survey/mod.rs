@@ -54,7 +54,7 @@ impl Survey {
         for warning in self.cluster.warnings.iter_mut().filter(|warning| warning.kind == "unreachable") {
             if let Some(member) = self.cluster.nodes.iter().find(|member| warning.nodes == [member.node])
                 && let Some(Err(Error::Unavailable { why })) = self.views.get(&member.url)
-                && let Some((_, cause)) = why.split_once(": 503 ")
+                && let Some(cause) = crate::wire::Problem::quoted_as_unready(why)
             {
                 warning.detail = format!(
                     "node {} runs, but does not serve ({cause}). If that lasts, check its disk and its log. Also, {}",

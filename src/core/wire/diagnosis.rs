@@ -10,30 +10,47 @@ use crate::base::LogId;
 pub const KINDS: [&str; 6] =
     ["no-majority", "no-leader", "unreachable", "cut-off", "link-broken", "upgrade-unfinished"];
 
-/// Words in the error of a call between nodes, and the next step. The most specific causes come first. Released nodes
-/// report only these texts.
-const STEPS: &[(&[&str], &str)] = &[
-    (&["[wrong-secret]", "[secret-"], "Give all nodes the same peer.secret, and restart those that had another"),
-    (&["[other-directory]"], "Its data directory was deleted or exchanged: use `confman cluster replace`"),
-    (&["[versions]"], "Install the newer version on all nodes"),
-    (&["is starting"], "Wait for its start"),
-    (&["refused in the handshake"], "Correct the cluster name, the node id or the address in the configuration"),
-    (&["certificate", "tls "], "Correct or renew the files of peer.tls, and check the clocks"),
-    (&["lookup", "look up", "resolve"], "Check the host name in its address, and the name service (DNS)"),
-    (&["too many open files"], "Raise the limit of open files of the node that calls"),
-    (
-        &["refused"],
-        "Nothing listens at that address: start the node, or correct the address or the firewall. If its data is lost, \
-         use `confman cluster replace`",
-    ),
-];
-const OTHER_STEP: &str = "Check the network and the firewall for the peer port, and that no machine is off or paused";
+/// Why a call between nodes has failed. The most specific causes come first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum CallFailure {
+    Secret,
+    OtherDirectory,
+    Versions,
+    Starting,
+    Identity,
+    Tls,
+    HostName,
+    NoDescriptors,
+    NotListening,
+    Other,
+}
+
+impl CallFailure {
+    fn next_step(self) -> &'static str {
+        match self {
+            CallFailure::Secret => "Give all nodes the same peer.secret, and restart those that had another",
+            CallFailure::OtherDirectory => "Its data directory was deleted or exchanged: use `confman cluster replace`",
+            CallFailure::Versions => "Install the newer version on all nodes",
+            CallFailure::Starting => "Wait for its start",
+            CallFailure::Identity => "Correct the cluster name, the node id or the address in the configuration",
+            CallFailure::Tls => "Correct or renew the files of peer.tls, and check the clocks",
+            CallFailure::HostName => "Check the host name in its address, and the name service (DNS)",
+            CallFailure::NoDescriptors => "Raise the limit of open files of the node that calls",
+            CallFailure::NotListening => {
+                "Nothing listens at that address: start the node, or correct the address or the firewall. If its data \
+                 is lost, use `confman cluster replace`"
+            }
+            CallFailure::Other => {
+                "Check the network and the firewall for the peer port, and that no machine is off or paused"
+            }
+        }
+    }
+}
 
 /// One node cannot reach another. The order is from the most specific cause to the least.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct FailedCall<'a> {
-    /// The index in [`STEPS`].
-    step: usize,
+    cause: CallFailure,
     from: u64,
     to: u64,
     error: &'a str,
@@ -41,16 +58,12 @@ struct FailedCall<'a> {
 
 impl<'a> FailedCall<'a> {
     fn new(from: u64, to: &'a ClusterNode) -> FailedCall<'a> {
-        let error = to.error.as_deref().unwrap_or("no response");
-        let text = format!("{} ", error.replace(&to.address, "").to_lowercase());
-        let step = STEPS.iter().position(|(words, _)| words.iter().any(|word| text.contains(word)));
-        let error = error.trim_start_matches("the peer cannot be reached: ");
-        FailedCall { step: step.unwrap_or(STEPS.len()), from, to: to.node, error }
+        let (cause, error) = to.call_failure();
+        FailedCall { cause, from, to: to.node, error }
     }
 
     fn describe(&self) -> String {
-        let step = STEPS.get(self.step).map_or(OTHER_STEP, |(_, step)| step);
-        format!("node {} cannot reach node {}: {}. {step}", self.from, self.to, self.error)
+        format!("node {} cannot reach node {}: {}. {}", self.from, self.to, self.error, self.cause.next_step())
     }
 }
 
@@ -219,7 +232,7 @@ fn of_connections(report: &Cluster, views: &[&Cluster]) -> Vec<Warning> {
 
 fn of_upgrade(report: &Cluster) -> Option<Warning> {
     let formats = report.formats.as_ref().filter(|formats| formats.next.is_some() && !report.nodes.is_empty())?;
-    let is_awaited = |node: &u64| formats.waits_for.iter().any(|why| why.starts_with(&format!("node {node} runs ")));
+    let is_awaited = |node: &u64| formats.outdated_nodes().any(|outdated| outdated == *node);
     let step = match formats.finishes_in_ms {
         Some(_) => "Wait, or run `confman cluster finish-upgrade`".to_owned(),
         None => format!("Run the new version on all members: {}", formats.waits_for.join("; ")),

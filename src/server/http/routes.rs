@@ -203,7 +203,7 @@ async fn not_found(uri: Uri) -> Problem {
     } else {
         "GET /openapi.json has all there are"
     };
-    Problem::new(Slug::NotFound, format!("there is no such path. {hint}"))
+    Problem::new(Slug::NotFound, format!("there is no such path. {hint}")).member("unknownPath", true)
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ pub(super) struct Shredder {
 
 /// Why an attempt has not removed the values.
 enum Unfinished {
-    /// The replica stops, or opens its store again. That is no failure of the erasure.
+    /// The replica stops, or opens its store again. The erasure has not failed.
     StoreIsClosed,
     Failed(String),
 }

@@ -60,6 +60,14 @@ fn revision(written: Value) -> Value {
     written["revision"].clone()
 }
 
+/// A process of `app` runs a good value, and then a bad one. Also returns the revision of that.
+fn on_a_bad_value<'a>(admin: &'a User<'a>) -> (Process<'a>, Value) {
+    admin.put("app/pool", "10");
+    let process = Process::start(admin, "app", "web", 1).runs();
+    let bad = revision(admin.put("app/pool", "0"));
+    (process.runs(), bad)
+}
+
 #[track_caller]
 fn problem(user: &User<'_>) -> Value {
     let mut problems = user.get("recent")["problems"].take();
@@ -145,10 +153,7 @@ fn there_is_no_advice_unless_the_evidence_leaves_one_write() {
 fn a_write_after_the_failure_is_never_blamed_and_a_failed_fix_goes_too() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    admin.put("app/pool", "10");
-    let process = Process::start(&admin, "app", "web", 1).runs();
-    let bad = revision(admin.put("app/pool", "0"));
-    let mut process = process.runs();
+    let (mut process, bad) = on_a_bad_value(&admin);
     process.report["crashed"] = json!(true);
     process.send();
     admin.put("app/log", "debug");
@@ -182,10 +187,7 @@ fn a_rejected_key_leaves_its_write() {
 fn instances_that_fail_nearly_all_requests_are_a_problem() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    admin.put("app/pool", "10");
-    let process = Process::start(&admin, "app", "web", 1).runs();
-    let bad = revision(admin.put("app/pool", "0"));
-    let mut process = process.runs();
+    let (mut process, bad) = on_a_bad_value(&admin);
     let (mut ok, mut failed) = (0, 0);
     let mut serve = |more_ok: u64, more_failed: u64| {
         (ok, failed) = (ok + more_ok, failed + more_failed);

@@ -127,7 +127,7 @@ fn a_revert_needs_stages_if_the_instances_have_never_run_its_result() {
     admin.force(&[set("app", "literal", "/srv")]);
     writer.at_once(&[set("app", "literal", "${HOME}")]).expect(200);
 
-    // An override takes a value back too. Writing that value again is no revert.
+    // An override takes a value back too. Writing that value again is not a revert.
     for value in ["good", "bad", "good"] {
         admin.force(&[set("app", "mode", value)]);
     }

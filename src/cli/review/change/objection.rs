@@ -42,7 +42,9 @@ pub(super) fn reject(id: &str, reason: &str, options: &WriteOptions) -> Result<(
 fn takes_no_reason(error: &Error) -> bool {
     match error.slug() {
         Some(Slug::UpgradeInProgress) => true,
-        Some(Slug::InvalidRequest) => error.to_string().contains("takes no body"),
+        Some(Slug::InvalidRequest) => {
+            matches!(error, Error::Refused(refusal) if refusal.problem.as_ref().is_some_and(|it| it.is_of_unwanted_body()))
+        }
         _ => false,
     }
 }

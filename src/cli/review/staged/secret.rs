@@ -8,7 +8,7 @@ use crate::wire::{Restore, TxnAnswer, TxnOutcome, TxnResult};
 /// `None` if the cluster does not take it for a repair.
 pub(super) async fn repair(client: &Client, secret: &Restore) -> Result<Option<TxnAnswer>, Error> {
     let Restore { namespace, key, revision, .. } = secret;
-    // This needs no condition: after another write it is no repair, and the policy refuses it.
+    // This needs no condition: after another write it is not a repair, and the policy refuses it.
     let rolled = unless_required(client.rollback(namespace, key, revision).await)?;
     let Some(RolledBack::Set(written)) = rolled else { return Ok(None) };
     let result = TxnResult {

@@ -6,7 +6,7 @@ use super::{repairable_state, restores_previous_value};
 use crate::base::{LogId, WallTime};
 use crate::model::{ChangeRequest, Key, KeyState, Namespace, Policies, TxnOp, View};
 
-/// For how long a writer can take back the creation of an entry.
+/// A writer can take back the creation of an entry for this long.
 const NEW_ENTRY_AGE_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Whether the rollback of an entry to this revision is a repair.

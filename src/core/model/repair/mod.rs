@@ -24,7 +24,7 @@ pub enum Hindsight {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {
     Repair,
-    /// It is no repair, but it has only earlier values, and most instances fail. A publisher may skip the stages.
+    /// It is not a repair, but it has only earlier values, and most instances fail. A publisher may skip the stages.
     Emergency {
         flaw: Flaw,
         failing: u64,

@@ -69,7 +69,7 @@ const fn not_offered(method: &'static str) -> Route {
 /// Errors are plain text, and a missing credential is 403.
 fn refuse(problem: Problem) -> Response {
     let (status, text) = match problem.slug {
-        Slug::Unauthorized if problem.detail.starts_with("missing") => {
+        Slug::Unauthorized if problem.lacks_credential => {
             (403, "Permission denied: send an API key as the token".to_owned())
         }
         Slug::Unauthorized => (403, "Permission denied: the token is unknown, was revoked, or has expired".to_owned()),

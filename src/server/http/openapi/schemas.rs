@@ -217,6 +217,8 @@ fn problem() -> Value {
             "cause": text("`detail` without its advice about headers, parameters and paths. Absent if it has none."),
             "ifForced": text("What the same request does with `force=true`. Absent if that changes nothing."),
             "unknownParameter": text("Of invalid-request: the query parameter that the path does not accept."),
+            "invalidParameter": text("Of invalid-request in a search: the query parameter with the invalid value."),
+            "unknownPath": { "type": "boolean", "description": "Of not-found: the API has no such path." },
             "instance": text("The path of the request. Empty if the request was too malformed to tell."),
             "requestId": text("The `X-Request-ID` of this response, also in the log."),
             "leader": { "type": "string", "format": "uri", "description": "Of not-leader: the leader's base URL." },

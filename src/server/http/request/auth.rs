@@ -259,7 +259,9 @@ fn bearer(value: &HeaderValue) -> Option<&[u8]> {
 
 fn missing_key() -> Problem {
     let challenge = HeaderValue::from_static("Bearer realm=\"confman\"");
-    Problem::new(Slug::Unauthorized, "missing API key")
+    let mut problem = Problem::new(Slug::Unauthorized, "missing API key");
+    problem.lacks_credential = true;
+    problem
         .rest_advice(": send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'")
         .header(header::WWW_AUTHENTICATE, challenge)
 }

@@ -29,6 +29,8 @@ pub struct Problem {
     pub(crate) slug: Slug,
     /// Whether the type is `rollout-required`, which [`Slug`] lacks. The slug is then [`Slug::ChangeRequired`].
     pub(super) is_rollout_required: bool,
+    /// Whether the request had no credential at all.
+    pub(crate) lacks_credential: bool,
     pub(crate) detail: String,
     pub(crate) members: Map<String, Value>,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -42,6 +44,7 @@ impl Problem {
         Problem {
             slug,
             is_rollout_required: false,
+            lacks_credential: false,
             detail: with_short_quotes(&detail.into()),
             members: Map::new(),
             headers: Vec::new(),

@@ -48,7 +48,9 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 async fn search(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (page, max) = (call.query.page()?, TEXT_CHARS_MAX.get());
     let text = call.query.get("q").filter(|text| (1..=max).contains(&text.chars().count()));
-    let text = text.ok_or_else(|| Problem::invalid(format!("q is the text to find, of 1 to {max} characters")))?;
+    let text = text.ok_or_else(|| {
+        Problem::invalid(format!("q is the text to find, of 1 to {max} characters")).member("invalidParameter", "q")
+    })?;
     let (revisions, matches, next_cursor) = call.reader(&state).search(text, page).await?;
     let item = |Match { namespace, key, excerpt, is_secret }| SearchItem {
         namespace: namespace.to_string(),

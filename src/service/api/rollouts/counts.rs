@@ -31,7 +31,7 @@ pub(in crate::api) struct Counts {
 #[derive(Default)]
 pub(in crate::api) struct FleetCounts {
     pub all: Counts,
-    /// By the prefixes of the policies that have instances.
+    /// The keys are the prefixes of the policies that have instances.
     pub by_policy: BTreeMap<Namespace, Counts>,
 }
 

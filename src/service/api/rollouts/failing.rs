@@ -37,14 +37,14 @@ pub(in crate::api) struct Failure {
     pub healthy: u64,
     /// Those that fail or report.
     pub instances: u64,
-    /// The key and the error of a rejection, as far as they are known.
+    /// The key and the error of a rejection, if its report has them.
     pub details: Vec<String>,
     pub evidence: Evidence,
 }
 
 /// How an instance is on published values.
 pub(super) enum Condition<'a> {
-    /// With the last report that says so.
+    /// It has the last report of the failure.
     Failing(FailureKind, &'a Report),
     Healthy,
     /// It reports, and does not run the current values yet.

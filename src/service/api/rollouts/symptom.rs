@@ -163,7 +163,7 @@ fn start_of(report: &Report) -> Option<LogId> {
     if let Start::On(revision) = report.course.start { Some(revision) } else { None }
 }
 
-/// For a process that has crashed or rejects its values.
+/// The failure of a process that has crashed or rejects its values.
 fn spell(report: &Report) -> Spell {
     report.course.rejecting.unwrap_or(Spell { lasted: Duration::ZERO, held: Held::of(report) })
 }

@@ -1,4 +1,4 @@
-//! Reads earlier values as they are stored. A secret stays encrypted, and fits only its own namespace and key.
+//! Reads the stored form of earlier values. A secret stays encrypted, and fits only its own namespace and key.
 
 use serde::{Deserialize, Serialize};
 
