@@ -105,7 +105,12 @@ fn a_leader_says_that_it_cannot_be_reached_at_its_new_address() {
     let mut cluster = Cluster::start(1, "");
     let unused = cluster.network.new_address();
     cluster.node(1).stop();
-    cluster.node(1).edit(|text| text.replace("[peer]\n", &format!("[peer]\naddress = \"{unused}\"\n")));
+    cluster.node(1).edit(|text| {
+        let moved = |line: &str| {
+            if line.starts_with("peer = ") { format!("peer = \"{unused}\"\n") } else { format!("{line}\n") }
+        };
+        text.lines().map(moved).collect()
+    });
     cluster.node(1).run();
     wait_named(&cluster, 1, "address-wrong", &[1]);
 }
