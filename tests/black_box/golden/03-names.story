@@ -222,7 +222,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v1/
@@ -235,7 +236,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v2/config/a/k
@@ -248,7 +250,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v2/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /API/v1/config/a/k
@@ -261,7 +264,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/API/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET //api/v1/config/a/k
@@ -274,7 +278,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "//api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v1/config
@@ -287,7 +292,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/config",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v1/config/
@@ -300,7 +306,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v1/config/a/
@@ -313,7 +320,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /api/v1/config/a/b/c
@@ -326,7 +334,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/b/c",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader GET /health/
@@ -339,7 +348,8 @@ Paths that there are not. Case counts, and so does every slash.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/health/",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 Neither does a key make a path, nor the lack of one hide that there is none.
@@ -353,7 +363,8 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader reader HEAD /api/v1/nothing
@@ -370,5 +381,6 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }

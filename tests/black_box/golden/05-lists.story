@@ -49,7 +49,8 @@
 <   "status": 404,
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/lists/a/1",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader admin PUT /api/v1/config/lists/-/a/1

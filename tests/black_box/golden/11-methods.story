@@ -161,7 +161,8 @@
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "*",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader nobody CONNECT example.org:443
@@ -174,7 +175,8 @@
 <   "status": 404,
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "unknownPath": true
 < }
 
 > leader nobody GET http://example.org/health
