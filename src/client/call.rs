@@ -16,7 +16,8 @@ pub(super) enum Confirmation {
     BySession,
     /// If no node gets it, a stale response is the result.
     Preferred,
-    /// Preferred, for a caller that has a cache. All nodes are asked once, at the same time, within this limit.
+    /// Preferred, for a caller that has a cache. All nodes are asked once, at the same time, within this limit. A
+    /// report goes to the current node a moment before the others.
     Probe(Duration),
     /// If no node gets it, the read fails.
     Required,

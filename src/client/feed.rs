@@ -10,6 +10,7 @@
 mod evidence;
 mod poll;
 mod reporter;
+mod restart;
 mod start;
 
 use std::collections::BTreeSet;
@@ -21,6 +22,7 @@ use futures_util::future::{Either, select};
 use serde::{Deserialize, Serialize};
 
 pub use self::reporter::{Mark, Reporter};
+pub use self::restart::RestartKeys;
 pub use self::start::{Source, Start};
 use super::cache::{CacheWriter, Origin, Provenance};
 use super::call::Confirmation;
@@ -32,6 +34,7 @@ use crate::wire::{Entry, InstanceValues, Problem, Slug};
 
 /// If the changes do not stop, the entries are read after this time.
 const QUIET_PERIOD_WAIT_MAX: Duration = Duration::from_secs(5);
+const FIRST_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The pause after an error that passes by itself.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(1);
 /// The pause after an error that someone has to correct.
@@ -148,6 +151,8 @@ pub struct Feed {
     reporter: Reporter,
     /// From when on a read tries a poll first. `None` if the feed does not report.
     polls_from: Option<Monotonic>,
+    /// How long a node may hold the first poll, so that the process can start as a canary.
+    first_wait: Duration,
     /// The last complete response to a poll.
     base: Mutex<Option<Arc<InstanceValues>>>,
     /// The revision of the last read. Without it, the next step is a read.
@@ -195,6 +200,7 @@ impl Feed {
             selection,
             cache,
             polls_from: None,
+            first_wait: Duration::ZERO,
             base: Mutex::default(),
             position: None,
             is_missing: false,
@@ -212,6 +218,12 @@ impl Feed {
         own.name = given.name.or(own.name);
         self.reporter.name(own)?;
         Ok(Feed { polls_from: Some(self.clock().now()), ..self })
+    }
+
+    /// The application reads some keys only at its start, so its first entries are worth a longer wait.
+    pub fn with_restart_keys(self) -> Feed {
+        let first_wait = FIRST_WAIT_MAX.min(self.client.inner.config.timeout / 5);
+        Feed { first_wait, ..self }
     }
 
     /// The next step begins no earlier than after this time.

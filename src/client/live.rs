@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use self::shape::Shape;
-use super::feed::{Feed, LiveError, Reporter, Selection, Source, Start, Update};
+use super::feed::{Feed, LiveError, Reporter, RestartKeys, Selection, Source, Start, Update};
 use super::{Client, Error};
 use crate::host::{CacheFile, InstanceName};
 
@@ -37,7 +37,7 @@ impl Client {
     ///     db_url: String,
     /// }
     ///
-    /// let (settings, updates) = client.live::<Settings>("payments").start().await?;
+    /// let (settings, updates) = client.live::<Settings>("payments").with_restart_keys(["db.*"]).start().await?;
     /// tokio::spawn(updates.run(|error| eprintln!("configuration: {error}")));
     /// println!("{}", settings.get().db_url);
     /// # Ok(()) }
@@ -52,6 +52,7 @@ impl Client {
             caches_secrets: false,
             shape: Shape::Flat,
             instance: InstanceName::default(),
+            restart_keys: Vec::new(),
             value: PhantomData,
         }
     }
@@ -66,6 +67,7 @@ pub struct LiveBuilder<T> {
     caches_secrets: bool,
     shape: Shape,
     instance: InstanceName,
+    restart_keys: Vec<String>,
     value: PhantomData<fn() -> T>,
 }
 
@@ -113,11 +115,20 @@ impl<T: DeserializeOwned> LiveBuilder<T> {
         self
     }
 
+    /// Names the keys that the application reads only at its start, like `db.*` or `listen`. A star stands for any text, and
+    /// a pattern also covers the keys below it. After a change of one, the instance is outdated until its restart, and a
+    /// rollout waits for that.
+    pub fn with_restart_keys(mut self, patterns: impl IntoIterator<Item = impl Into<String>>) -> Self {
+        self.restart_keys.extend(patterns.into_iter().map(Into::into));
+        self
+    }
+
     /// Reads the first value. The view changes only while [`LiveUpdates::run`] is running.
     pub async fn start(self) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
         let feed = Feed::new(&self.client, self.selection, self.cache, self.caches_secrets).reporting(self.instance)?;
+        let feed = if self.restart_keys.is_empty() { feed } else { feed.with_restart_keys() };
         let reporter = feed.reporter().clone();
-        let error = match LiveUpdates::start(feed, self.shape).await {
+        let error = match LiveUpdates::start(feed, self.shape, RestartKeys::new(self.restart_keys)).await {
             Ok(started) => return Ok(started),
             Err(error) => error,
         };
@@ -164,9 +175,15 @@ impl<T> Live<T> {
     }
 
     /// Whether the value follows the cluster. It is false after a start from the cache or a stale node, and after an
-    /// error that keeps the value from changing, until the view has recovered.
+    /// error that keeps the value from changing, until the view has recovered. It is also false while keys need a restart.
     pub fn is_current(&self) -> bool {
-        self.0.shared.is_current.load(Ordering::Relaxed) && self.1.has_changed().is_ok()
+        let follows = self.0.shared.is_current.load(Ordering::Relaxed) && self.1.has_changed().is_ok();
+        follows && self.needs_restart().is_empty()
+    }
+
+    /// The [restart keys](LiveBuilder::with_restart_keys) that have other values than at the start.
+    pub fn needs_restart(&self) -> Vec<String> {
+        self.0.shared.reporter.needs_restart()
     }
 
     /// Reports that the application cannot work with the current value. If the value is of a rollout, that is aborted,
@@ -199,6 +216,7 @@ pub struct LiveUpdates<T> {
     sender: watch::Sender<Arc<T>>,
     shared: Arc<Shared>,
     shape: Shape,
+    restart_keys: RestartKeys,
     /// The JSON of the current value.
     current: Option<String>,
     /// The warnings of the start.
@@ -206,7 +224,11 @@ pub struct LiveUpdates<T> {
 }
 
 impl<T: DeserializeOwned> LiveUpdates<T> {
-    async fn start(mut feed: Feed, shape: Shape) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
+    async fn start(
+        mut feed: Feed,
+        shape: Shape,
+        mut restart_keys: RestartKeys,
+    ) -> Result<(Live<T>, LiveUpdates<T>), LiveError> {
         let (Start { mut update, source }, reporter) = (feed.start().await?, feed.reporter().clone());
         let mut warnings = Vec::from_iter(match source {
             Source::CurrentNode => None,
@@ -221,13 +243,13 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
             }
             (value, _) => value?,
         }));
-        reporter.starts(&update.mark);
+        reporter.starts(&restart_keys.mark(&update, &update.mark));
         reporter.judges(Ok(()));
         warnings.extend(reporter.take_warning());
         warnings.extend(keep::<T>(&reporter, &update, shape, true).await.err());
         let shared = Arc::new(Shared { reporter, is_current: feed.is_current().into() });
         let live = Live(Handle { shared: shared.clone() }, receiver);
-        Ok((live, LiveUpdates { feed, sender, shared, shape, current: shape.json(&update), warnings }))
+        Ok((live, LiveUpdates { feed, sender, shared, shape, restart_keys, current: shape.json(&update), warnings }))
     }
 
     /// Updates the view until all its clones are dropped, and then says goodbye to the cluster. After an error, it calls
@@ -261,11 +283,11 @@ impl<T: DeserializeOwned> LiveUpdates<T> {
     fn show(&mut self, update: &Update) -> Result<(), LiveError> {
         let (json, reporter) = (self.shape.json(update), &self.shared.reporter);
         if json == self.current {
-            reporter.continues(&update.mark);
+            reporter.continues(&self.restart_keys.mark(update, &update.mark));
             return Ok(());
         }
         let value = Arc::new(fit(reporter, update, self.shape)?);
-        reporter.starts(&update.mark);
+        reporter.starts(&self.restart_keys.mark(update, &update.mark));
         reporter.judges(Ok(()));
         self.sender.send_replace(value);
         self.current = json;

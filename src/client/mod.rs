@@ -70,7 +70,7 @@ use crate::wire::Rollout;
 pub use error::{Error, Refusal};
 pub use feed::LiveError;
 #[doc(hidden)]
-pub use feed::{Feed, Mark, Reporter, Selection, Source, Start, Update};
+pub use feed::{Feed, Mark, Reporter, RestartKeys, Selection, Source, Start, Update};
 pub use live::{Live, LiveBuilder, LiveUpdates};
 pub use operations::{Deleted, RolledBack, Written};
 pub use pages::{Page, Pages};

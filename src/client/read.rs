@@ -44,7 +44,12 @@ impl Client {
         }
         let fallback = self.usable_fallback(call);
         let fallback_at = |node: &str| fallback.as_ref().filter(|fallback| fallback.node == node);
-        let late_after = call.probe_limit().map_or(LATE_AFTER.min(operation.timeout / 10), |_| Duration::ZERO);
+        let late_after = match call.probe_limit() {
+            None => LATE_AFTER.min(operation.timeout / 10),
+            // If only another node had the last report of a process, a failure of that node would make it look dead.
+            Some(limit) if call.method == http::Method::POST => limit / (2 * nodes.len() as u32),
+            Some(_) => Duration::ZERO,
+        };
         let ask = |index: usize| {
             // A long poll that replaces another one must not wait at a second node that is cut off.
             let confirms = operation.prefers_confirmation || (index > 0 && !call.long_poll.is_zero());

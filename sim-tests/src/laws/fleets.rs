@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::schedule::{Effect, Fleet, Harm, Incident, Victims};
+use crate::schedule::{Effect, Fleet, Harm, Incident, Restarts, Victims};
 
 pub const STOPS: &str = "a harmful value is not published, reaches few instances, and leaves them in time";
 pub const PASSES: &str = "a value without an effect is published in time";
@@ -27,6 +27,8 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(35);
 const STAGE_SLACK: Duration = Duration::from_secs(90);
 /// What failures of nodes may add to each limit.
 const FAULT_SLACK: Duration = Duration::from_secs(150);
+/// A rolling restart or a deployment ends all instances within this time.
+pub const ROLLING_TIME: Duration = Duration::from_secs(20);
 const HARMFUL_POINTS: u32 = 25;
 /// Enough requests: so many in each second, for so long.
 const ENOUGH_REQUESTS: u32 = 10;
@@ -42,7 +44,7 @@ pub struct Process {
     pub is_affected: bool,
     pub is_job: bool,
     pub lived: Range<Duration>,
-    /// When it had the new value.
+    /// When it ran the new value.
     pub held: Vec<Range<Duration>>,
     pub harmed_at: Option<Duration>,
     /// The requests that it has served on the overlay.
@@ -64,8 +66,19 @@ pub struct Outcome<'a> {
 /// How long a rollout may take, if its instances change at most once, besides jobs and workers.
 pub fn time_limit(fleet: &Fleet, has_faults: bool) -> Duration {
     let for_traffic = fleet.min_outcomes / u64::from(fleet.requests.max(1));
-    let of_stage = |bake: u64| 3 * Duration::from_secs(bake.max(for_traffic) + fleet.start_time) + STAGE_SLACK;
+    let of_stage = |bake: u64| {
+        3 * Duration::from_secs(bake.max(for_traffic) + fleet.start_time) + STAGE_SLACK + 3 * restart_time(fleet)
+    };
     fleet.stages.iter().map(|(_, bake)| of_stage(*bake)).sum::<Duration>() + FAULT_SLACK * u32::from(has_faults)
+}
+
+/// How long the operator of a fleet needs to notice that instances wait, and to restart them.
+pub fn restart_time(fleet: &Fleet) -> Duration {
+    match fleet.restarts {
+        None => Duration::ZERO,
+        Some(Restarts::Named(pause)) => NOTICED_WITHIN + Duration::from_secs(pause + fleet.start_time),
+        Some(_) => NOTICED_WITHIN + ROLLING_TIME + Duration::from_secs(fleet.restart_pause + fleet.start_time),
+    }
 }
 
 fn overlaps(one: &Range<Duration>, other: &Range<Duration>) -> bool {
@@ -108,7 +121,7 @@ impl Outcome<'_> {
         }
         let due = harmful_from.map_or(NEVER, |at| at + self.reaction() + FAULT_SLACK * u32::from(self.has_faults));
         let due = due.min(self.ended_at);
-        let back_at = due + BACK_WITHIN * if self.has_faults { 3 } else { 1 };
+        let back_at = due + BACK_WITHIN * if self.has_faults { 3 } else { 1 } + 2 * restart_time(self.fleet);
         if self.holders(back_at..NEVER) > 0 {
             return Err(format!("{} instances have it after {back_at:.0?}", self.holders(back_at..NEVER)));
         }

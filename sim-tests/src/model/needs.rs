@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::time::Duration;
 
 use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
@@ -164,6 +165,17 @@ impl Model {
         }
         let asks_once = request.credential == Credential::Admin && !is_new && !has_steps;
         Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
+    }
+
+    /// During a rollout, a node may hold the first poll of a process for a place as a canary, if that has asked for a wait.
+    pub fn hold(&self, exchange: &Exchange) -> Duration {
+        let Op::Read(Read::Poll { namespace, wait: Some(wait), report, .. }) = &exchange.request.op else {
+            return Duration::ZERO;
+        };
+        let states = || self.shown.during(&self.state, &self.logs, namespace, exchange);
+        let is_first = report["seen"].is_null() && report["applied"].is_null();
+        let is_held = is_first && states().iter().any(|cut| self.state.has_rollout_to(namespace, cut));
+        if is_held { Duration::from_secs(2).min(*wait) } else { Duration::ZERO }
     }
 
     /// The first change that must end a poll or a blocking query.

@@ -58,6 +58,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
             prefix: http.parameter("prefix").unwrap_or_default().to_owned(),
             is_required: http.parameter("required") == Some("true"),
             takes_delta: http.parameter("delta") == Some("true"),
+            wait: http.parameter("wait").and_then(confman_core::config::parse_duration),
             report: http.body.clone(),
         }),
         "POST" if resource == "plans" => Op::Read(Read::Plan(Wish::parse(&http.body)?)),

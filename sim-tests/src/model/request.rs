@@ -234,6 +234,7 @@ pub enum Read {
         prefix: String,
         is_required: bool,
         takes_delta: bool,
+        wait: Option<Duration>,
         report: Value,
     },
     Instances(String),

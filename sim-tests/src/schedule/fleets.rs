@@ -64,6 +64,20 @@ pub struct Fleet {
     /// The value is written without stages. It makes all instances reject it, crash, or fail their requests.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_direct: bool,
+    /// The applications read the key only at their start. An operator restarts them in this way when the cluster says so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restarts: Option<Restarts>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub enum Restarts {
+    /// The named instances say goodbye, and return after this time.
+    Named(u64),
+    /// All instances end without a report, one after the other, and return.
+    Rolling,
+    /// New names replace all instances, one after the other.
+    Deployment,
 }
 
 /// What happens to a fleet on any value.
@@ -208,6 +222,16 @@ fn fleet(number: usize, rng: &mut StdRng) -> Fleet {
     add_incidents(&mut fleet, bake, rng);
     if number % 2 == 1 {
         add_effect(&mut fleet, rng);
+    }
+    if rng.random_ratio(1, 4) {
+        fleet.restarts =
+            Some(*pick(rng, &[Restarts::Named(1), Restarts::Named(60), Restarts::Rolling, Restarts::Deployment]));
+    }
+    // A stage has room for one deployment. If recycled workers try the value, that of the operator is this one.
+    if fleet.restarts == Some(Restarts::Deployment) && fleet.recycles_after.is_some() {
+        fleet
+            .incidents
+            .retain(|(_, it)| !matches!(it, Incident::Deployment(_) | Incident::ScaleDown(_) | Incident::Restart(_)));
     }
     fleet
 }

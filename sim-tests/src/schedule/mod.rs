@@ -41,7 +41,7 @@ pub use alone::generate_scene;
 pub use dense::STEP;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
-pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Victims};
+pub use fleets::{Effect, Fleet, Fleets, Harm, Incident, Restarts, Victims};
 pub use generate::{generate, generate_with, with_features};
 pub use groups::{GroupChange, GroupPlan, GroupStep};
 pub use liveness::{Backlog, DiskTrial, Lasting, Liveness, Pair, Trouble, Way};

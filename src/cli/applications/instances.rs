@@ -16,7 +16,7 @@ const WAIT_DEFAULT: Duration = Duration::from_secs(5 * 60);
 const PAUSE: Duration = Duration::from_millis(500);
 /// By then, the instances of a node that does not respond have moved to others.
 const MOVED_AFTER: Duration = Duration::from_secs(10);
-/// The number of rejected keys in the summary.
+/// The number of keys that are named.
 const KEYS_NAMED_MAX: usize = 5;
 
 #[derive(clap::Args)]
@@ -36,7 +36,8 @@ pub(in crate::cli) struct Arguments {
 
 const EXAMPLES: &str = "\
 An instance is a live view, or `confman run` or `confman render` with --watch. It is current, outdated, rejected, silent
-(no report for 30 s) or left. Nodes forget it after ten minutes.
+(no report for 30 s) or left. It is also outdated while it has values that it runs only after a restart. Nodes
+forget it after ten minutes.
 
 Examples:
   confman instances shop/prod
@@ -124,7 +125,10 @@ fn row(instance: &Instance) -> Vec<Cell> {
         _ => Tone::Plain,
     };
     let failing = instance.fails_requests.then(|| "nearly all requests fail".to_owned());
-    let detail = rejection(instance).or(failing).or(rollout.map(|rollout| format!("canary of the rollout {rollout}")));
+    let restart = restart_keys([instance]).map(|keys| format!("needs a restart: {keys}"));
+    let trouble = Vec::from_iter(failing.into_iter().chain(restart));
+    let trouble = (!trouble.is_empty()).then(|| trouble.join("; "));
+    let detail = rejection(instance).or(trouble).or(rollout.map(|rollout| format!("canary of the rollout {rollout}")));
     let first = [name, principal, processes.to_string(), labels, revision.unwrap_or_default()].map(plain);
     first.into_iter().chain([(status.as_str().to_owned(), tone), plain(detail.unwrap_or_default())]).collect()
 }
@@ -133,6 +137,13 @@ fn row(instance: &Instance) -> Vec<Cell> {
 pub(in crate::cli) fn rejection(instance: &Instance) -> Option<String> {
     let rejected = instance.rejected.as_ref()?;
     Some(rejected.key.as_ref().map_or(rejected.error.clone(), |key| format!("{key}: {}", rejected.error)))
+}
+
+/// The keys for which these instances need a restart, like `db.url, listen`.
+pub(in crate::cli) fn restart_keys<'a>(instances: impl IntoIterator<Item = &'a Instance>) -> Option<String> {
+    let keys = BTreeSet::from_iter(instances.into_iter().flat_map(|it| &it.needs_restart));
+    let keys = Vec::from_iter(keys.into_iter().map(|key| one_line(key)));
+    (!keys.is_empty()).then(|| output::some_of(&keys, KEYS_NAMED_MAX))
 }
 
 /// Like `47 current, 2 outdated, 1 rejected: pool.size`.
@@ -150,6 +161,8 @@ fn summary(instances: &[Instance]) -> String {
     } else {
         let failing = instances.iter().filter(|it| it.fails_requests).count();
         let failing = if failing > 0 { format!("; {failing} failing nearly all requests") } else { String::new() };
-        Vec::from_iter(counts.into_iter().map(part)).join(", ") + &failing
+        let waiting = instances.iter().filter(|it| !it.needs_restart.is_empty()).count();
+        let waiting = restart_keys(instances).map(|keys| format!("; {waiting} in need of a restart: {keys}"));
+        Vec::from_iter(counts.into_iter().map(part)).join(", ") + &failing + &waiting.unwrap_or_default()
     }
 }

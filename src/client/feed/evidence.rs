@@ -14,6 +14,7 @@ use crate::wire::{Death, InstanceReport};
 
 const LEVEL_MIN: u32 = 5;
 const LEVEL_OF_DEATH: u32 = 6;
+const LEVEL_OF_RESTARTS: u32 = 6;
 
 #[derive(Default)]
 pub(super) struct Evidence {
@@ -35,8 +36,12 @@ impl Evidence {
     }
 
     /// Adds the counters to a report, or removes what the nodes would refuse.
-    pub fn adapt(&self, report: InstanceReport) -> InstanceReport {
+    pub fn adapt(&self, mut report: InstanceReport) -> InstanceReport {
         let level = self.level.load(Relaxed);
+        // Older nodes must not count values that the process does not run.
+        if level < LEVEL_OF_RESTARTS && !std::mem::take(&mut report.needs_restart).is_empty() {
+            report.applied = None;
+        }
         if level < LEVEL_MIN {
             return literal!(InstanceReport { unaffected: false, unchecked: false, ..report });
         }

@@ -60,7 +60,7 @@ impl Feed {
         if self.polls_from.is_none_or(|from| began < from) {
             return Ok(None);
         }
-        if let Polled::Changed(listing) = self.poll(None, Duration::ZERO, confirmation).await? {
+        if let Polled::Changed(listing) = self.poll(None, self.first_wait, confirmation).await? {
             return Ok(Some(Listing { response_time: self.clock().now().since(began), ..*listing }));
         }
         self.polls_from = Some(began.after(UNSUPPORTED_PAUSE));
@@ -194,7 +194,7 @@ impl Feed {
             let mark = Mark { tag, revision: revision.clone(), ..Mark::default() };
             Box::new(Update { entries, ancestors: ancestors.clone(), mark, ..Update::default() })
         });
-        let mark = Mark { tag, revision, rollout, key, is_unaffected: false };
+        let mark = Mark { tag, revision, rollout, key, ..Mark::default() };
         let update = Update { entries: items, ancestors, mark, published, origin: None };
         Ok(Listing { update, problem, ..Listing::default() })
     }

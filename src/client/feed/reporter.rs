@@ -13,7 +13,7 @@ use crate::client::cache::CacheWriter;
 use crate::client::call::{Call, Confirmation};
 use crate::client::{Client, Error};
 use crate::host::InstanceName;
-use crate::wire::instance::ERROR_CHARS_MAX;
+use crate::wire::instance::{ERROR_CHARS_MAX, RESTART_KEYS_MAX};
 use crate::wire::{AppliedValues, InstanceReport, Rejection};
 
 /// How long a process that ends tries to say so.
@@ -33,6 +33,8 @@ pub struct Mark {
     pub(super) key: Option<String>,
     /// It has an overlay that makes no difference to this process.
     pub(super) is_unaffected: bool,
+    /// The keys whose values the application runs only after a restart.
+    pub needs_restart: Vec<String>,
 }
 
 /// Cheap to clone.
@@ -140,7 +142,9 @@ impl State {
             Some(Ok(())) => {
                 self.reloads_until.take_if(|end| *end <= now);
                 self.rejected_published.take_if(|it| it.tag == held.tag);
-                let same = self.applied.take().filter(|(old, _)| old.is(&held.tag, &held.rollout));
+                let same = self.applied.take().filter(|(old, _)| {
+                    old.is(&held.tag, &held.rollout) && old.needs_restart.is_empty() == held.needs_restart.is_empty()
+                });
                 self.applied = Some((held, same.and_then(|(_, since)| since).or(Some(now))));
             }
         }
@@ -155,6 +159,10 @@ impl State {
     fn report(&self, now: Monotonic) -> InstanceReport {
         let applied = self.applied.clone().filter(|(mark, _)| mark.is_polled() && self.reloads_until.is_none());
         let unaffected = applied.as_ref().is_some_and(|(mark, _)| mark.is_unaffected);
+        // An application that runs an aborted value may go on rejecting what it holds.
+        let is_rejecting = matches!(self.verdict, Some(Err(_)));
+        let waiting = if is_rejecting { Some(&self.held) } else { applied.as_ref().map(|(mark, _)| mark) };
+        let needs_restart = waiting.iter().flat_map(|it| &it.needs_restart).take(RESTART_KEYS_MAX).cloned().collect();
         let applied = applied.map(|(mark, since)| {
             let time = since.filter(|_| self.verdict == Some(Ok(()))).map_or(Duration::ZERO, |since| now.since(since));
             literal!(AppliedValues {
@@ -165,7 +173,7 @@ impl State {
             })
         });
         let rejected = self.rejection_of(&self.seen).or(self.rejected_overlay.as_ref()).filter(|it| !it.tag.is_empty());
-        literal!(InstanceReport { applied, rejected: rejected.cloned(), unaffected, ..self.own.clone() })
+        literal!(InstanceReport { applied, rejected: rejected.cloned(), unaffected, needs_restart, ..self.own.clone() })
     }
 }
 
@@ -298,6 +306,11 @@ impl Reporter {
     pub(in crate::client) fn is_stuck(&self) -> bool {
         let state = self.0.state.borrow();
         !state.seen.is_overlay() && state.rejection_of(&state.seen).is_some()
+    }
+
+    /// The keys whose values the application has, and runs only after a restart.
+    pub fn needs_restart(&self) -> Vec<String> {
+        self.0.state.borrow().held.needs_restart.clone()
     }
 
     pub fn holds_overlay(&self) -> bool {

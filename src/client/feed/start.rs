@@ -31,6 +31,12 @@ pub enum Source {
 impl Feed {
     /// Reads the first entries.
     pub async fn start(&mut self) -> Result<Start, LiveError> {
+        let start = self.find_first_entries().await?;
+        self.first_wait = Duration::ZERO;
+        Ok(start)
+    }
+
+    async fn find_first_entries(&mut self) -> Result<Start, LiveError> {
         let cached = match self.read_cache().await.transpose() {
             Ok(Some(cached)) => cached,
             other => {
@@ -73,7 +79,8 @@ impl Feed {
 
     /// Finds the best node by asking all of them for one entry, and then reads from it.
     async fn probe_and_read(&mut self) -> Result<Listing, Error> {
-        let limit = probe_limit(&self.provenance, self.client.inner.config.timeout);
+        let timeout = self.client.inner.config.timeout;
+        let limit = if self.first_wait.is_zero() { probe_limit(&self.provenance, timeout) } else { timeout };
         // An overlay may repair a reference that the list cannot resolve.
         let unresolved = Client { is_resolved: false, ..self.client.masked() };
         let pages = unresolved.list(&self.selection.namespace, &self.selection.prefix)?;

@@ -13,6 +13,8 @@ pub(crate) const NAME_CHARS_MAX: usize = 253;
 pub(crate) const LABELS_MAX: usize = 16;
 /// The longest key and error of a rejection. Longer ones are cut.
 pub const ERROR_CHARS_MAX: usize = 512;
+/// How many keys of `needsRestart` a client sends, and a node keeps.
+pub const RESTART_KEYS_MAX: usize = 20;
 /// The response to a poll has this header if all nodes take the members of a report that format level 5 has added.
 pub const REPORT_LEVEL: &str = "x-confman-report-level";
 
@@ -70,6 +72,11 @@ pub struct InstanceReport {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub death: Option<Death>,
+    /// The keys whose values in `applied` the process runs only after a restart. The node keeps 20. Send it only from report
+    /// level 6 on, and omit `applied` instead below that level.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub needs_restart: Vec<String>,
 }
 
 /// How a program has ended without being asked to.
@@ -189,7 +196,7 @@ pub struct InstanceValues {
 pub enum InstanceStatus {
     /// All its processes run the values that they should.
     Current,
-    /// One of them runs other values, or none yet.
+    /// One of them runs other values or none yet, or needs a restart.
     Outdated,
     /// One of them cannot use its values.
     Rejected,
@@ -244,6 +251,10 @@ pub struct Instance {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub fails_requests: bool,
+    /// Up to 20 keys whose values it has, and runs only after a restart. It is then outdated.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub needs_restart: Vec<String>,
 }
 
 /// A page of instances, in the order of their namespaces and names.

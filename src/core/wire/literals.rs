@@ -49,7 +49,7 @@ fields! {
     InheritedValue { from, content }
     Instance {
         namespace, name, principal, processes, status, revision, rollout, age_ms, labels, rejected, healthy, fate,
-        outcomes, fails_requests
+        outcomes, fails_requests, needs_restart
     }
     InstanceList { items, unreachable, reporting, pagination = NO_PAGE }
     MissingApprovals { namespace, count }
@@ -70,7 +70,7 @@ fields! {
     PublishRequest { digest, no_rollout }
     RecentDiff { action, namespace, key, created, secret, old, new, detail }
     RecentList { problems, items, missing, revision, pagination = NO_PAGE }
-    RecentProblem { kind, namespace, others, message, change, after, since, failing, healthy, writes, revert }
+    RecentProblem { kind, namespace, others, message, change, after, since, failing, healthy, writes, revert, keys }
     RecentRevert { revisions, has_secrets, secrets }
     RecentRevision {
         revision, timestamp, actor, author, change, reason, override_reason, namespaces, count, diffs, revertible,

@@ -89,8 +89,8 @@ pub struct RecentDiff {
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct RecentProblem {
-    /// Of instances: `rejecting`, `crashing` or `failing-requests`. Of a change: `rollout-aborted`, `timer-failed` or
-    /// `timer-overdue`. Later versions may add more.
+    /// Of instances: `rejecting`, `crashing`, `failing-requests` or `needs-restart`. Of a change: `rollout-aborted`,
+    /// `timer-failed` or `timer-overdue`. Later versions may add more.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["rejecting"])))]
     pub kind: String,
     pub namespace: String,
@@ -124,6 +124,10 @@ pub struct RecentProblem {
     /// What to take back. It is present only if the evidence leaves one write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revert: Option<RecentRevert>,
+    /// Of `needs-restart`: up to 20 keys whose values the instances do not run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub keys: Vec<String>,
 }
 
 /// The revert of the write that has made instances fail.

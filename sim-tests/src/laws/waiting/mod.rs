@@ -82,6 +82,7 @@ impl Abilities {
         let known = applied(began).unwrap_or(0);
         let mut waits = Vec::new();
         let mut wait = Wait { node, began, since: began, until: streamed.map_or(*ended, |it| it.head) };
+        wait.until = wait.until.saturating_sub(model.hold(exchange)).max(began);
         let mut needs = model.needs(exchange, told, known);
         if streamed.is_none() && matches!(exchange.request.op, Op::Read(Read::Watch { .. })) {
             // A long poll without a change waits as long as it was asked to.

@@ -203,7 +203,7 @@ fn processes(polls: &[Poll<'_>], rollout: &Value) -> Vec<Process> {
         process.last_poll = exchange.began;
         process.has_left |= report["leaving"] == true;
         let runs_it = report["applied"]["rollout"] == *rollout && report["rejected"]["rollout"] != *rollout;
-        if runs_it && report["unaffected"] != true {
+        if runs_it && report["unaffected"] != true && report["needsRestart"].is_null() {
             process.ran_at = exchange.began;
         }
         if given == rollout {

@@ -80,6 +80,10 @@ impl State {
         (fate(&change["attempt"], canary).is_none() && !changes::is_stale(change, self, cut)).then_some(change)
     }
 
+    pub(in crate::model) fn has_rollout_to(&self, namespace: &str, cut: &Cut) -> bool {
+        rows_of(self, &Id::Change(String::new()), cut).any(|(_, it)| is_rolling(it) && self.reaches(it, namespace, cut))
+    }
+
     /// Whether a change request writes to a namespace, or to one of its ancestors.
     pub(super) fn reaches(&self, change: &Value, namespace: &str, cut: &Cut) -> bool {
         self.sources(namespace, cut).iter().any(|source| changes::changed(change).contains(source.as_str()))
@@ -117,7 +121,9 @@ impl State {
 
 impl Reading<'_> {
     pub(in crate::model) fn check_poll(&mut self, read: &Read, cut: &Cut) -> Result<(), String> {
-        let Read::Poll { namespace, prefix, is_required, takes_delta, report } = read else { unreachable!("{read:?}") };
+        let Read::Poll { namespace, prefix, is_required, takes_delta, report, .. } = read else {
+            unreachable!("{read:?}")
+        };
         let (state, told, sources) = (self.state, self.told, self.sources(namespace, cut));
         let selected = state.selected(&sources, prefix, cut);
         let effective = state.sources(namespace, cut);

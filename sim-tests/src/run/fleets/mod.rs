@@ -5,11 +5,12 @@ mod process;
 mod site;
 
 use std::ops::Range;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use confman_core::config::format_duration;
-use futures_util::future::{join_all, join3};
+use futures_util::future::{join_all, join3, select};
 use serde_json::{Value, json};
 use site::Site;
 
@@ -18,7 +19,7 @@ use crate::clients::Scan;
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
 use crate::laws::culprit::Accident;
-use crate::laws::fleets::{BACK_WITHIN, NEVER, Outcome, PASSES, SHARE, STOPS, time_limit};
+use crate::laws::fleets::{BACK_WITHIN, NEVER, Outcome, PASSES, SHARE, STOPS, restart_time, time_limit};
 use crate::laws::rollouts::EVIDENCE;
 use crate::laws::{culprit, served};
 use crate::plain::Plain;
@@ -51,7 +52,7 @@ impl Course {
         let numbered = || fleets.all.iter().zip(0..);
         let rollouts = numbered().filter(|(fleet, _)| !fleet.is_direct).map(|numbered| async move {
             let publisher = publisher(numbered);
-            let outcome = publisher.rolls_out().await;
+            let outcome = select(pin!(publisher.rolls_out()), pin!(publisher.restarts())).await.factor_first().0;
             publisher.site.close();
             outcome
         });
@@ -125,6 +126,7 @@ impl<'a> Publisher<'a> {
             let number = change["progress"]["stage"].as_u64().or(change["lastProgress"]["stage"].as_u64());
             stages.last_mut().into_iter().for_each(|stage| stage.end = elapsed());
             stages.resize(stages.len().max(number.unwrap_or(1) as usize), elapsed()..NEVER);
+            self.site.state().stage = stages.len();
             if change["state"] != "scheduled" {
                 break change;
             }
@@ -139,9 +141,27 @@ impl<'a> Publisher<'a> {
         stages.iter_mut().for_each(|stage| stage.end = stage.end.min(ended_at));
         let notice = (end["state"] == "draft").then(|| end["notice"].as_str().unwrap_or_default().to_owned());
         if notice.is_some() {
-            sleep(BACK_WITHIN * if has_faults { 3 } else { 1 }).await;
+            sleep(BACK_WITHIN * if has_faults { 3 } else { 1 } + 2 * restart_time(self.fleet)).await;
         }
         Ok(Outcome { fleet: self.fleet, processes: self.site.processes(), stages, ended_at, notice, has_faults })
+    }
+
+    /// Restarts the instances that the cluster lists as in need of that. Never returns.
+    async fn restarts(&self) -> Result<Outcome<'a>, String> {
+        let Some(how) = self.fleet.restarts else { return std::future::pending().await };
+        loop {
+            sleep(3 * LOOK_EVERY).await;
+            if self.site.state().instances.iter().all(|instance| instance.waiting == 0) {
+                continue;
+            }
+            let list = self
+                .send(&Plain::get(format!("/api/v1/instances/{}", self.site.namespace)).asking("limit", ["1000"]))
+                .await?;
+            let waiting =
+                list["items"].as_array().into_iter().flatten().filter(|it| it["needsRestart"] == json!(["k"]));
+            let named = Vec::from_iter(waiting.filter_map(|it| it["name"].as_str()?[1..].parse().ok()));
+            self.site.restart_waiting(&named, how).await;
+        }
     }
 
     fn draft(&self) -> Value {

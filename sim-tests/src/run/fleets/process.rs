@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman_client::client::{Feed, Reporter, Update};
+use confman_client::client::{Feed, Reporter, RestartKeys, Update};
 use futures_util::future::select;
 use rand::RngExt;
 
@@ -50,6 +50,8 @@ struct Held {
     is_new: bool,
     since: Duration,
     is_judged: bool,
+    /// Whether it has got another value since.
+    waits: bool,
 }
 
 /// Returns when the process has ended.
@@ -57,7 +59,9 @@ pub(super) async fn run(site: &Arc<Site>, instance: usize, slot: usize) {
     let name = format!("i{instance}");
     let feed = instance_feed(&site.cluster, site.place, &site.namespace, &name, &mut site.state().rng);
     let process = Running::new(site, feed.reporter().clone(), instance, slot);
+    let feed = if process.reads_once() { feed.with_restart_keys() } else { feed };
     let exit = select(Box::pin(process.follow(feed)), pin!(process.work())).await.factor_first().0;
+    process.set_waiting(false);
     process.note(|own| {
         own.lived.end = elapsed();
         own.held.iter_mut().for_each(|held| held.end = held.end.min(elapsed()));
@@ -93,8 +97,20 @@ impl Running<'_> {
         change(&mut self.site.state().processes[self.number]);
     }
 
+    fn reads_once(&self) -> bool {
+        self.site.fleet.restarts.is_some() && self.kind == Kind::Server
+    }
+
+    fn set_waiting(&self, waits: bool) {
+        let Some(held) = &mut *self.held() else { return };
+        let instance = &mut self.site.state().instances[self.instance];
+        instance.waiting = instance.waiting + usize::from(waits) - usize::from(held.waits);
+        held.waits = waits;
+    }
+
     /// Never returns.
     async fn follow(&self, mut feed: Feed) -> Exit {
+        let mut restart_keys = RestartKeys::new(Vec::from_iter(self.reads_once().then(|| "k".to_owned())));
         let mut next = loop {
             match feed.start().await {
                 Ok(start) => break Ok(start.update),
@@ -103,13 +119,13 @@ impl Running<'_> {
         };
         loop {
             if let Ok(update) = next {
-                self.receive(&update).await;
+                self.receive(&update, &mut restart_keys).await;
             }
             next = feed.next(Duration::ZERO).await;
         }
     }
 
-    async fn receive(&self, update: &Update) {
+    async fn receive(&self, update: &Update, restart_keys: &mut RestartKeys) {
         let is_new = update.entries.iter().any(|entry| entry.value == NEW_VALUE);
         // Like `confman run`, it keeps no published value on which it fails at once.
         let fails_at_once = self.site.fleet.effect.is_some_and(|effect| effect.after == 0);
@@ -117,12 +133,14 @@ impl Running<'_> {
         if let Some(published) = update.published().filter(|_| is_usable) {
             self.reporter.keep(published).await.expect("only a cache can fail");
         }
-        let mark = update.mark_by_effect(|_| self.kind == Kind::Unaffected);
-        if self.held().is_some_and(|held| held.is_new == is_new) {
+        let mark = restart_keys.mark(update, &update.mark_by_effect(|_| self.kind == Kind::Unaffected));
+        let held = *self.held();
+        if let Some(held) = held.filter(|held| held.is_new == is_new || self.reads_once()) {
+            self.set_waiting(held.is_new != is_new);
             return self.reporter.continues(&mark);
         }
         self.reporter.starts(&mark);
-        *self.held() = Some(Held { is_new, since: elapsed(), is_judged: false });
+        *self.held() = Some(Held { is_new, since: elapsed(), is_judged: false, waits: false });
         self.note(|own| {
             own.held.iter_mut().for_each(|held| held.end = held.end.min(elapsed()));
             own.held.extend(is_new.then(|| elapsed()..NEVER));
@@ -198,7 +216,7 @@ impl Running<'_> {
         for _ in 0..requests {
             self.reporter.record(state.rng.random_range(0..1_000) >= failing);
         }
-        if self.reporter.holds_overlay() {
+        if self.reporter.holds_overlay() && self.reporter.needs_restart().is_empty() {
             state.processes[self.number].served += u64::from(requests);
         }
     }

@@ -7,15 +7,16 @@ use futures_util::future::{join, join_all};
 use madsim::task::JoinHandle;
 use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::seq::SliceRandom;
 
 use super::process::{self, Exit};
 use crate::cluster::Cluster;
 use crate::host::net::{FIRST_CLIENT, Place};
-use crate::laws::fleets::{NEVER, Process};
+use crate::laws::fleets::{NEVER, Process, ROLLING_TIME};
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 use crate::scenes::FLEET;
-use crate::schedule::{Fleet, Incident};
+use crate::schedule::{Fleet, Incident, Restarts};
 use crate::seed::stream;
 
 const FIRST_PLACE: Place = FIRST_CLIENT + 700;
@@ -35,6 +36,9 @@ pub(super) struct State {
     pub instances: Vec<Instance>,
     pub processes: Vec<Process>,
     pub outage_until: Duration,
+    /// The number of the stage, and that of the last one in which the operator has restarted all instances.
+    pub stage: usize,
+    restarted_in: usize,
     tasks: Vec<JoinHandle<()>>,
 }
 
@@ -45,6 +49,8 @@ pub(super) struct Instance {
     /// How long its supervisor waits after that. `None` if it does not return.
     pub pause: Option<Duration>,
     pub burst_until: Duration,
+    /// The number of its processes that have a value, and do not run it.
+    pub waiting: usize,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -62,6 +68,8 @@ impl Site {
             instances: Vec::new(),
             processes: Vec::new(),
             outage_until: Duration::ZERO,
+            stage: 1,
+            restarted_in: 0,
             tasks: Vec::new(),
         });
         Arc::new(Site { cluster: cluster.clone(), fleet: fleet.clone(), namespace, place: FIRST_PLACE + number, state })
@@ -112,6 +120,30 @@ impl Site {
         self.end(instance, exit, Some(self.restart_pause()));
     }
 
+    /// The list goes on naming a process that has died without a report, so the operator looks at the machine too.
+    pub async fn restart_waiting(self: &Arc<Self>, named: &[usize], how: Restarts) {
+        let servers = self.servers();
+        let waits = |instance: &usize| named.contains(instance) && self.state().instances[*instance].waiting > 0;
+        let waiting = Vec::from_iter(servers.iter().copied().filter(waits));
+        if let Restarts::Named(pause) = how {
+            waiting.iter().for_each(|it| _ = self.end(*it, Exit::Goodbye, Some(Duration::from_secs(pause))));
+        } else if !waiting.is_empty() {
+            // As the guide says, it restarts all instances once in a stage, and then only the named ones.
+            let stage = self.state().stage;
+            let is_first = std::mem::replace(&mut self.state().restarted_in, stage) != stage;
+            let mut servers = if is_first { servers } else { waiting };
+            servers.shuffle(&mut self.state().rng);
+            for server in &servers {
+                if how == Restarts::Rolling {
+                    self.restart(*server, Exit::Silence)
+                } else {
+                    self.replace(*server)
+                }
+                sleep(ROLLING_TIME / servers.len() as u32).await;
+            }
+        }
+    }
+
     /// Returns false if the instance is already gone.
     fn end(&self, instance: usize, exit: Exit, pause: Option<Duration>) -> bool {
         let instance = &mut self.state().instances[instance];
@@ -133,7 +165,7 @@ impl Site {
     fn add(self: &Arc<Self>, kind: Kind) {
         let number = self.state().instances.len();
         let pause = (kind != Kind::Job).then(|| self.restart_pause());
-        self.state().instances.push(Instance { kind, order: None, pause, burst_until: Duration::ZERO });
+        self.state().instances.push(Instance { kind, order: None, pause, burst_until: Duration::ZERO, waiting: 0 });
         self.spawn(self.clone().supervise(number, kind));
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::text;
 use crate::cli::Failure;
-use crate::cli::applications::instances::rejection;
+use crate::cli::applications::instances::{rejection, restart_keys};
 use crate::cli::output::{self, count, one_line};
 use crate::cli::review::stages;
 use crate::client::{Client, Error};
@@ -49,22 +49,20 @@ pub(in crate::cli::review) async fn until_ended(
     client: &Client,
     mut change: ChangeRequest,
 ) -> Result<ChangeRequest, Failure> {
-    let (mut last_line, mut named) = (String::new(), BTreeSet::new());
+    let (mut last_lines, mut named) = (Vec::new(), BTreeSet::new());
     loop {
         let canaries = canaries(client, &change).await;
         for (label, line) in canary_lines(&change, &canaries) {
-            if label != Label::Other && named.insert(line.clone()) {
+            if label < Label::Restart && named.insert(line.clone()) {
                 output::remark(&line);
             }
         }
         if change.state != ChangeState::Scheduled {
             return Ok(change);
         }
-        let line = progress(&change, &canaries);
-        if line != last_line {
-            output::remark(&line);
-            last_line = line;
-        }
+        let lines = Vec::from_iter([progress(&change, &canaries)].into_iter().chain(restart_request(&canaries)));
+        lines.iter().filter(|line| !last_lines.contains(*line)).for_each(|line| output::remark(line));
+        last_lines = lines;
         change = next_state(client, &change.id).await?.ok_or_else(|| super::not_found(&change.id))?;
     }
 }
@@ -96,13 +94,22 @@ fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
     };
     let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
     let is_picking = change.progress.as_ref().is_some_and(|progress| progress.baking_since.is_none());
-    let running = canaries.iter().filter(|it| it.processes > 0 && it.rollout.as_ref() == rollout).count();
+    let runs_it = |it: &&Instance| it.processes > 0 && it.rollout.as_ref() == rollout && it.needs_restart.is_empty();
+    let running = canaries.iter().filter(runs_it).count();
     let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
     match canaries.iter().filter(|it| it.fate.is_some()).count() {
         _ if canaries.is_empty() || is_picking => stage,
         0 => format!("{stage}: {running} running it, {healthy} healthy"),
         out => format!("{stage}: {running} running it, {healthy} healthy, {out} dropped out"),
     }
+}
+
+/// Names the canaries for whose restart a stage waits.
+fn restart_request(canaries: &[Instance]) -> Option<String> {
+    let waiting = Vec::from_iter(canaries.iter().filter(|it| it.fate.is_none() && !it.needs_restart.is_empty()));
+    let keys = restart_keys(waiting.iter().copied())?;
+    let names = Vec::from_iter(waiting.iter().map(|it| format!("{} of {}", it.name, it.namespace)));
+    Some(one_line(&format!("restart {} to try {keys}", output::some_of(&names, NAMED_MAX))))
 }
 
 /// The canaries of the current or last rollout. A command works without them.
@@ -119,12 +126,14 @@ pub(super) enum Label {
     Failed,
     /// It no longer takes part, without a failure.
     Retired,
+    /// The stage waits for its restart.
+    Restart,
     Other,
 }
 
 impl Label {
     pub fn as_str(self) -> &'static str {
-        ["failed", "retired", "canaries"][self as usize]
+        ["failed", "retired", "waiting", "canaries"][self as usize]
     }
 }
 
@@ -145,6 +154,9 @@ pub(super) fn canary_lines(change: &ChangeRequest, canaries: &[Instance]) -> Vec
     if let Some(&(label, _)) = lines.get(NAMED_MAX) {
         let more = lines.split_off(NAMED_MAX).len();
         lines.push((label, format!("and {more} more that have dropped out")));
+    }
+    if change.state == ChangeState::Scheduled {
+        lines.extend(restart_request(canaries).map(|line| (Label::Restart, line)));
     }
     if !others.is_empty() {
         let more = others.split_off(NAMED_MAX.min(others.len())).len();

@@ -24,14 +24,15 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
 use crate::model::{InstanceId, Role};
-use crate::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL};
+use crate::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL, RESTART_KEYS_MAX};
 use crate::wire::{AppliedValues, Death, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
 
 const INSTANCES: &str = "/api/v1/instances/{namespace}";
 
 const REPORT_HEADERS: &[Header] = &[Header {
     name: "X-Confman-Report-Level",
-    description: "Only if all nodes take `outcomes`, `unaffected` and `unchecked` in a report.",
+    description: "From 5 on, all nodes take `outcomes`, `unaffected` and `unchecked` in a report. From 6 on, they also \
+                  take `death` and `needsRestart`.",
     example: "5",
     required: false,
 }];
@@ -97,7 +98,8 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         watch::stay(call.visitor.as_ref())?;
     }
     let polled = reader.poll(&poll).await;
-    call.context.progress.blocked(poll.seen.as_ref().map_or(Duration::ZERO, |_| state.host().clock.now().since(began)));
+    let may_wait = poll.seen.is_some() || poll.awaits_place;
+    call.context.progress.blocked(if may_wait { state.host().clock.now().since(began) } else { Duration::ZERO });
     let Polled { revision, age, news } = polled.map_err(|refusal| match refusal {
         Refusal::Failed(ReadError::NoLeader) if !call.wanted.linearizable => stale::stalled(),
         refusal => refusal.into(),
@@ -131,7 +133,8 @@ fn unreadable(followed: &Followed, why: &Unreadable) -> Problem {
 fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, Report), Problem> {
     sent.check().map_err(Problem::invalid)?;
     let InstanceReport { name, process, sequence, labels, seen, applied, rejected, leaving, crashed, .. } = sent;
-    let wait = call.query.get("wait").map_or(Some(WAIT.get()), parse_duration);
+    let usual_wait = if seen.is_none() && applied.is_none() { Duration::ZERO } else { WAIT.get() };
+    let wait = call.query.get("wait").map_or(Some(usual_wait), parse_duration);
     let wait = wait.ok_or_else(|| Problem::invalid("wait is a number and a unit: 500ms, 5s"))?.min(WAIT_MAX.get());
     let followed = Followed {
         namespace: call.namespace()?,
@@ -167,12 +170,14 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
         },
         history: History::default(),
         course,
+        restart_keys: sent.needs_restart.into_iter().take(RESTART_KEYS_MAX).map(cut).collect(),
     };
+    let awaits_place = report.is_first() && !wait.is_zero();
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));
     let deadline = if wait < WAIT.get() / 2 { deadline } else { deadline.next_multiple(WAIT_STEP.get()) };
     let (is_required, takes_delta) = (call.query.is_true(list::REQUIRED.name)?, call.query.is_true("delta")?);
-    Ok((Poll { id, process, followed, is_required, takes_delta, seen, deadline }, report))
+    Ok((Poll { id, process, followed, is_required, takes_delta, seen, awaits_place, deadline }, report))
 }
 
 pub(super) fn revision(text: &str) -> Result<LogId, Problem> {

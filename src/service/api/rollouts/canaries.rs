@@ -56,6 +56,7 @@ pub(crate) struct OnlyNamespace {
 pub(super) struct Candidate<'a> {
     pub key: &'a InstanceKey,
     pub processes: &'a Processes,
+    /// An instance that needs only a restart counts as current here. Its stage asks for that restart.
     pub status: InstanceStatus,
 }
 
@@ -110,7 +111,8 @@ impl RolloutView {
         let mut candidates = Vec::new();
         let mut crashing = Vec::new();
         for (key, processes) in collected.instances.iter().filter(|(key, _)| self.admits(key)) {
-            let status = targets.judge(&key.id, processes).status;
+            let verdict = targets.judge(&key.id, processes);
+            let status = if verdict.needs_only_restart { InstanceStatus::Current } else { verdict.status };
             if status < InstanceStatus::Silent {
                 candidates.push(Candidate { key, processes, status });
             } else if status == InstanceStatus::Left && is_between_workers(processes) {

@@ -18,6 +18,8 @@ pub(super) struct Cohort<'a> {
     pub canaries: Vec<Examined<'a>>,
     /// The instances of the rollout's principals that were never picked.
     pub others: Vec<(&'a InstanceKey, &'a Processes)>,
+    /// See [`Examiner::expects_restarts`].
+    pub expects_restarts: bool,
 }
 
 pub(super) type Cohorts<'a> = BTreeMap<&'a Namespace, Cohort<'a>>;
@@ -45,12 +47,16 @@ pub(super) fn examine<'a>(
         }
         let examiner = Examiner {
             habit_of_others,
+            expects_restarts: canaries
+                .iter()
+                .any(|(processes, _)| processes.reports().any(|report| report.awaits_restart(examiner.rollout()))),
             silence: if is_settled { cohort.silence(&canaries, examiner) } else { Silence::Unsettled },
             ..*examiner
         };
         for (processes, canary) in canaries {
             cohort.canaries.push(examiner.examine(canary, processes));
         }
+        cohort.expects_restarts = examiner.expects_restarts;
     }
     cohorts
 }

@@ -49,22 +49,25 @@ impl From<DetailedReports> for NodeReports {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ReportsWithCourses {
     detailed: DetailedReports,
-    /// One for each report.
+    /// Both have an item for each report.
     courses: Vec<Course>,
+    restart_keys: Vec<Vec<String>>,
 }
 
 impl From<NodeReports> for ReportsWithCourses {
     fn from(all: NodeReports) -> ReportsWithCourses {
         let courses = all.reports.iter().map(|(_, report)| report.course).collect();
-        ReportsWithCourses { detailed: all.into(), courses }
+        let restart_keys = all.reports.iter().map(|(_, report)| report.restart_keys.clone()).collect();
+        ReportsWithCourses { detailed: all.into(), courses, restart_keys }
     }
 }
 
 impl From<ReportsWithCourses> for NodeReports {
-    fn from(ReportsWithCourses { detailed, courses }: ReportsWithCourses) -> NodeReports {
+    fn from(ReportsWithCourses { detailed, courses, restart_keys }: ReportsWithCourses) -> NodeReports {
         let mut all = NodeReports::from(detailed);
-        for ((_, report), course) in all.reports.iter_mut().zip(courses) {
+        for (((_, report), course), keys) in all.reports.iter_mut().zip(courses).zip(restart_keys) {
             report.course = course;
+            report.restart_keys = keys;
         }
         all
     }
@@ -175,6 +178,11 @@ impl Processes {
 
     pub fn alive(&self) -> impl Iterator<Item = &Report> {
         self.reports().filter(|report| report.is_alive())
+    }
+
+    /// The keys that its live processes run only after a restart.
+    pub fn restart_keys(&self) -> impl Iterator<Item = &String> {
+        self.alive().flat_map(|report| &report.restart_keys)
     }
 
     /// Whether the newest report has all these labels.

@@ -86,10 +86,9 @@ impl Held {
 impl Course {
     /// The course of a process that is new to this node.
     pub(super) fn begin(report: &Report) -> Course {
-        let is_first = report.seen.is_none() && report.applied.is_none();
         Course {
             death: report.course.death,
-            start: if is_first { Start::Pending } else { Start::Unknown },
+            start: if report.is_first() { Start::Pending } else { Start::Unknown },
             rejecting: rejects_published(report).then(|| Spell { lasted: Duration::ZERO, held: Held::of(report) }),
             streak: None,
             got_until: None,

@@ -47,7 +47,7 @@ pub(super) enum Condition<'a> {
     /// It has the last report of the failure.
     Failing(FailureKind, &'a Report),
     Healthy,
-    /// It reports, and does not run the current values yet.
+    /// It reports, and does not run the current values yet. It may need a restart.
     Starting,
     Silent,
     /// It has said goodbye, or has crashed and has a successor.
@@ -155,6 +155,8 @@ pub(super) fn failures(collected: &CollectedReports, targets: &Targets, now: Wal
             let (mut evidence, report) = typical(all);
             // An instance without good values of its own may be a broken host.
             evidence.is_refuted = if evidence.knows_good_values() { healthy > failing } else { healthy > 0 };
+            // It does not run the published values, so its failure says nothing about their writes.
+            evidence.is_refuted |= report.needs_restart();
             let rejected = report.rejected.iter().filter(|_| evidence.kind != FailureKind::FailingRequests);
             let details = rejected.flat_map(|it| it.key.iter().chain([&it.error])).filter(|text| !text.is_empty());
             failures.push(Failure {

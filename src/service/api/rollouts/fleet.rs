@@ -16,6 +16,7 @@ use super::pages::{self, InstancePage, Listing};
 use super::pick::LabelFilter;
 use super::refill::is_recovering;
 use super::report::InstanceKey;
+use super::restarts::{self, Restarts};
 use super::status::{CanaryTarget, Target, Targets};
 use super::store::ReportQuery;
 use crate::api::replica::write::forward;
@@ -138,19 +139,20 @@ impl Rollouts {
         self.host().offload(Work::Compute, move || rollouts.table().reports().suspects()).await
     }
 
-    /// The failing instances of these namespaces. It skips the `unreachable` nodes, and adds those that do not respond.
+    /// The instances of these namespaces that fail, and those that need a restart. It skips the `unreachable` nodes, and adds
+    /// those that do not respond.
     pub(in crate::api) async fn failures(
         &self,
         namespaces: BTreeSet<Namespace>,
         unreachable: &mut BTreeSet<NodeId>,
-    ) -> Result<Vec<Failure>, ReadError> {
+    ) -> Result<(Vec<Failure>, BTreeMap<Vec<String>, Restarts>), ReadError> {
         let nodes = self.members().into_iter().filter(|node| !unreachable.contains(node)).collect();
         let asked_at = self.host().clock.wall();
         let reports = self.collect_from(nodes, ReportQuery::all(namespaces)).await;
         // The ages of reports are from the responses. A failure must not seem earlier than its cause.
         let now = self.host().clock.wall().min(asked_at.after(RESPONSE_TIME.get()));
         unreachable.extend(&reports.unreachable);
-        Ok(failing::failures(&reports, &self.targets(&reports).await?, now))
+        Ok((failing::failures(&reports, &self.targets(&reports).await?, now), restarts::by_keys(&reports)))
     }
 
     /// Counts the instances of these namespaces, and looks for processes from before a revision.

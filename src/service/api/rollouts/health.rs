@@ -18,6 +18,8 @@ limits! {
     /// A canary keeps its place for this long after its goodbye, and longer if it has come back before.
     RETURN_WAIT: Duration = Duration::from_secs(5);
     RETURN_WAIT_LONG: Duration = Duration::from_secs(30);
+    /// A canary keeps its place for this long during a restart that its stage needs.
+    RESTART_WAIT: Duration = Duration::from_secs(180);
     /// The time of a report differs by up to this much between two rounds.
     JITTER: Duration = Duration::from_millis(1500);
 }
@@ -31,6 +33,10 @@ pub(super) enum Health {
     Silent,
     /// It has said goodbye, and may come back.
     Away,
+    /// It has the change, and runs it only after a restart.
+    NeedsRestart,
+    /// It has ended for a restart that its stage needs.
+    Restarting,
     Retired(Fate),
 }
 
@@ -59,6 +65,8 @@ pub(super) struct Examiner<'a> {
     pub silence: Silence,
     /// Below format level 5, no canary is replaced.
     pub replaces: bool,
+    /// Whether a canary of the namespace has needed a restart lately.
+    pub expects_restarts: bool,
 }
 
 /// A canary after its examination.
@@ -74,7 +82,14 @@ pub(super) struct Examined<'a> {
 impl<'a> Examiner<'a> {
     /// An examiner that knows nothing of other instances.
     pub fn new(attempt: &'a RolloutAttempt, now: WallTime) -> Examiner<'a> {
-        Examiner { attempt, now, habit_of_others: Endings::default(), silence: Silence::Unexplained, replaces: false }
+        Examiner {
+            attempt,
+            now,
+            habit_of_others: Endings::default(),
+            silence: Silence::Unexplained,
+            replaces: false,
+            expects_restarts: false,
+        }
     }
 
     pub fn rollout(&self) -> LogId {
@@ -122,6 +137,11 @@ impl<'a> Examiner<'a> {
         if let Some(fate) = self.count_endings(record, processes, &turnover) {
             return Health::Retired(fate);
         }
+        if processes.gone_for().is_some_and(|ago| ago < RESTART_WAIT.get())
+            && processes.newest().is_some_and(|last| self.wants_restart_of(last, processes))
+        {
+            return Health::Restarting;
+        }
         if let Some(away_for) = self.away_for(canary, processes) {
             let has_gaps = turnover.recycles || record.habit.restarted > 0;
             let wait =
@@ -140,6 +160,8 @@ impl<'a> Examiner<'a> {
                 Silence::Unsettled => Health::Silent,
                 // It was dead before it was picked.
                 _ if self.exposed(processes).next().is_none() => Health::Retired(Fate::Left),
+                // It was stopped while a node held its first poll.
+                _ if processes.reports().all(Report::awaits_place) => Health::Retired(Fate::Left),
                 Silence::Unexplained => Health::Silent,
                 Silence::Common | Silence::Succeeded => Health::Retired(Fate::Left),
                 Silence::Repeated => Health::Retired(Fate::Vanished),
@@ -151,10 +173,39 @@ impl<'a> Examiner<'a> {
         if self.is_unaffected(processes) {
             return Health::Retired(Fate::Unaffected);
         }
+        if processes.running().any(|report| report.awaits_restart(rollout)) {
+            return Health::NeedsRestart;
+        }
         if record.habit.vanished == 0 && self.has_lost_process(processes) {
             return Health::Silent;
         }
+        self.note_restart(record, processes);
         if self.has_baked(record, processes) { Health::Healthy } else { Health::Unproven }
+    }
+
+    /// Whether the end of a process is a part of the stage. A rolling restart also ends the canaries of earlier stages.
+    fn wants_restart_of(&self, report: &Report, all: &Processes) -> bool {
+        let is_of_earlier_stage = report.rollout() == Some(self.rollout())
+            && report.exposed_ago() > self.ago(self.attempt.progress.since).saturating_add(JITTER.get());
+        // A new worker may run the change already, and ends with its parent.
+        let ends_with = |other: &Report| {
+            let is_near = other.age.abs_diff(report.age) <= other.wait() + JITTER.get();
+            is_near && !other.is_running() && report.started_ago() >= other.age
+        };
+        let has_waited = all.reports().any(|other| other.awaits_restart(self.rollout()) && ends_with(other));
+        has_waited || (self.expects_restarts && is_of_earlier_stage)
+    }
+
+    /// The time of a canary begins again after such a restart. That is not a setback.
+    fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes) {
+        let ended =
+            processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, processes));
+        let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
+        let Some(started_ago) = processes.running().map(Report::started_ago).min() else { return };
+        if record.since.is_none_or(|since| ended_ago + JITTER.get() < self.ago(since)) {
+            record.since = Some(self.now.before(ended_ago.min(started_ago)));
+            record.running_since = None;
+        }
     }
 
     /// The time since the goodbye of the last process.
@@ -201,7 +252,11 @@ impl<'a> Examiner<'a> {
         let CanaryRecord { since, running_since, setbacks, habit, .. } = record;
         let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
         let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
-            let on_overlay = || endings.iter().filter(|ending| ending.last.overlay() == Some(self.rollout()));
+            let on_overlay = || {
+                endings.iter().filter(|it| {
+                    it.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(it.last, processes)
+                })
+            };
             // One overdue process may be changing its node. A series of them is not.
             let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());
             let count = certain().count().max(on_overlay().count().saturating_sub(1)) as u32;
@@ -212,9 +267,10 @@ impl<'a> Examiner<'a> {
             if let Some(latest) = certain().next_back()
                 && since.is_none_or(|since| latest.replaced_ago + JITTER.get() < self.ago(since))
             {
+                // After a change of its node, a successor can seem younger than before. That is the same ending.
+                *setbacks += u32::from(since.is_none_or(|since| self.has_run_since(latest.last, since)));
                 *since = Some(self.now.before(latest.replaced_ago));
                 *running_since = None;
-                *setbacks += 1;
             }
             let count = count.max(*setbacks);
             count >= limit && (per_day == 0 || f64::from(count) > 2.0 * usual + 3.0 * usual.sqrt() + 2.0)
@@ -226,13 +282,19 @@ impl<'a> Examiner<'a> {
             .then_some(Fate::Restarted)
     }
 
+    fn has_run_since(&self, report: &Report, time: WallTime) -> bool {
+        let ago = self.ago(time);
+        report.age + JITTER.get() < ago || report.started_ago() < ago + JITTER.get()
+    }
+
     /// Whether the canary has run the overlay for the time of the stage, and its processes have reported since then.
     fn has_baked(&self, record: &mut CanaryRecord, processes: &Processes) -> bool {
         let progress = &self.attempt.progress;
         let since_ago = record.since.map_or(Duration::MAX, |since| self.ago(since));
         let is_witness = |report: &&Report| {
             let is_recent = report.is_running() || report.age + JITTER.get() < since_ago;
-            is_recent && report.rollout() == Some(self.rollout()) && !report.details.is_unaffected
+            let runs_it = report.rollout() == Some(self.rollout()) && !report.needs_restart();
+            is_recent && runs_it && !report.details.is_unaffected
         };
         let witnesses = || processes.reports().filter(is_witness);
         let Some(mut began_ago) = witnesses().map(Report::exposed_ago).max() else { return false };

@@ -39,7 +39,7 @@ impl History {
     /// The history of a process that is new to this node.
     pub(super) fn begin(report: &Report) -> History {
         let mut history = History { lifetime: report.lifetime(), given: report.rollout(), ..History::default() };
-        if history.given.is_none() {
+        if history.given.is_none() && !report.needs_restart() {
             history.past = report.details.requests;
             // These requests may be days old.
             while history.forget_half() {}
@@ -53,7 +53,10 @@ impl History {
         history.lifetime = new.lifetime().max(old.lifetime().saturating_add(elapsed));
         let half_lives = |lifetime: Duration| lifetime.as_secs() / PAST_HALF_LIFE.get().as_secs();
         // A process reports new values at once, so it has served these requests with those of its previous report.
-        let served = new.details.requests.since(old.details.requests);
+        let served = match old.needs_restart() {
+            true => Requests::default(),
+            false => new.details.requests.since(old.details.requests),
+        };
         let served_with = if old.applied.is_some() { old.rollout() } else { new.rollout() };
         if let Some(rollout) = new.rollout().filter(|rollout| Some(*rollout) != old.rollout()) {
             history.give(rollout);

@@ -15,6 +15,7 @@
 //! | `counts` | how many instances of each policy fail |
 //! | `canaries` | which instances are canaries, or can be |
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
+//! | `restarts`, `succession` | which instances need a restart, and which new ones take their places as canaries |
 //! | `turnover` | how the processes of an instance end and are replaced |
 //! | `health` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
@@ -59,10 +60,12 @@ mod poll;
 mod refill;
 mod report;
 pub(super) mod requests;
+mod restarts;
 mod serve;
 mod stage;
 mod status;
 mod store;
+mod succession;
 mod symptom;
 mod tally;
 #[cfg(test)]
@@ -95,6 +98,7 @@ pub use self::pages::InstancePage;
 pub(super) use self::poll::Recipient;
 pub use self::poll::{News, Poll, Polled};
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
+pub(super) use self::restarts::Restarts;
 pub(super) use self::store::ReportQuery;
 use self::store::ReportStore;
 pub(super) use self::symptom::Evidence;

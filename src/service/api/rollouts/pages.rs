@@ -8,6 +8,7 @@ use super::failing::failing_requests;
 use super::health::{Examined, Examiner, Health};
 use super::history::Requests;
 use super::report::InstanceKey;
+use super::restarts::first_keys;
 use super::status::{Targets, Verdict};
 use crate::base::limits::limits;
 use crate::base::{WallTime, literal};
@@ -58,8 +59,8 @@ impl Listing<'_> {
             let Examined { canary, health, .. } = Examiner::new(attempt, now).examine(canary, processes);
             let verdict = match health {
                 Health::Retired(Fate::Rejected) => Verdict {
-                    status: InstanceStatus::Rejected,
                     rejected: processes.rejection_of(attempt.progress.stage.rollout),
+                    ..InstanceStatus::Rejected.into()
                 },
                 Health::Away => InstanceStatus::Left.into(),
                 Health::Retired(Fate::Left) if processes.running().next().is_none() => InstanceStatus::Left.into(),
@@ -153,5 +154,6 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
         fate: None,
         outcomes: (requests.total() > 0).then_some(literal!(Outcomes { ok: requests.ok, failed: requests.failed })),
         fails_requests: failing_requests(processes).is_some(),
+        needs_restart: first_keys(processes.restart_keys()),
     })
 }

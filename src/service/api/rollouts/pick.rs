@@ -99,12 +99,13 @@ pub(super) fn pick(
 }
 
 /// The reasons to prefer another instance, the weightiest first.
-fn drawbacks(candidate: &Candidate<'_>) -> [bool; 5] {
+fn drawbacks(candidate: &Candidate<'_>) -> [bool; 6] {
     let processes = candidate.processes;
     let is_late = processes.newest().is_none_or(|report| report.age > PUNCTUAL_WITHIN.get());
     let crashes_anyway = processes.reports().any(|report| report.end == Some(End::Crash) && report.overlay().is_none());
     let age = processes.started_ago();
-    [is_late, candidate.is_unchecked(), crashes_anyway, age < SETTLED_AFTER.get(), age < JOB_MAX.get()]
+    let needs_restart = processes.restart_keys().next().is_some();
+    [is_late, needs_restart, candidate.is_unchecked(), crashes_anyway, age < SETTLED_AFTER.get(), age < JOB_MAX.get()]
 }
 
 impl Pool<'_> {

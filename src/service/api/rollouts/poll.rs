@@ -10,8 +10,9 @@ use super::Rollouts;
 use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
 use super::offer::{Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
+use super::succession::FIRST_POLL_MAX;
 use crate::api::{Age, Disclosure, ReadError, Wanted};
-use crate::base::{GroupId, LogId, Monotonic, sha256};
+use crate::base::{GroupId, Level, LogId, Monotonic, sha256};
 use crate::model::{Grants, InstanceId};
 
 /// What a process waits for.
@@ -24,6 +25,8 @@ pub struct Poll {
     /// Whether the process still has the items of `seen`, and will keep the next ones.
     pub takes_delta: bool,
     pub seen: Option<String>,
+    /// Whether the process reads some keys only once, and would rather wait than miss a place as a canary.
+    pub awaits_place: bool,
     pub deadline: Monotonic,
 }
 
@@ -89,13 +92,17 @@ impl Rollouts {
         }
         let suffix = tag_suffix(recipient.rights());
         let tag_of = |stamp: &_, rollout| followed.version(stamp, rollout, self.cluster_key()) + &suffix;
+        let now = self.host().clock.now();
+        let mut awaits_place = poll.awaits_place && !is_cut_off && self.level() >= Level::REPAIRS;
+        let deadline = if awaits_place { poll.deadline.min(now.after(FIRST_POLL_MAX.get())) } else { poll.deadline };
         loop {
             if position.stamp.canaries.is_some() || Some(tag_of(&position.stamp, None)) != poll.seen {
                 let offer = Box::pin(self.offer(followed, &mut position)).await?;
                 let rollout = if is_cut_off { None } else { offer.rollout_for(&poll.id) };
                 let rollout = rollout.filter(|rollout| self.table().reports().give(&poll.key(), *rollout));
                 let tag = tag_of(&position.stamp, rollout);
-                if Some(&tag) != poll.seen.as_ref() {
+                awaits_place &= rollout.is_none() && position.stamp.canaries.is_some();
+                if Some(&tag) != poll.seen.as_ref() && !awaits_place {
                     let delivery = Delivery {
                         followed: followed.clone(),
                         is_required: poll.is_required,
@@ -108,10 +115,11 @@ impl Rollouts {
                     return Ok(Polled { revision: position.revision, age, news: Some(news) });
                 }
             }
-            let later = self.host().until(poll.deadline, self.position_after(&followed.namespace, position)).await;
+            let later = self.host().until(deadline, self.position_after(&followed.namespace, position)).await;
             age = self.age(&followed.namespace);
             match later {
                 Some(later) => position = later?,
+                None if awaits_place => awaits_place = false,
                 None => return Ok(Polled { revision: position.revision, age, news: None }),
             }
         }

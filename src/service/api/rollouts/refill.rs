@@ -7,7 +7,8 @@ use super::canaries::Candidate;
 use super::cohort::Cohort;
 use super::collected::Processes;
 use super::health::{Examined, Examiner};
-use super::report::InstanceKey;
+use super::report::{InstanceKey, Report};
+use super::succession::{Places, Succession, has_made_way};
 use crate::base::limits::limits;
 use crate::model::{Fate, Retirement, Stage};
 use crate::wire::InstanceStatus;
@@ -28,6 +29,7 @@ pub(super) enum Share<'a> {
     /// The stage can pass with the canaries that it has.
     Filled,
     Add(Vec<&'a InstanceKey>),
+    Succeed(Succession<'a>),
     /// Instances are about to become canaries.
     Awaited,
     /// Most canaries have left, nothing has come instead, and the other instances have stayed.
@@ -59,7 +61,7 @@ impl<'a> Refill<'a> {
     pub fn decide(&self, is_shrinking: bool) -> Share<'a> {
         let number = self.examiner.attempt.progress.stage.number;
         let placed = self.canaries().filter(|examined| examined.has_place()).count();
-        let left = self.departures().count();
+        let left = self.canaries().filter(|it| self.departure(it).is_some() && self.may_have_fled(it)).count();
         let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
         let at_first = self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count();
         let mut reserve = self.reserve();
@@ -75,6 +77,12 @@ impl<'a> Refill<'a> {
         // A value that makes its processes leave must not walk through the fleet.
         let room = (2 * (at_first + unaffected).max(share)).saturating_sub(placed + left);
 
+        if self.cohort.expects_restarts {
+            let places = Places { count: at_first.max(share), room };
+            if let Some(succession) = Succession::find(self, places) {
+                return Share::Succeed(succession);
+            }
+        }
         let has_majority = 2 * placed > share;
         if has_majority {
             // Each new canary bakes in full. In a fleet that always changes, the stage must still end.
@@ -132,7 +140,7 @@ impl<'a> Refill<'a> {
     }
 
     /// The canaries that have the labels of the stage, or whose labels no node knows any more.
-    fn canaries(&self) -> impl Iterator<Item = &'a Examined<'a>> {
+    pub fn canaries(&self) -> impl Iterator<Item = &'a Examined<'a>> {
         let labels: &BTreeMap<_, _> = &self.stage.labels;
         self.cohort
             .canaries
@@ -143,6 +151,15 @@ impl<'a> Refill<'a> {
     fn departure(&self, examined: &Examined<'_>) -> Option<Retirement> {
         let number = self.examiner.attempt.progress.stage.number;
         examined.record.retirement.filter(|it| it.fate == Fate::Left && it.stage == number)
+    }
+
+    /// Whether the value can be the reason for a departure. It is not if the canary has only waited for a restart.
+    fn may_have_fled(&self, examined: &Examined<'_>) -> bool {
+        let has_tried = |report: &Report| {
+            let has_run = report.rollout() == Some(self.examiner.rollout()) && !report.needs_restart();
+            has_run && report.started_ago() < self.stage_age()
+        };
+        !has_made_way(&examined.record) || examined.processes.reports().any(has_tried)
     }
 
     /// The canaries that have left during this stage.

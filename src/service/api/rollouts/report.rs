@@ -53,9 +53,12 @@ pub struct Report {
     pub details: Details,
     #[serde(skip)]
     pub history: History,
-    /// `ReportsWithCourses` encodes this field.
+    /// `ReportsWithCourses` encodes this field and the next one.
     #[serde(skip)]
     pub course: Course,
+    /// The keys whose values in `applied` the process does not run.
+    #[serde(skip)]
+    pub restart_keys: Vec<String>,
 }
 
 /// The part of a report that format level 5 has added.
@@ -141,6 +144,25 @@ impl Report {
     /// The rollout whose overlay the process runs.
     pub(super) fn rollout(&self) -> Option<LogId> {
         self.applied.as_ref()?.rollout
+    }
+
+    pub(super) fn needs_restart(&self) -> bool {
+        !self.restart_keys.is_empty()
+    }
+
+    /// Whether the process holds the overlay of a rollout, and does not run all its values.
+    pub(super) fn awaits_restart(&self, rollout: LogId) -> bool {
+        self.needs_restart() && self.rollout() == Some(rollout)
+    }
+
+    /// Whether the process has got no values yet.
+    pub fn is_first(&self) -> bool {
+        self.seen.is_none() && self.applied.is_none()
+    }
+
+    /// Whether the process has asked a node to hold its first poll.
+    pub(super) fn awaits_place(&self) -> bool {
+        self.is_first() && self.details.wait_seconds > 0
     }
 
     /// The last rollout whose overlay the process got, whether or not it has applied that.

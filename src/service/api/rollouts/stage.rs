@@ -9,6 +9,8 @@ use super::collected::CollectedReports;
 use super::health::{Examined, Examiner, Health};
 use super::pick::PUNCTUAL_WITHIN;
 use super::refill::{Refill, Share};
+use super::report::InstanceKey;
+use super::succession::{Succession, has_made_way, making_way};
 use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
@@ -87,6 +89,12 @@ struct Vacancies {
     is_awaited: bool,
     is_depleted: bool,
     is_exhausted: bool,
+}
+
+impl Vacancies {
+    fn add(&mut self, key: &InstanceKey, record: CanaryRecord) {
+        self.added.entry(key.namespace.clone()).or_default().insert(key.id.clone(), record);
+    }
 }
 
 impl Tracker {
@@ -253,12 +261,24 @@ impl Phase {
             }
             match refill.decide(self.shrinking.contains(namespace)) {
                 Share::Filled => {}
+                Share::Succeed(Succession { starting, replaced }) => {
+                    vacancies.is_awaited = true;
+                    let starting = &starting[..starting.len().min(room)];
+                    room -= starting.len();
+                    for key in starting {
+                        let before = cohort.canary(key).map(|examined| examined.record);
+                        vacancies.add(key, self.record_of_added(before, examiner.now));
+                    }
+                    for examined in replaced.into_iter().filter_map(|key| cohort.canary(key)) {
+                        vacancies.add(&examined.canary.key, making_way(examined.record, self.number, examiner.now));
+                    }
+                }
                 Share::Add(_) | Share::Awaited if room == 0 => {}
                 Share::Add(keys) if may_pick => {
                     vacancies.is_awaited = true;
                     for key in keys.into_iter().take(room) {
                         let record = self.record_of_added(cohort.canary(key).map(|it| it.record), examiner.now);
-                        vacancies.added.entry(namespace.clone()).or_default().insert(key.id.clone(), record);
+                        vacancies.add(key, record);
                         room -= 1;
                     }
                 }
@@ -273,7 +293,7 @@ impl Phase {
     /// The record of a new canary, or of one that had left.
     fn record_of_added(&self, before: Option<CanaryRecord>, now: WallTime) -> CanaryRecord {
         let mut record = before.unwrap_or(CanaryRecord { added_in: Some(self.number), ..CanaryRecord::default() });
-        record.setbacks.restarted += u32::from(before.is_some());
+        record.setbacks.restarted += u32::from(before.is_some_and(|it| !has_made_way(&it)));
         CanaryRecord { since: Some(now), running_since: None, retirement: None, ..record }
     }
 

@@ -32,11 +32,13 @@ pub(super) struct CanaryTarget {
 pub(super) struct Verdict<'a> {
     pub status: InstanceStatus,
     pub rejected: Option<&'a Rejected>,
+    /// Whether it is outdated although it has got all its values.
+    pub needs_only_restart: bool,
 }
 
 impl From<InstanceStatus> for Verdict<'_> {
     fn from(status: InstanceStatus) -> Self {
-        Verdict { status, rejected: None }
+        Verdict { status, rejected: None, needs_only_restart: false }
     }
 }
 
@@ -50,7 +52,7 @@ impl Targets {
     /// Judges one of the collected instances.
     pub fn judge<'p>(&self, id: &InstanceId, processes: &'p Processes) -> Verdict<'p> {
         let judge_process = |report: &'p Report| self.by_selection[&report.followed].judge(id, report);
-        let worst_alive = processes.alive().map(judge_process).max_by_key(|verdict| verdict.status);
+        let worst_alive = processes.alive().map(judge_process).max_by_key(|it| (it.status, !it.needs_only_restart));
         match worst_alive {
             // The successor of a crashed process has shown that the values work.
             Some(verdict) if verdict.status == InstanceStatus::Current => verdict,
@@ -74,9 +76,12 @@ impl Target {
         if let Some(rejected) = &report.rejected
             && (rejected.tag.starts_with(version) || (rollout.is_some() && rejected.rollout == rollout))
         {
-            Verdict { status: InstanceStatus::Rejected, rejected: Some(rejected) }
+            Verdict { rejected: Some(rejected), ..InstanceStatus::Rejected.into() }
         } else if report.applied.as_ref().is_some_and(|applied| applied.tag.starts_with(version)) {
-            InstanceStatus::Current.into()
+            match report.needs_restart() {
+                true => Verdict { needs_only_restart: true, ..InstanceStatus::Outdated.into() },
+                false => InstanceStatus::Current.into(),
+            }
         } else {
             InstanceStatus::Outdated.into()
         }
@@ -90,7 +95,7 @@ pub(super) fn by_last_response(report: &Report) -> Option<InstanceStatus> {
     let has_applied = report.applied.as_ref().is_some_and(|applied| is_seen(&applied.tag));
     match report.end {
         None | Some(End::Crash) if has_rejected => Some(InstanceStatus::Rejected),
-        None if has_applied => Some(InstanceStatus::Current),
+        None if has_applied && !report.needs_restart() => Some(InstanceStatus::Current),
         None => Some(InstanceStatus::Outdated),
         Some(_) => None,
     }

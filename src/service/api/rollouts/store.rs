@@ -158,11 +158,12 @@ impl ReportStore {
         found
     }
 
-    /// The namespaces with the report of a rejection, a crash or failing requests.
+    /// The namespaces with the report of a rejection, a crash, failing requests, or keys that need a restart.
     pub fn suspects(&self) -> BTreeSet<Namespace> {
         let reports = self.reports.values().map(|stored| &stored.report);
         let failed = reports.filter(|report| {
-            report.rejected.is_some() || report.end == Some(End::Crash) || report.course.failing_requests().is_some()
+            let fails = report.end == Some(End::Crash) || report.course.failing_requests().is_some();
+            fails || report.rejected.is_some() || (report.end.is_none() && report.needs_restart())
         });
         failed.map(|report| report.followed.namespace.clone()).collect()
     }
@@ -214,7 +215,7 @@ fn estimate_bytes(key: &ProcessKey, report: &Report) -> usize {
     let labels = report.labels.iter().flat_map(|(name, value)| [name, value]);
     let rejection = report.rejected.iter().flat_map(|it| [&it.tag, &it.error].into_iter().chain(&it.key));
     let tags = report.seen.iter().chain(report.applied.iter().map(|applied| &applied.tag));
-    let texts = names.into_iter().chain(labels).chain(rejection).chain(tags);
+    let texts = names.into_iter().chain(labels).chain(rejection).chain(tags).chain(&report.restart_keys);
     let fixed = size_of::<(ProcessKey, Report)>() + key.instance.namespace.as_str().len();
     2 * fixed + texts.map(|text| text.len() + size_of::<String>()).sum::<usize>()
 }

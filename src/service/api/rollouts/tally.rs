@@ -14,11 +14,13 @@ use crate::model::Fate;
 #[derive(Default)]
 pub(super) struct Tally {
     pub all: usize,
-    /// The canaries that have a place in the share. The next three numbers are parts of it.
+    /// The canaries that have a place in the share. The next five numbers are parts of it.
     pub placed: usize,
     healthy: usize,
     pub away: usize,
     failed: usize,
+    needing_restart: usize,
+    restarting: usize,
     fates: BTreeMap<Fate, usize>,
     /// Whether a namespace has canaries, and no healthy one.
     lacks_namespace: bool,
@@ -50,7 +52,10 @@ impl Tally {
         self.healthy += healthy;
         self.lacks_namespace |= placed > 0 && healthy == 0;
         for examined in &cohort.canaries {
-            self.away += usize::from(examined.health == Health::Away);
+            let has_left_to_restart = examined.health == Health::Restarting && examined.processes.have_left();
+            self.away += usize::from(examined.health == Health::Away || has_left_to_restart);
+            self.needing_restart += usize::from(examined.health == Health::NeedsRestart);
+            self.restarting += usize::from(examined.health == Health::Restarting);
             self.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));
             if let Some(fate) = last_fate(examined.health) {
                 *self.fates.entry(fate).or_default() += 1;
@@ -69,8 +74,9 @@ impl Tally {
         self.exceeds_tolerance() || self.bound.iter().any(Tally::exceeds_tolerance)
     }
 
+    /// A canary that has not run the change yet excuses no failure.
     fn exceeds_tolerance(&self) -> bool {
-        100 * self.failed > self.tolerate_percent * self.placed
+        100 * self.failed > self.tolerate_percent * (self.placed - self.needing_restart - self.restarting)
     }
 
     pub fn are_all_unaffected(&self) -> bool {
@@ -86,7 +92,11 @@ impl Tally {
 
     pub fn describe_deadline(&self) -> String {
         let lacking = if self.healthy > 0 && self.lacks_namespace { ", and a namespace had none" } else { "" };
-        format!("{} of {} canaries were healthy at the deadline{lacking}", self.healthy, self.all)
+        let waiting = match self.needing_restart {
+            0 => String::new(),
+            count => format!(", and {count} still needed a restart"),
+        };
+        format!("{} of {} canaries were healthy at the deadline{lacking}{waiting}", self.healthy, self.all)
     }
 
     /// Appends what the canaries did, like `(2 crashed, 1 left)`.
@@ -104,9 +114,9 @@ impl Tally {
 /// The fate of a canary if its rollout ends now.
 pub(super) fn last_fate(health: Health) -> Option<Fate> {
     match health {
-        Health::Healthy | Health::Unproven => None,
+        Health::Healthy | Health::Unproven | Health::NeedsRestart => None,
         Health::Silent => Some(Fate::Vanished),
-        Health::Away => Some(Fate::Left),
+        Health::Away | Health::Restarting => Some(Fate::Left),
         Health::Retired(fate) => Some(fate),
     }
 }

@@ -38,14 +38,19 @@ impl Traffic {
     pub fn observe(&mut self, cohort: &mut Cohort<'_>, examiner: &Examiner<'_>, now: Monotonic) -> (Finding, u64) {
         let rollout = examiner.rollout();
         // The past of an instance that has ended is from another time than that of a new canary.
-        let running = cohort.other_processes().filter(|processes| processes.running().next().is_some());
+        // A stage of 100 % picks a new instance within seconds, so a short outage would remain the rate of the others.
+        let is_for_all =
+            examiner.attempt.plan.stage(examiner.attempt.progress.stage).is_some_and(|stage| stage.percent == 100);
+        let stage_age = examiner.ago(examiner.attempt.progress.since);
+        let is_control = |processes: &Processes| !is_for_all || processes.started_ago() >= stage_age;
+        let running = cohort.other_processes().filter(|it| it.running().next().is_some() && is_control(it));
         let mut usual = windows::typical(running.map(Processes::past));
         if usual.total() == 0 {
             usual = windows::typical(cohort.canaries.iter().map(|examined| examined.processes.past()));
         }
         for (key, processes) in &cohort.others {
             let requests = self.count(&key.id, processes, None, now);
-            if requests.total() > 0 {
+            if requests.total() > 0 && is_control(processes) {
                 self.windows.add_other(&key.id, requests);
             }
         }
@@ -77,8 +82,11 @@ impl Traffic {
         let mut sum = Requests::default();
         for (process, report) in processes.named().filter(|(_, report)| report.details.requests.total() > 0) {
             let before = self.counted.get_mut(id).and_then(|processes| processes.get_mut(process));
-            sum += new_requests(report, before.as_deref(), overlay);
-            let is_on_overlay = overlay.is_some() && report.rollout() == overlay;
+            // Such a process runs neither the published values nor the overlay.
+            if !report.needs_restart() {
+                sum += new_requests(report, before.as_deref(), overlay);
+            }
+            let is_on_overlay = overlay.is_some() && report.rollout() == overlay && !report.needs_restart();
             let after = Counted { requests: report.details.requests, was_on_overlay: is_on_overlay, at: now };
             match before {
                 // An older report shows while the node with the newest one is away.

@@ -36,6 +36,7 @@ impl Reports<'_> {
             let explains = |last: &Last<'_>| match text(&problem["kind"]) {
                 "crashing" => last.poll.report["crashed"] == true,
                 "failing-requests" => last.poll.report["outcomes"]["failed"].as_u64() > Some(0),
+                "needs-restart" => last.poll.report["needsRestart"] == problem["keys"],
                 kind => kind == "rejecting" && last.poll.report["rejected"].is_object(),
             };
             if !reports.any(explains) {
@@ -43,7 +44,7 @@ impl Reports<'_> {
             }
         }
         for namespace in self.polls.namespaces().filter(|it| is_within(it, top) && caller.reads(it)) {
-            if listed.iter().any(|(it, _)| *it == namespace) {
+            if listed.iter().any(|(it, problem)| *it == namespace && problem["kind"] != "needs-restart") {
                 continue;
             }
             let states = self.model.states_since(namespace, told.version.unwrap_or_default(), collection.ended);

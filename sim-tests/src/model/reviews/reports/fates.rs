@@ -50,6 +50,8 @@ struct Evidence {
     is_abort: bool,
     /// Whether another canary of its namespace has left.
     may_be_replacement: bool,
+    /// Whether it needs a restart, or has ended while its rollout waits for one. A new instance can then take its place.
+    may_make_way: bool,
 }
 
 impl Observed {
@@ -88,7 +90,7 @@ impl Evidence {
 
     fn check_left(&self) -> Result<(), &'static str> {
         let has_reported = self.processes.iter().any(|it| it.has_reported_within(VANISHED_AFTER));
-        if !has_reported && self.count_silent(VANISHED_AFTER) > 0 {
+        if self.may_make_way || (!has_reported && self.count_silent(VANISHED_AFTER) > 0) {
             return Ok(());
         }
         let Some((first, last)) = self.goodbyes.first().zip(self.goodbyes.last()) else {
@@ -189,7 +191,12 @@ impl Reports<'_> {
         let processes: Processes<'_> = self.collect(namespace, &round).remove(&key).unwrap_or_default();
         let goodbyes = self.polls.of(canary, at).iter().filter(|it| it.report["leaving"] == true);
         let has_left = |other: &Value| other[0] == namespace && fate(&decision.before, other) == Some("left");
+        let has_waited = |one: &Value| self.polls.of(one, at).iter().any(|it| it.report["needsRestart"].is_array());
+        let waits = |last: &Last<'_>| last.poll.report["needsRestart"].is_array();
+        let is_idle = |last: &Last<'_>| waits(last) || last.has_ended() || *last.age.end() >= OVERDUE_AFTER;
         Evidence {
+            may_make_way: items(&decision.before["canaries"]).iter().any(has_waited)
+                && processes.values().all(|it| it.known.is_none() || it.last.iter().any(is_idle)),
             processes: processes.values().map(Observed::of).collect(),
             goodbyes: goodbyes.map(|it| at.saturating_sub(it.exchange.began)).collect(),
             tolerance: at - round.began + 2 * self.machines.clock_error,

@@ -25,6 +25,7 @@ impl Stage<'_> {
         applied["rollout"] == *self.rollout
             && applied["forMs"].as_u64().is_some_and(|ms| Duration::from_millis(ms) >= self.bake)
             && report["rejected"].is_null()
+            && report["needsRestart"].is_null()
             && report["unaffected"] != true
             && age_max <= OVERDUE_AFTER
             && age_max + self.bake <= self.age_min

@@ -49,6 +49,8 @@ struct Sum {
     alive: u64,
     worst: Option<Status>,
     running: Running,
+    /// `None` if no process needs a restart. Otherwise whether the item shows the keys of one.
+    shows_restart: Option<bool>,
     ok: u64,
     failed: u64,
     /// `None` without a rejection that counts. Otherwise whether the item shows one of them.
@@ -84,6 +86,8 @@ impl Sum {
             self.alive += 1;
             self.worst = self.worst.max(Some(choice.status));
             self.running = self.running.with(&report["applied"], item);
+            self.shows_restart =
+                self.shows_restart.max(report.get("needsRestart").map(|it| item["needsRestart"] == *it));
             self.ok += report["outcomes"]["ok"].as_u64().unwrap_or(0);
             self.failed += report["outcomes"]["failed"].as_u64().unwrap_or(0);
         }
@@ -130,6 +134,7 @@ impl Sum {
             ("revision", json!(running.oldest.map(|it| it.to_string()))),
             ("rollout", reported("rollout", running.shows_rollout)),
             ("rejected", reported("rejected", shows_rejection)),
+            ("needsRestart", reported("needsRestart", self.shows_restart)),
             ("outcomes", json!((self.ok + self.failed > 0).then(|| json!({ "ok": self.ok, "failed": self.failed })))),
         ];
         let wrong = expected.into_iter().filter(|(member, value)| item[member] != *value);
@@ -158,6 +163,11 @@ pub(super) fn check(item: &Value, processes: &[Choices<'_>], canary: Option<Cana
                     next.extend(ages.map(|age| Sum { newest, ..sum.with(choice, age, item, canary) }));
                 }
             }
+        }
+        // Sums only grow. A few wrong ones stay, to explain a difference.
+        if next.len() > 64 {
+            let ok = item["outcomes"]["ok"].as_u64().unwrap_or(0);
+            next.retain(|sum| Some(sum.alive) <= item["processes"].as_u64() && sum.ok <= ok);
         }
         sums = next;
     }

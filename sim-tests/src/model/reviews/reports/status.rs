@@ -36,7 +36,7 @@ impl Reports<'_> {
             let rejects = if rejects_overlay { Some(true) } else { is_current(rejected) };
             statuses.extend((rejects != Some(false)).then_some(Status::Rejected));
             if rejects != Some(true) {
-                let runs = is_current(applied);
+                let runs = if poll.report["needsRestart"].is_array() { Some(false) } else { is_current(applied) };
                 statuses.extend((runs != Some(false)).then_some(Status::Current));
                 statuses.extend((runs != Some(true)).then_some(Status::Outdated));
             }

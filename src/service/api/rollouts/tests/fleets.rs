@@ -273,3 +273,25 @@ fn an_outage_that_is_over_hides_no_harm() {
     });
     assert!(end.ends_with("(1 with failed requests)"), "{end}");
 }
+
+#[test]
+fn a_stage_waits_for_restarts_and_passes_after_slow_ones() {
+    let reading_once = |percent| {
+        let mut world = World::new(4, percent);
+        world.reads_once = true;
+        world
+    };
+    assert_eq!(
+        reading_once(50).run(|_| {}),
+        "0 of 2 canaries were healthy at the deadline, and 2 still needed a restart"
+    );
+    for end in [None, GOODBYE] {
+        for (percent, pause) in [(25, 1), (25, 60), (100, 1), (100, 60)] {
+            let mut world = reading_once(percent);
+            let result = world.run(|world| world.end(end, Some(pause), |it| it.waits && it.exposure == Some(10)));
+            assert_eq!(result, "pass", "{end:?}, {percent}%, {pause} s");
+            assert_eq!(world.reached.len(), usize::from(percent) / 25);
+            assert!(world.time >= START + 10 + pause + BAKE, "{end:?}, {percent}%, {pause} s: {}", world.time);
+        }
+    }
+}

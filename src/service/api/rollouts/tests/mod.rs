@@ -87,6 +87,7 @@ fn running(time: u64) -> Report {
         details: Details::default(),
         history: History::default(),
         course: Default::default(),
+        restart_keys: Vec::new(),
     }
 }
 

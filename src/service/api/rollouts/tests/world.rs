@@ -22,6 +22,8 @@ pub struct Process {
     /// How long it has run the overlay.
     pub exposure: Option<u64>,
     pub details: Details,
+    /// Whether it has started before its host got the overlay, and reads that key only once.
+    pub waits: bool,
     number: usize,
 }
 
@@ -35,6 +37,8 @@ pub struct World {
     pub log_entries: usize,
     /// The prefix of new processes.
     pub prefix: &'static str,
+    /// Whether the processes read the key of the rollout only at their start.
+    pub reads_once: bool,
     store: ReportStore,
     started: usize,
     /// When to start a process, and on which host.
@@ -52,6 +56,7 @@ impl World {
             reached: BTreeSet::new(),
             log_entries: 0,
             prefix: "",
+            reads_once: false,
             store: ReportStore::default(),
             started: 0,
             due: Vec::new(),
@@ -88,6 +93,7 @@ impl World {
             age: 0,
             exposure: None,
             details,
+            waits: false,
             number: self.started,
         });
     }
@@ -143,6 +149,7 @@ impl World {
             let has_news = is_canary != process.exposure.is_some();
             if has_news {
                 process.exposure = is_canary.then_some(0);
+                process.waits = self.reads_once && is_canary && process.age > 0;
                 self.reached.insert(process.host);
             }
             if has_news || process.exposure.unwrap_or(process.age) % 5 == 0 {
@@ -199,6 +206,6 @@ impl Process {
     fn report(&self) -> Report {
         let mut report = self.exposure.map_or_else(|| on_version("published"), running);
         report.applied.as_mut().expect("it runs").time = seconds(self.exposure.unwrap_or(self.age));
-        Report { details: self.details, ..report }
+        Report { details: self.details, restart_keys: Vec::from_iter(self.waits.then(|| "k".to_owned())), ..report }
     }
 }

@@ -197,9 +197,10 @@ impl Recent {
         grants: &Arc<Grants>,
         gaps: &mut Gaps,
     ) -> Result<Vec<RecentProblem>, ReadError> {
-        let failures = self.rollouts.failures(namespaces, &mut gaps.nodes).await?;
+        let (failures, restarts) = self.rollouts.failures(namespaces, &mut gaps.nodes).await?;
+        let restarts = restarts.into_iter().map(|(keys, restarts)| problems::of_restarts(keys, &restarts));
         if failures.is_empty() {
-            return Ok(Vec::new());
+            return Ok(restarts.collect());
         }
         let evidence = failures.iter().map(|failure| failure.evidence.clone()).collect();
         let request = ExplainFailures { grants: grants.clone(), failures: evidence };
@@ -207,7 +208,7 @@ impl Recent {
             gaps.histories.insert(group, error);
             (0..failures.len()).map(|n| Explanation { failures: vec![n], ..Explanation::default() }).collect()
         });
-        Ok(explanations.into_iter().map(|explanation| problems::show(explanation, &failures)).collect())
+        Ok(explanations.into_iter().map(|explanation| problems::show(explanation, &failures)).chain(restarts).collect())
     }
 
     async fn share(&self, group: GroupId, wanted: &Wanted, query: RecentQuery) -> Result<RecentShare, ReadError> {

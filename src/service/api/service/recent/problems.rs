@@ -1,8 +1,8 @@
-//! Words the problems of failing instances.
+//! Words the problems of instances.
 
 use super::explain::{Advice, Explanation};
 use super::row::Row;
-use crate::api::rollouts::{Failure, FailureKind};
+use crate::api::rollouts::{Failure, FailureKind, Restarts};
 use crate::base::{LogId, literal};
 use crate::wire::{EntryName, RecentProblem, RecentRevert};
 
@@ -41,6 +41,21 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
         healthy: Some(sum(|failure| failure.healthy)),
         writes,
         revert: explanation.advice.map(revert),
+        keys: Vec::new(),
+    })
+}
+
+pub(super) fn of_restarts(keys: Vec<String>, Restarts { namespaces, waiting, instances }: &Restarts) -> RecentProblem {
+    let noun = if *instances == 1 { "instance" } else { "instances" };
+    let place = if namespaces.len() > 1 { format!(" in {} namespaces", namespaces.len()) } else { String::new() };
+    let verb = if *waiting == 1 { "needs" } else { "need" };
+    literal!(RecentProblem {
+        kind: "needs-restart".to_owned(),
+        namespace: namespaces[0].to_string(),
+        others: namespaces[1..].iter().map(ToString::to_string).collect(),
+        message: format!("{waiting} of {instances} {noun}{place} {verb} a restart: {}", keys.join(", ")),
+        keys,
+        ..RecentProblem::default()
     })
 }
 

@@ -1,0 +1,103 @@
+//! Lets new instances take the places of canaries that need a restart.
+//!
+//! A deployment gives instances new names, and each of them reads some keys only at its start. So the leader picks it
+//! during its first poll, which its node holds for that (`poll.rs`). The old canary is retired in the same step.
+
+use std::time::Duration;
+
+use super::canaries::Candidate;
+use super::health::{Examined, Health};
+use super::refill::{JOB_MAX, Refill};
+use super::report::{InstanceKey, Report};
+use super::turnover::Turnover;
+use crate::base::WallTime;
+use crate::base::limits::limits;
+use crate::model::{CanaryRecord, Endings, Fate, Retirement};
+
+limits! {
+    /// A node holds a first poll for at most this long.
+    pub(super) FIRST_POLL_MAX: Duration = Duration::from_secs(2);
+    /// A deployment may go on for this long after the last canary that needed a restart has ended.
+    DEPLOYMENT_TAIL: Duration = Duration::from_secs(60);
+}
+
+/// The share of a stage in one namespace.
+pub(super) struct Places {
+    pub count: usize,
+    /// How many further instances may get the change.
+    pub room: usize,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Succession<'a> {
+    /// They become canaries before they get their first values.
+    pub starting: Vec<&'a InstanceKey>,
+    /// These canaries need a restart or have ended for one, and others have their places now.
+    pub replaced: Vec<&'a InstanceKey>,
+}
+
+impl<'a> Succession<'a> {
+    pub fn find(refill: &Refill<'a>, places: Places) -> Option<Succession<'a>> {
+        let placed = Vec::from_iter(refill.canaries().filter(|examined| examined.has_place()));
+        let mut replaceable = Vec::from_iter(placed.iter().filter(|it| it.health == Health::Restarting));
+        let mut starting = starting(refill);
+        // A job is told from a successor only by its end. With jobs around, a deployment must show itself first.
+        if replaceable.is_empty() && has_jobs(refill) {
+            starting.clear();
+        }
+        if refill.stage.percent == 100 {
+            starting.truncate(if is_deployment_due(refill) { places.room } else { 0 });
+        } else {
+            replaceable.extend(placed.iter().filter(|examined| only_waits(examined)));
+            let vacant = places.count.saturating_sub(placed.len()).min(places.room);
+            starting.truncate(vacant + replaceable.len());
+        }
+        let surplus = (placed.len() + starting.len()).saturating_sub(places.count);
+        let replaced = Vec::from_iter(replaceable.iter().take(surplus).map(|examined| &examined.canary.key));
+        (!starting.is_empty() || !replaced.is_empty()).then_some(Succession { starting, replaced })
+    }
+}
+
+/// Whether no process of a canary runs the change, and no recycled worker is about to.
+fn only_waits(examined: &Examined<'_>) -> bool {
+    let has_turnover = Turnover::of(examined.processes).recycles || examined.record.habit != Endings::default();
+    examined.health == Health::NeedsRestart && !has_turnover && examined.processes.running().all(Report::needs_restart)
+}
+
+/// The instances whose first poll is still open. They have a new name, or have made way earlier.
+fn starting<'a>(refill: &Refill<'a>) -> Vec<&'a InstanceKey> {
+    let is_held = |report: &Report| report.awaits_place() && report.end.is_none() && report.age < FIRST_POLL_MAX.get();
+    let is_starting = |candidate: &&Candidate<'_>| match refill.cohort.canary(candidate.key) {
+        None => candidate.processes.reports().all(is_held),
+        Some(examined) => {
+            let mut running = candidate.processes.running().peekable();
+            has_made_way(&examined.record) && running.peek().is_some() && running.all(is_held)
+        }
+    };
+    let wanted = refill.candidates.iter().filter(|candidate| candidate.processes.have_labels(&refill.stage.labels));
+    wanted.filter(is_starting).map(|candidate| candidate.key).collect()
+}
+
+/// The record of a canary whose place a new instance takes. Its time begins now, which moves the deadline.
+pub(super) fn making_way(record: CanaryRecord, stage: u32, now: WallTime) -> CanaryRecord {
+    CanaryRecord { since: Some(now), retirement: Some(Retirement { fate: Fate::Left, stage, at: now }), ..record }
+}
+
+pub(super) fn has_made_way(record: &CanaryRecord) -> bool {
+    record.retirement.is_some_and(|it| it.fate == Fate::Left && record.since == Some(it.at))
+}
+
+/// Whether instances have come and gone within a short time before the rollout.
+fn has_jobs(refill: &Refill<'_>) -> bool {
+    let rollout_age = refill.examiner.ago(refill.examiner.attempt.started_at);
+    refill.cohort.other_processes().any(|processes| {
+        let gone_for = processes.gone_for().filter(|ago| *ago > rollout_age && processes.have_left());
+        gone_for.is_some_and(|ago| processes.started_ago() - ago < JOB_MAX.get())
+    })
+}
+
+fn is_deployment_due(refill: &Refill<'_>) -> bool {
+    let is_waiting =
+        |report: &Report| report.awaits_restart(refill.examiner.rollout()) && report.age < DEPLOYMENT_TAIL.get();
+    refill.canaries().any(|it| it.health == Health::Restarting || it.processes.reports().any(is_waiting))
+}
