@@ -88,10 +88,14 @@ impl Arguments {
     /// The first variables, from the cluster or from the cache.
     pub(super) async fn start(&self, feed: &mut Feed) -> Result<Configuration, Failure> {
         let Start { update, .. } = feed::start(feed).await?;
-        match self.accept(&update, feed.reporter()).await {
-            Err(failure) if update.mark.is_overlay() => self.published(feed.reporter()).ok_or(failure),
-            accepted => accepted,
+        let configuration = match self.accept(&update, feed.reporter()).await {
+            Err(failure) if update.mark.is_overlay() => self.published(feed.reporter()).ok_or(failure)?,
+            accepted => accepted?,
+        };
+        if let Some(warning) = self.names.warning(&update.entries) {
+            crate::cli::output::note(&warning);
         }
+        Ok(configuration)
     }
 
     /// Keeps the published part of an update if the command can be started with it. Rejects the update if not.
