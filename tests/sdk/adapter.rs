@@ -45,6 +45,8 @@ fn builder(options: &Value) -> Option<LiveBuilder<Checked>> {
     let live = if options["flat"] == true { live } else { live.nested() };
     let live = if options["own"] == true { live.own() } else { live };
     let live = if options["cacheSecrets"] == true { live.with_cached_secrets() } else { live };
+    let live =
+        live.with_restart_keys(options["restartKeys"].as_array().into_iter().flatten().filter_map(Value::as_str));
     Some(match options["cache"].as_str() {
         Some(file) => live.with_cache(confman::real::cache_file(file)),
         None => live,
@@ -71,7 +73,9 @@ async fn serve(options: Value) {
     ];
     let is_crash = loop {
         let (value, current) = (view.get(), view.is_current());
-        println!("{}", json!({ "value": value.0, "current": current, "changes": changes, "errors": errors }));
+        let mut state = json!({ "value": value.0, "current": current, "changes": changes, "errors": errors });
+        state["needsRestart"] = json!(view.needs_restart());
+        println!("{state}");
         let line = tokio::task::spawn_blocking(|| io::stdin().lines().next()?.ok()).await.expect("it does not panic");
         let command: Value = serde_json::from_str(&line.unwrap_or_default()).unwrap_or_default();
         match command["do"].as_str() {

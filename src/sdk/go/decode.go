@@ -22,9 +22,10 @@ var (
 
 // decoded is a value with the entries that it was made from.
 type decoded[T any] struct {
-	update *update
-	value  *T
-	digest string // Equal digests mean equal values.
+	update   *update
+	value    *T
+	digest   string // Equal digests mean equal values.
+	warnings []*Error
 }
 
 // decode fills and validates a fresh value.
@@ -41,7 +42,7 @@ func decode[T any](s *schema, u *update, flat bool) (*decoded[T], error) {
 	if err := d.fill(s, reflect.ValueOf(value).Elem(), parts, ""); err != nil {
 		return nil, err
 	}
-	return &decoded[T]{u, value, string(d.digest.Sum(nil))}, nil
+	return &decoded[T]{u, value, string(d.digest.Sum(nil)), d.warnings}, nil
 }
 
 // decoder walks a schema. Its methods get the parts at one place, and the path of that place for errors.
@@ -51,6 +52,9 @@ type decoder struct {
 	digest  hash.Hash
 	secrets int // How many secrets have been assigned.
 	depth   int
+
+	unusedAtRoot []part
+	warnings     []*Error
 }
 
 func newDecoder() *decoder { return &decoder{digest: sha256.New()} }
@@ -198,9 +202,13 @@ func (d *decoder) fillMap(s *schema, target reflect.Value, parts []part, path st
 			// The member has nothing below it, so limits.example.org has the name "example.org".
 			p.names = []string{strings.Join(p.names, ".")}
 		}
-		name, rest := mapKey(p, s.elem)
+		name, rest, ok := mapKey(p, s.elem)
+		if !ok {
+			continue
+		}
 		members[name] = append(members[name], p.descend(rest))
 	}
+	d.dropInvented(s.elem.pointee(), members)
 	target.Set(reflect.MakeMapWithSize(s.typ, len(members)))
 	for _, name := range sortedKeys(members) {
 		if err := d.addMember(s, target, name, members[name], path); err != nil {
@@ -208,6 +216,28 @@ func (d *decoder) fillMap(s *schema, target reflect.Value, parts []part, path st
 		}
 	}
 	return nil
+}
+
+// dropInvented removes the members that exist only because an unknown name ends like a field.
+// Beside DBS_MAIN_URL, the key DBS_MAIN_POOL_SIZE must not make a member MAIN_POOL with a Size.
+func (d *decoder) dropInvented(elem *schema, members map[string][]part) {
+	if elem.form != formStruct {
+		return
+	}
+	for _, name := range sortedKeys(members) {
+		parts := members[name]
+		if slices.ContainsFunc(parts, func(p part) bool { return !p.isRest }) {
+			continue
+		}
+		for at, char := range name {
+			if sibling := members[name[:at]]; foldRune(char) < 0 && sibling != nil && !elem.areAlike(parts, sibling) {
+				const format = "%s is not used: it names no field, and no complete member of its map"
+				d.warnings = append(d.warnings, errorf(ErrInvalid, format, parts[0].key).withKey(parts[0].key))
+				delete(members, name)
+				break
+			}
+		}
+	}
 }
 
 func (d *decoder) addMember(s *schema, target reflect.Value, name string, parts []part, path string) error {
@@ -244,11 +274,19 @@ func (d *decoder) fillStruct(s *schema, target reflect.Value, parts []part, path
 		return err
 	}
 	byField := make([][]part, len(s.fields))
+	var unused []part
 	for _, p := range pieces {
 		claims, _ := s.claims(p)
+		if claims == nil {
+			unused = append(unused, p)
+		}
 		for _, claim := range claims {
 			byField[claim.field] = append(byField[claim.field], claim.parts...)
 		}
+	}
+	d.warnOfAliases(s, unused)
+	if path == "" {
+		d.unusedAtRoot = append(d.unusedAtRoot, unused...)
 	}
 	for i, f := range s.fields {
 		fmt.Fprint(d.digest, ",")

@@ -148,6 +148,12 @@ func TestValuesFillFields(t *testing.T) {
 		"pages[404]=a routes.b[0]=c":            {Pages: map[int]string{404: "a"}, Routes: map[string][]string{"b": {"c"}}},
 		"SHARDS_EU_1_MAX_CONNS=1":               {Shards: map[string]server{"EU_1": {MaxConns: 1}}},
 
+		"SHARDS_EU_HOST=a SHARDS_EU_NOTE=b":           {Shards: map[string]server{"EU": {Host: "a"}}},
+		"SHARDS_EU_HOST=a SHARDS_EU_IDLE_MAX_CONNS=1": {Shards: map[string]server{"EU": {Host: "a"}}},
+		"SHARDS_EU_HOST=a SHARDS_EU_WEST_HOST=b":      {Shards: map[string]server{"EU": {Host: "a"}, "EU_WEST": {Host: "b"}}},
+		"log.org=a log.org.sql=b int=1 int.note=c":    {Int: 1},
+		"limits.org=1 limits.org.sql=2":               {Limits: map[string]int{"org": 1, "org.sql": 2}},
+
 		"int:=1 INT=1":                                  {Int: 1},
 		"^max_conns=1 MAX_CONNS=2":                      {server: server{MaxConns: 2}},
 		"^MAX_CONNS=1 max_conns=2":                      {server: server{MaxConns: 2}},
@@ -177,7 +183,7 @@ func TestErrorsNameTheKeyAndNoValue(t *testing.T) {
 		"explosive=hunter2", `text:=["hunter2"]`, "text.a=hunter2", "text[0]=hunter2", "db=hunter2",
 		"DB_MAX_CONNS=hunter2", `hosts=["hunter2"`, "hosts.a=1", "hosts:=[null]", "pair=1",
 		`limits:={"hunter2":"x"}`, `pages:={"hunter2":""}`, "pages.01=a pages.1=b",
-		"INT=1 int=hunter2", "HOSTS=a hosts[0]=b", "a=1 a.b=2", "^grid:=[[1],[2]] grid[1]=hunter2",
+		"INT=1 int=hunter2", "HOSTS=a hosts[0]=b", "any=1 any.b=2", "^grid:=[[1],[2]] grid[1]=hunter2",
 	} {
 		t.Run(lines, func(t *testing.T) {
 			entries := entriesOf(lines)

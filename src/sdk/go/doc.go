@@ -1,7 +1,7 @@
 // Package confman holds a namespace of a Confman cluster as a typed value,
 // keeps it up to date, and takes part in rollouts.
 //
-//	config, err := confman.Live[Settings](ctx, "shop/prod", confman.Cache("shop.cache"))
+//	config, err := confman.Live[Settings](ctx, "shop/prod", confman.Cache("shop.cache"), confman.RestartKeys("db.*"))
 //	if err != nil {
 //		return err
 //	}

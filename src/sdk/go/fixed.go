@@ -17,7 +17,7 @@ type FixedView[T any] struct {
 }
 
 // Fixed returns a view without a cluster. It starts no goroutine, and ignores
-// the environment and all options but [Flat].
+// the environment and all options but [Flat], [Tags] and [RestartKeys].
 //
 // The values are durations, URLs or anything that encodes as JSON, in nested maps
 // or with keys like "pool.size". Defaults and validation apply as in production.

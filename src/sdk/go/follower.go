@@ -49,7 +49,12 @@ func startFollower(ctx context.Context, view subject, o *options) (*follower, er
 	if err != nil {
 		return nil, err
 	}
-	first, link, err := reader.first(ctx, reporter.read, liveShare)
+	read, share := readFunc(reporter.read), liveShare
+	if len(o.restartKeys) > 0 {
+		// No update corrects these values, so they are worth a longer wait.
+		read, share = reporter.readFirst(min(firstWait, reader.timeout/5)), 1
+	}
+	first, link, err := reader.first(ctx, read, share)
 	if err != nil {
 		return nil, err
 	}

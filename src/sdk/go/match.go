@@ -144,17 +144,18 @@ func (s *schema) takesRest(p part, name string, separator byte) bool {
 }
 
 // mapKey returns the key that p has in a map, and the rest of its first name.
-func mapKey(p part, elem *schema) (key, rest string) {
+// It fails for a name like SHARDS_EU_NOTE, which ends in no field.
+func mapKey(p part, elem *schema) (key, rest string, ok bool) {
 	name := p.names[0]
 	if inner, ok := strings.CutPrefix(name, "["); ok && p.isRest {
 		if key, rest, ok = strings.Cut(inner, "]"); ok {
-			return key, strings.TrimPrefix(rest, ".")
+			return key, strings.TrimPrefix(rest, "."), true
 		}
 	}
 	switch elem = elem.pointee(); elem.form {
 	case formList, formMap:
 		if at := strings.Index(name, "["); at > 0 && strings.HasSuffix(name, "]") {
-			return name[:at], name[at:]
+			return name[:at], name[at:], true
 		}
 	case formStruct:
 		if _, isMapping := membersOf(p.descend("")); isMapping || !p.isRest {
@@ -164,9 +165,35 @@ func mapKey(p part, elem *schema) (key, rest string) {
 		for at, char := range name {
 			rest = strings.TrimLeft(name[at:], separators)
 			if foldRune(char) < 0 && rest != "" && elem.takesRest(p.descend(rest), name, name[at]) {
-				return name[:at], rest
+				return name[:at], rest, true
 			}
 		}
+		return "", "", false
 	}
-	return name, ""
+	return name, "", true
+}
+
+// areAlike reports whether parts fill all required fields, and some field that sibling fills too.
+func (s *schema) areAlike(parts, sibling []part) bool {
+	own, other := s.filledBy(parts), s.filledBy(sibling)
+	sharesField := false
+	for i, f := range s.fields {
+		if f.required && !own[i] {
+			return false
+		}
+		sharesField = sharesField || own[i] && other[i]
+	}
+	return sharesField
+}
+
+func (s *schema) filledBy(parts []part) map[int]bool {
+	filled := map[int]bool{}
+	pieces, _ := takeApart(parts, membersOf, "", "")
+	for _, p := range pieces {
+		claims, _ := s.claims(p)
+		for _, claim := range claims {
+			filled[claim.field] = true
+		}
+	}
+	return filled
 }

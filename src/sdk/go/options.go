@@ -17,6 +17,8 @@ type Option func(*options)
 type options struct {
 	selection    selection
 	flat         bool
+	restartKeys  []string
+	tags         []string
 	cache        string
 	cacheSecrets bool
 	timeout      time.Duration
@@ -51,6 +53,20 @@ func Resolve() Option {
 // Flat keeps pool.size as one name, so a map can have both a and a.b.
 func Flat() Option {
 	return func(o *options) { o.flat = true }
+}
+
+// RestartKeys names the keys that the application reads only at its start,
+// like "db.*" or "listen". A star stands for any text, and a pattern also covers
+// the keys below it. After a change of one, the instance is outdated until its
+// restart, and a rollout waits for that.
+func RestartKeys(patterns ...string) Option {
+	return func(o *options) { o.restartKeys = append(o.restartKeys, patterns...) }
+}
+
+// Tags takes the names of fields from the struct tags of other libraries,
+// like "mapstructure" or "koanf". The tag confman still wins, and json loses.
+func Tags(names ...string) Option {
+	return func(o *options) { o.tags = append(o.tags, names...) }
 }
 
 // Cache names the file to start from while the cluster is away.

@@ -47,12 +47,6 @@ func partsOf(u *update, flat bool) ([]part, error) {
 	}
 	parts = mergeMapping(parts, 0, "")
 	slices.SortStableFunc(parts, func(a, b part) int { return slices.Compare(a.names, b.names) })
-	for i := 1; i < len(parts); i++ {
-		if outer, inner := parts[i-1], parts[i]; overlap(outer.names, inner.names) {
-			const format = "the key %q has a value, so %q cannot be nested in it: rename one, or use confman.Flat()"
-			return nil, errorf(ErrMisfit, format, outer.key, inner.key).withKey(inner.key)
-		}
-	}
 	return parts, nil
 }
 

@@ -15,6 +15,11 @@ import (
 const (
 	// From this format level on, a report can have outcomes.
 	outcomesLevel = 5
+	// From this one on, it can name some of the keys that need a restart.
+	restartsLevel  = 6
+	restartKeysMax = 20
+	// A node may hold the first poll, so that the process can start as a canary.
+	firstWait = 2 * time.Second
 	// A node keeps this much of a rejection.
 	errorCharsMax = 512
 	// A node holds a poll for pollWait, and counts as frozen after pollTimeout.
@@ -24,16 +29,17 @@ const (
 
 // report is the body of a poll.
 type report struct {
-	Name     string            `json:"name"`
-	Process  string            `json:"process"`
-	Sequence uint64            `json:"sequence"`
-	Labels   map[string]string `json:"labels,omitempty"`
-	Seen     string            `json:"seen,omitempty"`
-	Applied  *applied          `json:"applied,omitempty"`
-	Rejected *rejection        `json:"rejected,omitempty"`
-	Outcomes *Outcomes         `json:"outcomes,omitempty"`
-	Leaving  bool              `json:"leaving,omitempty"`
-	Crashed  bool              `json:"crashed,omitempty"`
+	Name         string            `json:"name"`
+	Process      string            `json:"process"`
+	Sequence     uint64            `json:"sequence"`
+	Labels       map[string]string `json:"labels,omitempty"`
+	Seen         string            `json:"seen,omitempty"`
+	Applied      *applied          `json:"applied,omitempty"`
+	Rejected     *rejection        `json:"rejected,omitempty"`
+	Outcomes     *Outcomes         `json:"outcomes,omitempty"`
+	NeedsRestart []string          `json:"needsRestart,omitempty"`
+	Leaving      bool              `json:"leaving,omitempty"`
+	Crashed      bool              `json:"crashed,omitempty"`
 }
 
 type applied struct {
@@ -67,8 +73,8 @@ type reporter struct {
 	process   string
 	labels    map[string]string
 
-	sequence      atomic.Uint64
-	sendsOutcomes atomic.Bool
+	sequence atomic.Uint64
+	level    atomic.Int64 // The format level of the last node that has taken a report.
 }
 
 func newReporter(view subject, o *options) (*reporter, error) {
@@ -93,6 +99,14 @@ func (r *reporter) read(ctx context.Context, l *link, query url.Values) (*update
 		return nil, err
 	}
 	return r.selection.polled(response, nil)
+}
+
+// readFirst is like read, and lets the node hold the poll for a time.
+func (r *reporter) readFirst(wait time.Duration) readFunc {
+	return func(ctx context.Context, l *link, query url.Values) (*update, error) {
+		query.Set("wait", fmt.Sprintf("%dms", wait.Milliseconds()))
+		return r.read(ctx, l, query)
+	}
 }
 
 // wait waits for a change. It returns nil if there is none.
@@ -143,8 +157,10 @@ func (r *reporter) last(end ending) requestFunc {
 func (r *reporter) next() report {
 	next := report{Name: r.name, Process: r.process, Labels: r.labels, Sequence: r.sequence.Add(1)}
 	standing := r.view.standing()
-	// Entries from the cache have no tag.
-	if u := standing.applied; u != nil && u.tag != "" {
+	level, waiting := r.level.Load(), standing.needsRestart
+	// Entries from the cache have no tag. Older nodes must not count values that the process does not run.
+	if u := standing.applied; u != nil && u.tag != "" && (len(waiting) == 0 || level >= restartsLevel) {
+		next.NeedsRestart = waiting[:min(len(waiting), restartKeysMax)]
 		next.Applied = &applied{Tag: u.tag, Rollout: u.rollout, Revision: u.revision}
 		if standing.complaint == "" {
 			next.Applied.ForMs = time.Since(standing.appliedSince).Milliseconds()
@@ -153,7 +169,7 @@ func (r *reporter) next() report {
 	if rejected := cmp.Or(standing.rejectedPublished, standing.rejectedOverlay); rejected != nil && rejected.Tag != "" {
 		next.Rejected = rejected
 	}
-	if outcomes := r.view.outcomes(); outcomes != (Outcomes{}) && r.sendsOutcomes.Load() {
+	if outcomes := r.view.outcomes(); outcomes != (Outcomes{}) && level >= outcomesLevel {
 		next.Outcomes = &outcomes
 	}
 	return next
@@ -169,11 +185,14 @@ func (r *reporter) send(ctx context.Context, l *link, query url.Values, report r
 	case err != nil:
 		return nil, err
 	case response.status == http.StatusOK, response.status == http.StatusNoContent:
-		r.sendsOutcomes.Store(headerNumber(response.header, "X-Confman-Report-Level") >= outcomesLevel)
-	case response.status == http.StatusBadRequest && report.Outcomes != nil:
-		// A node of version 0.4.0 refuses the member.
-		r.sendsOutcomes.Store(false)
-		report.Outcomes = nil
+		r.level.Store(int64(headerNumber(response.header, "X-Confman-Report-Level")))
+	case response.status == http.StatusBadRequest && (report.Outcomes != nil || len(report.NeedsRestart) > 0):
+		// An older node refuses the member.
+		r.level.Store(0)
+		if len(report.NeedsRestart) > 0 {
+			report.Applied = nil
+		}
+		report.Outcomes, report.NeedsRestart = nil, nil
 		report.Sequence = r.sequence.Add(1)
 		return r.send(ctx, l, query, report)
 	}

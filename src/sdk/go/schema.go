@@ -39,6 +39,7 @@ type field struct {
 	index       int
 	name        string   // The key as errors spell it.
 	segments    []string // The folded names between its dots. An embedded struct has none.
+	aliases     []alias
 	schema      *schema
 	required    bool
 	hasDefault  bool
@@ -61,8 +62,8 @@ func (s *schema) isOnlyText() bool {
 }
 
 // compile finds the mistakes of a type at the start, also in fields that have no key yet.
-func compile(t reflect.Type) (*schema, error) {
-	var c compiler
+func compile(t reflect.Type, tags ...string) (*schema, error) {
+	c := compiler{tags: tags}
 	root, err := c.schemaOf(t)
 	if err == nil {
 		err = c.check(root)
@@ -73,7 +74,10 @@ func compile(t reflect.Type) (*schema, error) {
 	return root, nil
 }
 
-type compiler struct{ schemas []*schema }
+type compiler struct {
+	tags    []string // Those of other libraries that name fields.
+	schemas []*schema
+}
 
 func (c *compiler) schemaOf(t reflect.Type) (*schema, error) {
 	for _, known := range c.schemas {
@@ -122,7 +126,8 @@ func isOpaque(t reflect.Type) bool {
 }
 
 func (c *compiler) addField(parent *schema, declared reflect.StructField) error {
-	f, err := parseTags(declared)
+	foreignName, isInline := nameInTags(declared, c.tags)
+	f, err := parseTags(declared, foreignName)
 	if err != nil || f.name == "-" {
 		return err
 	}
@@ -130,7 +135,8 @@ func (c *compiler) addField(parent *schema, declared reflect.StructField) error 
 	if inner.Kind() == reflect.Pointer {
 		inner = inner.Elem()
 	}
-	embedsStruct := declared.Anonymous && inner.Kind() == reflect.Struct && parserFor(inner) == nil
+	isInline = isInline && declared.IsExported() && !implements[json.Unmarshaler](inner)
+	embedsStruct := (declared.Anonymous || isInline) && inner.Kind() == reflect.Struct && parserFor(inner) == nil
 	switch {
 	case embedsStruct && isOpaque(inner):
 		return nil
@@ -142,9 +148,7 @@ func (c *compiler) addField(parent *schema, declared reflect.StructField) error 
 	}
 	if f.name != "" || !embedsStruct {
 		f.name = cmp.Or(f.name, snakeCase(declared.Name))
-		for _, segment := range strings.Split(f.name, ".") {
-			f.segments = append(f.segments, fold(segment))
-		}
+		f.segments = segmentsOf(f.name)
 		if slices.Contains(f.segments, "") {
 			return fmt.Errorf("invalid name %q", f.name)
 		}
@@ -159,7 +163,7 @@ func (c *compiler) addField(parent *schema, declared reflect.StructField) error 
 	return err
 }
 
-func parseTags(declared reflect.StructField) (field, error) {
+func parseTags(declared reflect.StructField, foreignName string) (field, error) {
 	tags := declared.Tag
 	keys := " " + tagValue.ReplaceAllString(string(tags), " ")
 	for _, key := range []string{"confman", "default"} {
@@ -169,12 +173,12 @@ func parseTags(declared reflect.StructField) (field, error) {
 	}
 	name, option, _ := strings.Cut(tags.Get("confman"), ",")
 	jsonName, _, _ := strings.Cut(tags.Get("json"), ",")
-	f := field{index: declared.Index[0], required: option == "required"}
+	f := field{index: declared.Index[0], aliases: aliasesOf(declared), required: option == "required"}
 	f.defaultText, f.hasDefault = tags.Lookup("default")
 	if jsonName == "-" && (f.required || f.hasDefault) {
 		jsonName = "" // The field is a setting that is only hidden from output.
 	}
-	f.name = cmp.Or(name, jsonName)
+	f.name = cmp.Or(name, foreignName, jsonName)
 	misplacesRequired := tags.Get("required") == "true" || name == "required" && declared.Name != "Required"
 	switch {
 	case option != "" && !f.required:

@@ -6,6 +6,7 @@ package confman
 import (
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -15,6 +16,10 @@ var ipv6Start = regexp.MustCompile(`^\[[\da-fA-F]*:`)
 // prevailing applies the rules of layers to the keys that meet in one place.
 // It returns nothing for a null. Two values in one layer must be equal.
 func prevailing(s *schema, parts []part) ([]part, error) {
+	parts, err := withoutNested(s, parts)
+	if err != nil {
+		return nil, err
+	}
 	isList := s.pointee().form == formList
 	isWhole := func(p part) bool { return p.isHere() && !p.isObject() }
 	replaces := func(p part) bool { return isWhole(p) || isList && isFirstItem(p) }
@@ -43,6 +48,20 @@ func prevailing(s *schema, parts []part) ([]part, error) {
 		return nil, nil
 	}
 	return append(stronger, whole), nil
+}
+
+// withoutNested handles a key like a.b beside a. It has no field if a fills a single value.
+func withoutNested(s *schema, parts []part) ([]part, error) {
+	for _, outer := range filter(parts, func(p part) bool { return p.isHere() && !p.inValue }) {
+		isNested := func(p part) bool { return !p.isHere() && !p.isRest && strings.HasPrefix(p.key, outer.key+".") }
+		at := slices.IndexFunc(parts, isNested)
+		if at >= 0 && !s.pointee().isOnlyText() {
+			const format = "the key %q has a value, so %q cannot be nested in it: rename one, or use confman.Flat()"
+			return nil, errorf(ErrMisfit, format, outer.key, parts[at].key).withKey(parts[at].key)
+		}
+		parts = filter(parts, func(p part) bool { return !isNested(p) })
+	}
+	return parts, nil
 }
 
 // canAmend reports whether stronger layers can override single items or members of p.

@@ -17,6 +17,7 @@ type standing struct {
 	appliedSince time.Time
 	complaint    string // Why the application rejects the value in use.
 	err          error  // Why the last update is rejected.
+	needsRestart []string
 
 	rejectedPublished *rejection
 	rejectedOverlay   *rejection // It is repeated after the abort, so that people can see it.
@@ -27,10 +28,30 @@ type standing struct {
 // state decides which values a process runs. It does no I/O.
 type state[T any] struct {
 	standing
-	schema *schema
-	flat   bool
-	held   *decoded[T] // The value in use.
-	usable *decoded[T] // The last published value that has fitted.
+	schema      *schema
+	flat        bool
+	restartKeys restartKeys
+	held        *decoded[T] // The value in use.
+	usable      *decoded[T] // The last published value that has fitted.
+
+	warnedOf map[string]bool
+}
+
+// takeWarnings returns those of the value in use that are new.
+func (s *state[T]) takeWarnings() []*Error {
+	if s.held == nil {
+		return nil
+	}
+	var news []*Error
+	all := map[string]bool{}
+	for _, warning := range s.held.warnings {
+		if !s.warnedOf[warning.message] && !all[warning.message] {
+			news = append(news, warning)
+		}
+		all[warning.message] = true
+	}
+	s.warnedOf = all
+	return news
 }
 
 func (s *state[T]) receive(u *update, now time.Time) {
@@ -94,9 +115,10 @@ func (s *state[T]) hold(next *decoded[T], now time.Time) {
 	if next == nil {
 		return
 	}
-	if s.held == nil || s.applied.identity() != next.update.identity() {
+	if s.held == nil || s.applied.identity() != next.update.identity() || len(s.needsRestart) > 0 {
 		s.appliedSince = now
 	}
+	s.needsRestart = s.restartKeys.changed(next.update.entries)
 	if s.held == nil || s.held.value != next.value {
 		s.complaint = ""
 	}

@@ -3,6 +3,7 @@ package confman
 import (
 	"context"
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -63,7 +64,7 @@ type View[T any] struct {
 }
 
 func newView[T any](o *options) (*View[T], error) {
-	schema, err := compile(reflect.TypeFor[T]())
+	schema, err := compile(reflect.TypeFor[T](), o.tags...)
 	if err != nil {
 		return nil, err
 	}
@@ -72,6 +73,7 @@ func newView[T any](o *options) (*View[T], error) {
 		options: o,
 		changed: make(chan struct{}, 1),
 	}
+	v.state.restartKeys = newRestartKeys(o.restartKeys)
 	v.lifetime, v.stop = context.WithCancel(context.Background())
 	v.show()
 	return v, nil
@@ -93,13 +95,17 @@ func (v *View[T]) Status() Status {
 		err = standing.err
 	}
 	return Status{
-		Current:  connected && err == nil && !v.isClosed(),
+		Current:  connected && err == nil && !v.isClosed() && len(standing.needsRestart) == 0,
 		Source:   standing.applied.source,
 		Revision: standing.applied.revision,
 		Rollout:  standing.applied.rollout,
 		Err:      err,
 	}
 }
+
+// NeedsRestart returns the [RestartKeys] that have other values than at the
+// start. While there are any, the view is not current.
+func (v *View[T]) NeedsRestart() []string { return slices.Clone(v.standing().needsRestart) }
 
 // Record counts a request or a job, without a lock or I/O. A rollout is aborted
 // if its canaries fail more often than expected. Count a mistake of the caller
@@ -171,12 +177,20 @@ func (v *View[T]) outcomes() Outcomes  { return Outcomes{v.ok.Load(), v.failed.L
 
 // receive returns the published entries for the cache, and the warning that a new rejection deserves.
 func (v *View[T]) receive(u *update) (published *update, warning error) {
+	published, unusedKeys, warning := v.take(u)
+	for _, unused := range unusedKeys {
+		v.options.warn(unused)
+	}
+	return published, warning
+}
+
+func (v *View[T]) take(u *update) (published *update, unusedKeys []*Error, warning error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	isNew := u.tag != v.state.seen.tag
 	v.state.receive(u, time.Now())
 	if v.isClosed() {
-		return nil, nil
+		return nil, nil, nil
 	}
 	v.show()
 	if v.state.usable != nil {
@@ -185,7 +199,7 @@ func (v *View[T]) receive(u *update) (published *update, warning error) {
 	if isNew && v.state.held != nil {
 		warning = v.state.err
 	}
-	return published, warning
+	return published, v.state.takeWarnings(), warning
 }
 
 // adopt gives entries to a view without a follower, and fails if they do not fit.

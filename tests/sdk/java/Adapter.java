@@ -43,6 +43,7 @@ public final class Adapter {
                 .flat(isSet("flat"))
                 .cache(options.get("cache") instanceof String file ? Path.of(file) : null)
                 .cacheSecrets(isSet("cacheSecrets"))
+                .restartKeys(texts("restartKeys"))
                 .onError(error -> errors.add(describe(error)));
         if (isSet("load")) {
             JsonLines.print(Map.of("value", builder.load(this::parse)));
@@ -64,7 +65,12 @@ public final class Adapter {
             // In this order, the status is at least as new as the warnings, and the value as the status.
             List<Object> warnings = List.copyOf(errors);
             boolean current = view.status().current();
-            JsonLines.print(Map.of("current", current, "value", view.get(), "changes", changes, "errors", warnings));
+            JsonLines.print(Map.of(
+                    "current", current,
+                    "needsRestart", view.needsRestart(),
+                    "value", view.get(),
+                    "changes", changes,
+                    "errors", warnings));
             Map<?, ?> command = JsonLines.parse(input.readLine());
             switch ((String) command.get("do")) {
                 case "get" -> {}
@@ -91,6 +97,10 @@ public final class Adapter {
             throw new IllegalArgumentException("refused by parse: " + values.asMap());
         }
         return values.asMap();
+    }
+
+    private String[] texts(String option) {
+        return options.get(option) instanceof List<?> list ? list.toArray(String[]::new) : new String[0];
     }
 
     private boolean isSet(String option) {

@@ -13,7 +13,7 @@ export interface Selection {
 
 const DAY_MS = 86_400_000;
 const MS_PER_UNIT: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS };
-const NAMES = `parse prefix own resolve flat cache cacheSecrets onError timeoutMs instance labels
+const NAMES = `parse prefix own resolve flat restartKeys cache cacheSecrets onError timeoutMs instance labels
   address dev profile key keyFile ca clientCert clientKey`.split(/\s+/);
 
 export function variable(name: string): string | undefined {

@@ -3,9 +3,13 @@
 import { ConfmanError } from "./errors.js";
 import { merged } from "./layers.js";
 import type { Entry, Update } from "./protocol.js";
+import { RestartKeys } from "./restart.js";
 import { JOINED } from "./values.js";
 
 const ERROR_CHARS_MAX = 512;
+const RESTART_KEYS_MAX = 20;
+/** From this format level on, a report can have `needsRestart`. */
+const RESTARTS_LEVEL = 6;
 
 export interface Fitted<T> {
   update: Update;
@@ -24,6 +28,7 @@ export class State<T> {
   /** Why the last update is rejected. */
   error: ConfmanError | undefined;
   hasSeenSecrets = false;
+  needsRestart: readonly string[] = [];
   #heldSince = 0;
   /** Why the application rejects the value that it holds. */
   #complaint: string | undefined;
@@ -34,6 +39,7 @@ export class State<T> {
   constructor(
     readonly build: (entries: Entry[]) => T,
     readonly isFlat: boolean,
+    readonly restartKeys = new RestartKeys(),
   ) {}
 
   receive(update: Update): void {
@@ -56,11 +62,15 @@ export class State<T> {
     return true;
   }
 
-  report(): object {
+  report(level: number): { applied?: object; rejected?: object; needsRestart?: string[] } {
     const { tag, revision, rollout } = this.held?.update ?? {};
     const forMs = this.#complaint === undefined ? Math.floor(performance.now() - this.#heldSince) : 0;
     const rejected = this.#rejectedPublished ?? this.#rejectedOverlay;
-    return { ...(tag && { applied: { tag, revision, rollout, forMs } }), ...(rejected?.tag && { rejected }) };
+    const needsRestart = this.needsRestart.length ? this.needsRestart.slice(0, RESTART_KEYS_MAX) : undefined;
+    // Older nodes must not count values that the process does not run.
+    const isApplied = tag && (!needsRestart || level >= RESTARTS_LEVEL);
+    const applied = isApplied && { applied: { tag, revision, rollout, forMs }, needsRestart };
+    return { ...applied, ...(rejected?.tag && { rejected }) };
   }
 
   #applyComplaint(reason: string): void {
@@ -89,7 +99,9 @@ export class State<T> {
     if (!fitted) return;
     const [before, after] = [this.held?.update, fitted.update];
     // An overlay stays the same one while other entries change.
-    if ((before?.rollout ?? before?.tag) !== (after.rollout ?? after.tag)) this.#heldSince = performance.now();
+    const isOther = (before?.rollout ?? before?.tag) !== (after.rollout ?? after.tag);
+    if (isOther || this.needsRestart.length) this.#heldSince = performance.now();
+    this.needsRestart = this.restartKeys.changed(after.entries);
     if (this.#complaint !== undefined && this.held && changedKeys(this.held.entries, fitted.entries).length) {
       this.#complaint = undefined;
     }

@@ -41,6 +41,8 @@ export interface Options<T = Snapshot> {
   resolve?: boolean;
   /** Keeps `pool.size` as one name. */
   flat?: boolean;
+  /** The keys that the application reads only at its start, like `db.*`. A rollout of one waits for restarts. */
+  restartKeys?: readonly string[];
   /** The file to start from while the cluster is away. */
   cache?: string;
   /** Lets the cache keep secrets, in plain text. */
@@ -72,6 +74,8 @@ export interface Status {
   readonly rollout: string | undefined;
   /** What keeps the value from being current. */
   readonly error: ConfmanError | undefined;
+  /** Set while some `restartKeys` have other values than at the start. The value is then not current. */
+  readonly needsRestart?: readonly string[];
 }
 
 /** The last good value of a namespace. It does not keep the process alive. */

@@ -8,6 +8,7 @@ import { BACKOFF_MAX_MS, jitter, type Read } from "./nodes.js";
 import { identityOf } from "./options.js";
 import { pathOf, poll, type Query, type Update } from "./protocol.js";
 import type { Reader } from "./reader.js";
+import { RestartKeys } from "./restart.js";
 import { type Fitted, State } from "./state.js";
 import type { Immutable, Live, Options, Status } from "./types.js";
 
@@ -17,6 +18,8 @@ const [LONG_POLL_MS, FROZEN_MS] = [5000, 7000];
 const UPDATE_PAUSE_MS = 50;
 /** From this format level on, a report can have `outcomes`. */
 const OUTCOMES_LEVEL = 5;
+/** A node may hold the first poll for this long, so that the process can start as a canary. */
+const FIRST_WAIT_MS = 2000;
 /** If the process fails this soon after a goodbye, it has probably closed the view on its way out. */
 const CORRECTION_MS = 10_000;
 
@@ -29,7 +32,7 @@ export class View<T> implements Live<T> {
   #shown!: Fitted<Immutable<T>>;
   #sequence = 0;
   readonly #outcomes = { ok: 0, failed: 0 };
-  #sendsOutcomes = false;
+  #reportLevel = 0;
   #isConnected = false;
   #outage: ConfmanError | undefined;
   #cancelAtExit: (() => void) | undefined;
@@ -38,13 +41,13 @@ export class View<T> implements Live<T> {
 
   constructor(reader: Reader<T>, options: Options<T>) {
     this.#reader = reader;
-    this.#state = new State(reader.build, reader.isFlat);
+    this.#state = new State(reader.build, reader.isFlat, new RestartKeys(options.restartKeys));
     this.#identity = { ...identityOf(options), process: randomUUID() };
   }
 
   async start(): Promise<Live<T>> {
     try {
-      this.#receive(await this.#reader.first(this.#read, 1 / 5));
+      this.#receive(await this.#readFirst());
     } catch (error) {
       await this.close({ failed: true });
       throw error;
@@ -68,7 +71,9 @@ export class View<T> implements Live<T> {
 
   status(): Status {
     const [{ source, revision, rollout }, error] = [this.#shown.update, this.#outage ?? this.#state.error];
-    return { current: this.#isConnected && !this.#closing && !error, source, revision, rollout, error };
+    const status = { current: this.#isConnected && !this.#closing && !error, source, revision, rollout, error };
+    const { needsRestart } = this.#state;
+    return needsRestart.length ? { ...status, current: false, needsRestart } : status;
   }
 
   record(ok: boolean): void {
@@ -86,6 +91,13 @@ export class View<T> implements Live<T> {
 
   close({ failed }: { failed?: boolean } = {}): Promise<void> {
     return (this.#closing ??= this.#leave(failed));
+  }
+
+  #readFirst(): Promise<Update> {
+    if (this.#state.restartKeys.isEmpty) return this.#reader.first(this.#read, 1 / 5);
+    // No update corrects these values, so they are worth a longer wait.
+    const wait = `${Math.floor(Math.min(FIRST_WAIT_MS, this.#reader.timeoutMs / 5))}ms`;
+    return this.#reader.first((link, query) => this.#poll(link, { ...query, wait }), 1);
   }
 
   async #leave(failed?: boolean): Promise<void> {
@@ -141,20 +153,20 @@ export class View<T> implements Live<T> {
     const report = { ...this.#report(), seen: seen?.tag };
     try {
       const update = await poll(link, this.#reader.selection, query, report, seen);
-      if (link.status === 200 || link.status === 204) this.#sendsOutcomes = link.reportLevel >= OUTCOMES_LEVEL;
+      if (link.status === 200 || link.status === 204) this.#reportLevel = link.reportLevel;
       return update;
     } catch (error) {
-      if (link.status !== 400 || !report.outcomes) throw error;
-      // A node of version 0.4.0 refuses the member.
-      this.#sendsOutcomes = false;
+      if (link.status !== 400 || !(report.outcomes ?? report.needsRestart)) throw error;
+      // An older node refuses the member.
+      this.#reportLevel = 0;
       return this.#poll(link, query, seen);
     }
   }
 
-  #report(): { sequence: number; outcomes?: object } {
+  #report(): { sequence: number; outcomes?: object; needsRestart?: string[] } {
     const { ok, failed } = this.#outcomes;
-    const outcomes = this.#sendsOutcomes && ok + failed > 0 ? { ok, failed } : undefined;
-    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report(), outcomes };
+    const outcomes = this.#reportLevel >= OUTCOMES_LEVEL && ok + failed > 0 ? { ok, failed } : undefined;
+    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report(this.#reportLevel), outcomes };
   }
 
   #lastReport(failed: boolean): LastReport | undefined {
@@ -162,7 +174,9 @@ export class View<T> implements Live<T> {
     if (!seen) return undefined;
     this.#hasFailed ||= failed;
     const body = { ...this.#report(), seen, [this.#hasFailed ? "crashed" : "leaving"]: true };
-    const bodies = body.outcomes ? [body, { ...body, outcomes: undefined }] : [body];
+    const forOlderNodes = { ...body, outcomes: undefined, needsRestart: undefined };
+    if (body.needsRestart) Object.assign(forOlderNodes, { applied: undefined });
+    const bodies = (body.outcomes ?? body.needsRestart) ? [body, forOlderNodes] : [body];
     return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), bodies };
   }
 

@@ -36,7 +36,10 @@ async function serve() {
   if (throws) view.onChange(fail);
   if (throws) view.onChange(async (value) => fail(value));
   view.onChange((value) => changes.push(value));
-  const show = () => console.log(json({ value: view.get(), current: view.status().current, changes, errors }));
+  const show = () => {
+    const { current, needsRestart = [] } = view.status();
+    console.log(json({ value: view.get(), current, needsRestart, changes, errors }));
+  };
   show();
   for await (const line of createInterface(process.stdin)) {
     const command = JSON.parse(line);

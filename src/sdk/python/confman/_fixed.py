@@ -9,6 +9,7 @@ from typing import Any, TypeVar, overload
 from ._documents import entries_of
 from ._outcomes import Outcomes
 from ._protocol import Entry, Source, Update
+from ._restart import RestartKeys
 from ._state import State
 from ._values import build, divide, names_of
 from ._view import Live, Status
@@ -23,7 +24,7 @@ class Fixed(Live[T]):
         self, entries: list[Entry], source: Source, is_flat: bool, parse: Callable[[dict[str, Any]], T] | None
     ) -> None:
         self._source, self._is_flat = source, is_flat
-        self._state: State[T] = State(lambda entries: build(entries, is_flat, parse), is_flat)
+        self._state: State[T] = State(lambda entries: build(entries, is_flat, parse), is_flat, RestartKeys())
         self._callbacks: dict[object, Callable[[T], object]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
         self._outcomes = Outcomes()

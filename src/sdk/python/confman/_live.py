@@ -25,6 +25,8 @@ LONG_POLL_S, FROZEN_S = 5, 7
 UPDATE_PAUSE_S = 0.05
 # From this format level on, a report can have `outcomes`.
 OUTCOMES_LEVEL = 5
+# A node may hold the first poll for this long, so that the process can start as a canary.
+FIRST_WAIT_S = 2
 
 
 class ClusterView(Live[T]):
@@ -32,11 +34,11 @@ class ClusterView(Live[T]):
 
     def __init__(self, reader: Reader, identity: dict[str, object]) -> None:
         self._reader, self._identity = reader, identity
-        self._state: State[T] = State(reader.build, reader.is_flat)
+        self._state: State[T] = State(reader.build, reader.is_flat, reader.restart_keys)
         self._callbacks = Callbacks(self.get, self._callback_failed)
         self._outage: ConfmanError | None = None
         self._is_connected = self._is_closed = False
-        self._sends_outcomes = False
+        self._report_level = 0
         self._begin_process()
 
     def get(self) -> T:
@@ -51,8 +53,12 @@ class ClusterView(Live[T]):
     def status(self) -> Status:
         self._follow_fork()
         update, error = self._shown, self._outage or self._rejection
-        current = self._is_connected and not self._is_closed and not error
+        current = self._is_connected and not self._is_closed and not error and not self._state.needs_restart
         return Status(current, update.source, update.revision, update.rollout, error)
+
+    def needs_restart(self) -> tuple[str, ...]:
+        self._follow_fork()
+        return self._state.needs_restart
 
     def record(self, ok: bool) -> None:
         if not self._fork_mark[0]:
@@ -97,7 +103,7 @@ class ClusterView(Live[T]):
 
     def _start(self) -> Self:
         try:
-            self._receive(self._reader.first(self._read, 1 / 5))
+            self._receive(self._read_first())
         except BaseException:
             self.close()
             raise
@@ -105,6 +111,13 @@ class ClusterView(Live[T]):
             self._start_threads(self._is_connected)
             _process.register(self)
         return self
+
+    def _read_first(self) -> Update:
+        if not self._reader.restart_keys.patterns:
+            return self._reader.first(self._read, 1 / 5)
+        # No update corrects these values, so they are worth a longer wait.
+        wait = f"{int(min(FIRST_WAIT_S, self._reader.timeout_s / 5) * 1000)}ms"
+        return self._reader.first(lambda link, query: self._read(link, {**query, "wait": wait}), 1)
 
     def _begin_process(self) -> None:
         self._lock = threading.RLock()
@@ -178,20 +191,21 @@ class ClusterView(Live[T]):
     def _poll(
         self, link: Link, query: Query, more: dict[str, object], idle_s: float, seen: Update | None = None
     ) -> Update | None:
+        level = self._report_level
         report = {**self._identity, "process": self._process, "sequence": next(self._sequence)}
-        report |= self._state.report() | more
-        if self._sends_outcomes and any((counts := self._outcomes.counts()).values()):
+        report |= self._state.report(level) | more
+        if level >= OUTCOMES_LEVEL and any((counts := self._outcomes.counts()).values()):
             report["outcomes"] = counts
         try:
             update = poll(link, self._reader.selection, query, report, idle_s, seen)
         except ConfmanError:
-            if link.status != 400 or "outcomes" not in report:
+            if link.status != 400 or not report.keys() & {"outcomes", "needsRestart"}:
                 raise
-            # A node of version 0.4.0 refuses the member.
-            self._sends_outcomes = False
+            # An older node refuses the member.
+            self._report_level = 0
             return self._poll(link, query, more, idle_s, seen)
         if link.status in (200, 204):
-            self._sends_outcomes = link.report_level >= OUTCOMES_LEVEL
+            self._report_level = link.report_level
         return update
 
     def _receive(self, update: Update) -> None:

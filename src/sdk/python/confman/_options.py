@@ -26,6 +26,8 @@ class Options(TypedDict, total=False):
     """Resolves references to other entries."""
     flat: bool
     """Keeps `pool.size` as one name."""
+    restart_keys: Sequence[str]
+    """The keys that the application reads only at its start, like `db.*`. A rollout of one waits for restarts."""
     cache: File | None
     """The file to start from while the cluster is away."""
     cache_secrets: bool

@@ -11,6 +11,7 @@ from ._layers import merged
 from ._nodes import Nodes, Read
 from ._options import Options, selection_of, timeout_s, warner
 from ._protocol import Update, read_list
+from ._restart import RestartKeys
 from ._values import build
 
 
@@ -20,6 +21,7 @@ class Reader:
         self.nodes = Nodes(Connection(options))
         self.timeout_s, self.warn = timeout_s(options), warner(namespace, options)
         self.is_flat = bool(options.get("flat"))
+        self.restart_keys = RestartKeys(options.get("restart_keys") or ())
         self.build = partial(build, is_flat=self.is_flat, parse=parse)
         file, addresses = absolute(options.get("cache")), self.nodes.connection.addresses
         self._cache = Cache(file, addresses, self.selection, bool(options.get("cache_secrets"))) if file else None

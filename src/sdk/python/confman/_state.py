@@ -8,11 +8,15 @@ from typing import Generic, TypeVar
 from ._errors import ConfmanError
 from ._layers import merged
 from ._protocol import Entry, Update
+from ._restart import RestartKeys
 from ._values import JOINED, Names
 
 T = TypeVar("T")
 Content = frozenset[tuple[str, str, str, bool, Names | str | None]]
 ERROR_CHARS_MAX = 512
+RESTART_KEYS_MAX = 20
+# From this format level on, a report can have `needsRestart`.
+RESTARTS_LEVEL = 6
 
 
 @dataclass(repr=False)
@@ -23,9 +27,11 @@ class Fitted(Generic[T]):
 
 
 class State(Generic[T]):
-    def __init__(self, build: Callable[[list[Entry]], T], is_flat: bool) -> None:
+    def __init__(self, build: Callable[[list[Entry]], T], is_flat: bool, restart_keys: RestartKeys) -> None:
         self._build = build
         self._is_flat = is_flat
+        self._restart_keys = restart_keys
+        self.needs_restart: tuple[str, ...] = ()
         self.seen = Update()
         self.held: Fitted[T] | None = None
         self.held_since = time.monotonic()
@@ -61,9 +67,13 @@ class State(Generic[T]):
         self._apply_complaint(reason)
         return True
 
-    def report(self) -> dict[str, object]:
+    def report(self, level: int) -> dict[str, object]:
         report: dict[str, object] = {}
-        if self.held and (update := self.held.update).tag:
+        held, waiting = self.held, self.needs_restart
+        # Older nodes must not count values that the process does not run.
+        if held and (update := held.update).tag and (not waiting or level >= RESTARTS_LEVEL):
+            if waiting:
+                report["needsRestart"] = waiting[:RESTART_KEYS_MAX]
             for_ms = int((time.monotonic() - self.held_since) * 1000) if self._complaint is None else 0
             report["applied"] = {**mark(update), "revision": update.revision, "forMs": for_ms}
         if (rejected := self._rejected_published or self._rejected_overlay).get("tag"):
@@ -97,7 +107,8 @@ class State(Generic[T]):
     def _hold(self, fitted: Fitted[T] | None) -> None:
         if not fitted:
             return
-        if not self.held or self.held.update.identity() != fitted.update.identity():
+        has_waited, self.needs_restart = self.needs_restart, self._restart_keys.changed(fitted.update.entries)
+        if not self.held or self.held.update.identity() != fitted.update.identity() or has_waited:
             self.held_since = time.monotonic()
         if self.held and self.held.content != fitted.content:
             self._complaint = None

@@ -43,6 +43,10 @@ class Live(ABC, Generic[T]):
     def status(self) -> Status:
         """Where the value is from, and whether it is up to date. It never waits."""
 
+    def needs_restart(self) -> tuple[str, ...]:
+        """The `restart_keys` that have other values than at the start. While there are any, the view is not current."""
+        return ()
+
     @abstractmethod
     def record(self, ok: bool) -> None:
         """Counts one request or job, without I/O. A rollout is aborted if its canaries fail clearly more of them."""

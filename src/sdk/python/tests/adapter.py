@@ -32,6 +32,7 @@ def serve(options: dict[str, Any]) -> None:
     changes: list[object] = []
     errors: list[object] = []
     throws, options["cache_secrets"] = options.pop("throws", False), options.pop("cacheSecrets", False)
+    options["restart_keys"] = options.pop("restartKeys", [])
     if options.pop("load", False):
         print(json.dumps({"value": confman.load(parse=parse, **options)}))
         return
@@ -40,7 +41,8 @@ def serve(options: dict[str, Any]) -> None:
         view.on_change(fail)
     view.on_change(changes.append)
     while True:
-        print(json.dumps({"current": view.status().current, "value": view.get(), "changes": changes, "errors": errors}))
+        state = {"current": view.status().current, "needsRestart": view.needs_restart(), "value": view.get()}
+        print(json.dumps({**state, "changes": changes, "errors": errors}))
         match json.loads(input()):
             case {"do": "reject", "reason": reason}:
                 view.reject(reason)

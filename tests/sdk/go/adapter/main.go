@@ -29,10 +29,11 @@ type arguments struct {
 	Namespace, Prefix, Cache         string
 	Own, Resolve, Flat, CacheSecrets bool
 	Throws, Load                     bool
+	RestartKeys                      []string
 }
 
 func (a arguments) options() []confman.Option {
-	options := []confman.Option{confman.Prefix(a.Prefix), confman.Cache(a.Cache)}
+	options := []confman.Option{confman.Prefix(a.Prefix), confman.Cache(a.Cache), confman.RestartKeys(a.RestartKeys...)}
 	if a.Own {
 		options = append(options, confman.Own())
 	}
@@ -115,7 +116,10 @@ func serve(args arguments) error {
 
 	input := json.NewDecoder(os.Stdin)
 	for {
-		show(values{"current": view.Status().Current, "value": view.Get(), "changes": changes.all(), "errors": warnings.all()})
+		show(values{
+			"current": view.Status().Current, "needsRestart": append([]string{}, view.NeedsRestart()...),
+			"value": view.Get(), "changes": changes.all(), "errors": warnings.all(),
+		})
 		var command struct {
 			Do, Reason string
 			OK, Failed int

@@ -2,6 +2,8 @@ package confman;
 
 import confman.ConfmanException.Kind;
 import confman.Status.Source;
+import java.util.Collection;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.locks.Lock;
@@ -15,6 +17,8 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     private static final long SURVIVAL_MS = 2000;
     /** Only a new search replaces a connection that hangs, so a long timeout of the start must not apply to it. */
     private static final long RESUME_MAX_MS = 10_000;
+    /** A node may hold the first poll for this long. */
+    private static final long FIRST_WAIT_MS = 2000;
 
     private final State<T> state;
     private final Callbacks<T> callbacks;
@@ -51,7 +55,7 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
     static <T> ClusterView<T> open(Options options, State<T> state, Lock updateLock) {
         var view = new ClusterView<>(options, state, updateLock);
         try {
-            view.start();
+            view.start(state.isManaged() || !options.restartKeys.isEmpty());
         } catch (RuntimeException | Error e) {
             view.closeFailed();
             throw e;
@@ -106,9 +110,23 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
                 state.confirm();
                 applyLatest();
                 announce();
-                nodes.wake();
             }
         });
+        // The framework follows when the lock is released, and only then knows what needs a restart.
+        state.vouch();
+        nodes.wake();
+    }
+
+    @Override
+    public List<String> needsRestart() {
+        return state.needsRestart();
+    }
+
+    @Override
+    public void setNeedsRestart(Collection<String> keys) {
+        if (state.setWaitingInFramework(keys)) {
+            nodes.wake();
+        }
     }
 
     @Override
@@ -160,8 +178,11 @@ final class ClusterView<T> implements Managed<T>, ExitWatch.View {
         }
     }
 
-    private void start() {
-        receive(loader.first(nodes, polls::read, timeoutMs / 5));
+    private void start(boolean hasRestartKeys) {
+        long waitMs = Math.min(FIRST_WAIT_MS, timeoutMs / 5);
+        Search.Read read = hasRestartKeys ? (link, query) -> polls.readFirst(link, query, waitMs) : polls::read;
+        // A JVM with little CPU needs seconds for its first request, so a cache does not shorten the timeout.
+        receive(loader.first(nodes, read));
         ExitWatch.INSTANCE.add(this);
         threads.start("confman-updates", this::follow);
         threads.start("confman-callbacks", this::runCallbacks);

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import confman.Status.Source;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
@@ -75,6 +76,16 @@ public final class Confman {
         /** Keeps {@code pool.size} as one name, so that it can stand beside {@code pool}. Layers do not merge. */
         public Builder flat(boolean flat) {
             options.flat = flat;
+            return this;
+        }
+
+        /**
+         * Names the keys that the application reads only at its start, like {@code db.*} or {@code listen}. A star
+         * stands for any text, and a pattern also covers the keys below it. After a change of one, the instance is
+         * outdated until its restart, and a rollout waits for that.
+         */
+        public Builder restartKeys(String... patterns) {
+            options.restartKeys = List.of(patterns);
             return this;
         }
 
@@ -184,7 +195,8 @@ public final class Confman {
             if (options.file() != null) {
                 return new FileView<>(options, decoder);
             }
-            return ClusterView.open(options, new State<>(decoder), new ReentrantLock());
+            RestartKeys restartKeys = new RestartKeys(options.restartKeys);
+            return ClusterView.open(options, new State<>(decoder, restartKeys), new ReentrantLock());
         }
 
         /** Like {@link #live(Parser)}, without a type of your own. */
@@ -202,7 +214,8 @@ public final class Confman {
             if (options.file() != null) {
                 return new FileView<>(options, decoder);
             }
-            return ClusterView.open(options, State.managed(decoder), requireNonNull(lock));
+            RestartKeys restartKeys = new RestartKeys(options.restartKeys);
+            return ClusterView.open(options, State.managed(decoder, restartKeys), requireNonNull(lock));
         }
 
         /**

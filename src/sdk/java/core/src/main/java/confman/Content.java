@@ -3,6 +3,7 @@ package confman;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiPredicate;
 
 /**
  * The entries of one revision.
@@ -29,11 +30,15 @@ record Content(List<Entry> entries, List<Json> items, List<String> ancestors) {
 
     /** Returns the sorted keys whose entries differ. */
     List<String> changedKeys(Content other) {
+        return changedKeys(other, Entry::hasSameValue);
+    }
+
+    List<String> changedKeys(Content other, BiPredicate<Entry, Entry> areSame) {
         Map<String, Entry> changed = new TreeMap<>();
         entries.forEach(entry -> changed.put(entry.key(), entry));
         for (Entry entry : other.entries) {
             Entry before = changed.put(entry.key(), entry);
-            if (before != null && before.hasSameValue(entry)) {
+            if (before != null && areSame.test(before, entry)) {
                 changed.remove(entry.key());
             }
         }

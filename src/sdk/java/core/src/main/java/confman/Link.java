@@ -18,6 +18,8 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.regex.Pattern;
+import javax.net.ssl.SNIHostName;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 
@@ -39,6 +41,8 @@ import javax.net.ssl.SSLSocket;
  * <p>{@code HttpURLConnection} cannot be cancelled at every stage, and shares its connections with the application.
  */
 final class Link implements AutoCloseable {
+    private static final Pattern SHORT_NAME = Pattern.compile("[A-Za-z\\d]([A-Za-z\\d-]{0,61}[A-Za-z\\d])?");
+
     private final Connection connection;
     private final Address address;
     private Socket socket;
@@ -123,6 +127,10 @@ final class Link implements AutoCloseable {
             var secured = (SSLSocket) connection.tls().createSocket(connected, address.host(), address.port(), true);
             SSLParameters parameters = secured.getSSLParameters();
             parameters.setEndpointIdentificationAlgorithm("HTTPS");
+            // The JDK leaves out a name without a dot.
+            if (SHORT_NAME.matcher(address.host()).matches()) {
+                parameters.setServerNames(List.of(new SNIHostName(address.host())));
+            }
             secured.setSSLParameters(parameters);
             secured.startHandshake();
             connected = secured;

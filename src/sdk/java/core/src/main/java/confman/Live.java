@@ -1,5 +1,6 @@
 package confman;
 
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
@@ -11,6 +12,14 @@ public interface Live<T> extends Supplier<T>, AutoCloseable {
 
     /** Returns where the value is from, and whether it is up to date. */
     Status status();
+
+    /**
+     * Returns the {@linkplain Confman.Builder#restartKeys restart keys} that have other values than at the start. While
+     * there are any, the view is not current.
+     */
+    default List<String> needsRestart() {
+        return List.of();
+    }
 
     /**
      * Calls back with the newest value after a change, and can skip values that follow closely. Callbacks run in one

@@ -32,8 +32,7 @@ final class Loader {
     <T> T load(Decoder<T> decoder) {
         Update update;
         try (var nodes = new Nodes(connection, new Threads())) {
-            // Nothing corrects this value later, so a slow cluster gets more time than with a view.
-            update = first(nodes, new Protocol(selection)::list, timeoutMs / 2);
+            update = first(nodes, new Protocol(selection)::list);
         }
         T value = decoder.parse(decoder.values(update));
         keep(update);
@@ -41,7 +40,7 @@ final class Loader {
     }
 
     /** Returns the entries of a current node, or else the newest of the stale nodes and the cache. */
-    Update first(Nodes nodes, Search.Read read, long limitWithCacheMs) {
+    Update first(Nodes nodes, Search.Read read) {
         try {
             if (cache == null) {
                 return withoutCache(nodes, read, "");
@@ -53,7 +52,7 @@ final class Loader {
                 String remark = "\nthe cache " + cache.file() + " cannot be used: " + TextFiles.describe(e);
                 return withoutCache(nodes, read, remark);
             }
-            return withCache(nodes, new Search(read, Search.Mode.START_WITH_CACHE, limitWithCacheMs), saved);
+            return withCache(nodes, new Search(read, Search.Mode.START_WITH_CACHE, timeoutMs), saved);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new ConfmanException(Kind.UNAVAILABLE, "the start was interrupted");

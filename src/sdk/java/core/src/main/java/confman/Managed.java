@@ -1,5 +1,7 @@
 package confman;
 
+import java.util.Collection;
+
 /**
  * A view for a framework that can validate values only after it has started with them.
  *
@@ -12,4 +14,7 @@ public interface Managed<T> extends Live<T> {
 
     /** Parses published values again that the parser has refused, because its verdict may have changed. */
     void retry();
+
+    /** Declares the keys whose values the framework has and does not run, in place of the last call. */
+    default void setNeedsRestart(Collection<String> keys) {}
 }

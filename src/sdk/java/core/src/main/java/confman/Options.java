@@ -25,6 +25,7 @@ final class Options {
     boolean own;
     boolean resolve;
     boolean flat;
+    List<String> restartKeys = List.of();
     Path cache;
     boolean cacheSecrets;
     Duration timeout;

@@ -16,7 +16,7 @@ final class Polls {
     private final Map<String, String> labels;
     private final State<?> state;
     private final Counters counters;
-    private volatile boolean sendsOutcomes;
+    private volatile int reportLevel;
     private String process = newProcessName();
     private long sequence;
     private Ending ending = Ending.UNKNOWN;
@@ -32,6 +32,13 @@ final class Polls {
     /** Reads all entries. */
     Update read(Link link, Map<String, String> consistency) {
         return protocol.polled(link.address(), send(link, consistency, null), Content.EMPTY);
+    }
+
+    /** Like {@link #read}, and lets the node hold the poll, so that the process can start as a canary. */
+    Update readFirst(Link link, Map<String, String> consistency, long waitMs) {
+        Map<String, String> query = new HashMap<>(consistency);
+        query.put("wait", waitMs + "ms");
+        return read(link, query);
     }
 
     /** Waits for a change. Returns null if there is none. */
@@ -82,19 +89,19 @@ final class Polls {
         String target = protocol.selection().target("instances", query);
         Map<String, Object> report = report(seen);
         Response response = link.post(target, report);
-        if (response.status() == 400 && report.containsKey("outcomes")) {
-            // A node of version 0.4.0 refuses the member.
-            sendsOutcomes = false;
+        if (response.status() == 400 && (report.containsKey("outcomes") || report.containsKey("needsRestart"))) {
+            // An older node refuses the member.
+            reportLevel = 0;
             response = link.post(target, report(seen));
         }
         if (response.status() == 200 || response.status() == 204) {
-            sendsOutcomes = response.number("X-Confman-Report-Level") >= OUTCOMES_LEVEL;
+            reportLevel = response.number("X-Confman-Report-Level");
         }
         return response;
     }
 
     private synchronized Map<String, Object> report(String seen) {
-        Map<String, Object> report = state.report(ending == Ending.CRASH);
+        Map<String, Object> report = state.report(ending == Ending.CRASH, reportLevel);
         report.put("name", name);
         report.put("labels", labels);
         report.put("process", process);
@@ -103,7 +110,7 @@ final class Polls {
             report.put("seen", seen);
         }
         Outcomes totals = counters.totals();
-        if (sendsOutcomes && totals.ok() + totals.failed() > 0) {
+        if (reportLevel >= OUTCOMES_LEVEL && totals.ok() + totals.failed() > 0) {
             report.put("outcomes", Map.of("ok", totals.ok(), "failed", totals.failed()));
         }
         if (ending != Ending.UNKNOWN) {

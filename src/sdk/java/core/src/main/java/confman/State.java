@@ -3,10 +3,12 @@ package confman;
 import confman.ConfmanException.Kind;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Decides which values a process runs, and what it reports. It does no I/O.
@@ -16,6 +18,9 @@ import java.util.Optional;
  */
 final class State<T> {
     private static final int ERROR_CHARS_MAX = 512;
+    private static final int RESTART_KEYS_MAX = 20;
+    /** From this format level on, a report can have {@code needsRestart}. */
+    private static final int RESTARTS_LEVEL = 6;
 
     /** An update with its value, or with the error that it has caused. */
     private record Parsed<T>(Update update, Values values, T value, ConfmanException error) {}
@@ -27,6 +32,7 @@ final class State<T> {
     private record Rejection(String identity, ConfmanException error, Map<String, Object> report) {}
 
     private final Decoder<T> decoder;
+    private final RestartKeys restartKeys;
     private final boolean isManaged;
     private volatile boolean isConfirmed;
     private volatile boolean hasSeenSecrets;
@@ -36,6 +42,11 @@ final class State<T> {
 
     private Update seen;
     private long heldSinceMs;
+    private List<String> changedRestartKeys = List.of();
+    private List<String> waitingInFramework = List.of();
+    /** Whether the framework has said what it runs of the confirmed values. */
+    private boolean isVouchedFor;
+
     private Complaint complaint;
     private Rejection rejectedPublished;
     /** It is repeated after the abort, so that people can see it. */
@@ -44,18 +55,24 @@ final class State<T> {
     private String warnedOf;
 
     State(Decoder<T> decoder) {
-        this(decoder, false);
+        this(decoder, RestartKeys.NONE);
     }
 
-    private State(Decoder<T> decoder, boolean isManaged) {
+    State(Decoder<T> decoder, RestartKeys restartKeys) {
+        this(decoder, restartKeys, false);
+    }
+
+    private State(Decoder<T> decoder, RestartKeys restartKeys, boolean isManaged) {
         this.decoder = decoder;
+        this.restartKeys = restartKeys;
+        this.isVouchedFor = !isManaged;
         this.isManaged = isManaged;
         this.isConfirmed = !isManaged;
     }
 
     /** Returns the state of a {@link Managed} view. */
-    static <T> State<T> managed(Decoder<T> decoder) {
-        return new State<>(decoder, true);
+    static <T> State<T> managed(Decoder<T> decoder, RestartKeys restartKeys) {
+        return new State<>(decoder, restartKeys, true);
     }
 
     T value() {
@@ -103,7 +120,26 @@ final class State<T> {
     synchronized Status status(boolean isFollowing, ConfmanException outage) {
         Optional<ConfmanException> error = outage == null ? error() : Optional.of(outage);
         Update update = held.update();
-        return new Status(isFollowing && error.isEmpty(), update.source(), update.revision(), update.rollout(), error);
+        boolean isCurrent = isFollowing && error.isEmpty() && needsRestart().isEmpty();
+        return new Status(isCurrent, update.source(), update.revision(), update.rollout(), error);
+    }
+
+    synchronized List<String> needsRestart() {
+        return Stream.concat(changedRestartKeys.stream(), waitingInFramework.stream()).distinct().sorted().toList();
+    }
+
+    /** Returns whether that is news. */
+    synchronized boolean setWaitingInFramework(Collection<String> keys) {
+        List<String> before = needsRestart();
+        waitingInFramework = List.copyOf(keys);
+        if (!before.isEmpty()) {
+            heldSinceMs = Time.nowMs();
+        }
+        return !before.equals(needsRestart());
+    }
+
+    synchronized void vouch() {
+        isVouchedFor = true;
     }
 
     void receive(Update update) {
@@ -138,10 +174,16 @@ final class State<T> {
         return true;
     }
 
-    /** Returns the members {@code applied} and {@code rejected}. A crash also names values that are not confirmed. */
-    synchronized Map<String, Object> report(boolean isCrash) {
+    /** Returns the members that are about values. A crash also names values that are not confirmed. */
+    synchronized Map<String, Object> report(boolean isCrash, int level) {
         Map<String, Object> report = new LinkedHashMap<>();
-        if (held != null && !held.update().tag().isEmpty() && (isConfirmed || isCrash)) {
+        List<String> waiting = needsRestart();
+        // Older nodes must not count values that the process does not run.
+        boolean isUnderstood = waiting.isEmpty() || level >= RESTARTS_LEVEL;
+        if (held != null && !held.update().tag().isEmpty() && (isVouchedFor || isCrash) && isUnderstood) {
+            if (!waiting.isEmpty()) {
+                report.put("needsRestart", waiting.stream().limit(RESTART_KEYS_MAX).toList());
+            }
             Map<String, Object> applied = mark(held.update());
             applied.put("revision", held.update().revision());
             applied.put("forMs", complaint == null && isConfirmed ? Time.nowMs() - heldSinceMs : 0);
@@ -201,9 +243,11 @@ final class State<T> {
         if (next == null) {
             return;
         }
-        if (held == null || !held.update().identity().equals(next.update().identity())) {
+        boolean isOther = held == null || !held.update().identity().equals(next.update().identity());
+        if (isOther || !changedRestartKeys.isEmpty()) {
             heldSinceMs = Time.nowMs();
         }
+        changedRestartKeys = restartKeys.changed(next.update().content());
         if (complaint != null && !areSame(held.values(), next.values())) {
             complaint = null;
         }

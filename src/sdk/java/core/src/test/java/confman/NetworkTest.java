@@ -55,6 +55,20 @@ final class NetworkTest {
     }
 
     @Test
+    void aHandshakeHasANameWithoutADot() throws IOException {
+        client.address("https://localhost:" + server.getLocalPort());
+        var thread = new Thread(new FutureTask<>(client::live));
+        thread.start();
+        try (Socket socket = server.accept()) {
+            byte[] head = socket.getInputStream().readNBytes(5);
+            byte[] hello = socket.getInputStream().readNBytes((head[3] & 255) << 8 | (head[4] & 255));
+            assertTrue(new String(hello, UTF_8).contains("localhost"));
+        } finally {
+            thread.interrupt();
+        }
+    }
+
+    @Test
     void theTimeoutCoversABodyThatTrickles() {
         new Thread(this::trickle).start();
         var error = assertThrows(ConfmanException.class, client.timeout(Duration.ofMillis(300))::load);
