@@ -13,6 +13,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.context.properties.bind.Name;
+import org.springframework.util.Assert;
 import org.springframework.util.ReflectionUtils;
 
 /** One property of a class. Like Boot's binder, it also takes methods that are not public, and {@code @Name}. */
@@ -38,42 +39,49 @@ final class Accessor {
         return getter != null ? ReflectionUtils.invokeMethod(getter, bean) : ReflectionUtils.getField(field, bean);
     }
 
-    /** Gives the bean the value that its copy already has. Returns false if there is no way to replace it. */
-    boolean set(Object bean, Object value, Object copy) {
+    /**
+     * Gives the bean the value that its copy already has. Returns false if there is no way to replace it, and throws an
+     * exception if the bean refuses it.
+     *
+     * @param isDefault whether no property has the value, so that a start would not pass it to the setter
+     */
+    boolean set(Object bean, Object value, Object copy, boolean isDefault) {
         if (setter == null) {
             return copyField(bean, copy);
         }
+        Map<Field, Object> before = field == null ? simpleFields(bean) : Map.of();
         try {
-            Map<Field, Object> before = field == null ? simpleFields(bean) : Map.of();
             ReflectionUtils.invokeMethod(setter, bean, new Object[] {value});
-            // If no field has the name of the property, those that the setter has written stand for it.
-            before.forEach((other, old) -> {
-                if (!Objects.equals(old, ReflectionUtils.getField(other, bean))) {
-                    ReflectionUtils.setField(other, bean, ReflectionUtils.getField(other, copy));
-                }
-            });
-            if (differs(bean, copy)) {
-                copyField(bean, copy);
-            }
-            return true;
         } catch (NullPointerException | IllegalArgumentException refusal) {
-            // A start never passes a default to the setter, so that need not accept it.
-            if (copyField(bean, copy)) {
-                return true;
+            // Readers get the default. Only a restart undoes what else the setter has done with the old value.
+            if (isDefault) {
+                copyField(bean, copy);
             }
             throw refusal;
         }
+        // If no field has the name of the property, those that the setter has written stand for it.
+        before.forEach((other, old) -> {
+            if (!Objects.equals(old, ReflectionUtils.getField(other, bean))) {
+                ReflectionUtils.setField(other, bean, ReflectionUtils.getField(other, copy));
+            }
+        });
+        // A setter that appends to a collection, or converts a default again, ends elsewhere than a fresh start.
+        if ((isDefault || value instanceof Collection || value instanceof Map) && differs(bean, copy)) {
+            copyField(bean, copy);
+        }
+        Assert.state(!differs(bean, copy), "the setter ignores the value");
+        return true;
     }
 
-    /** A setter that appends to a collection, or converts a default again, ends elsewhere than a fresh start. */
     private boolean differs(Object bean, Object copy) {
-        if (field == null) {
+        if (field == null && getter == null) {
             return false;
         }
-        Object wanted = ReflectionUtils.getField(field, copy);
-        boolean hasEquals =
-                wanted instanceof Collection || wanted instanceof Map || BeanUtils.isSimpleValueType(field.getType());
-        return hasEquals && !Objects.equals(wanted, ReflectionUtils.getField(field, bean));
+        Object wanted = field == null ? get(copy) : ReflectionUtils.getField(field, copy);
+        Object running = field == null ? get(bean) : ReflectionUtils.getField(field, bean);
+        Class<?> type = field == null ? getter.getReturnType() : field.getType();
+        boolean isAggregate = field != null && (wanted instanceof Collection || wanted instanceof Map);
+        return (isAggregate || BeanUtils.isSimpleValueType(type)) && !Objects.equals(wanted, running);
     }
 
     private boolean copyField(Object bean, Object copy) {

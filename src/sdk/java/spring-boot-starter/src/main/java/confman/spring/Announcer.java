@@ -1,5 +1,6 @@
 package confman.spring;
 
+import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ExecutorService;
@@ -11,8 +12,8 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.util.StringUtils;
 
 /**
- * Renews the refresh scope after a change, and publishes its event. Both can wait for the application, so they have a
- * thread of their own. The changes that arrive meanwhile make one event.
+ * Renews beans of the refresh scope after a change, and publishes its event. Both can wait for the application,
+ * so they have a thread of their own. The changes that arrive meanwhile make one event.
  */
 final class Announcer {
     private static final Log log = LogFactory.getLog(Announcer.class);
@@ -20,20 +21,24 @@ final class Announcer {
     private final ConfigurableApplicationContext context;
     private final ConfmanInstance instance;
     private final Secrets secrets;
+    private final Liveness liveness;
     private final ExecutorService executor = Executors.newSingleThreadExecutor(Announcer::newThread);
     private final Set<String> pending = new TreeSet<>();
+    private final Set<String> pendingBeans = new LinkedHashSet<>();
 
-    Announcer(ConfigurableApplicationContext context, ConfmanInstance instance, Secrets secrets) {
+    Announcer(ConfigurableApplicationContext context, ConfmanInstance instance, Secrets secrets, Liveness liveness) {
         this.context = context;
         this.instance = instance;
         this.secrets = secrets;
+        this.liveness = liveness;
     }
 
-    synchronized void announce(Set<String> keys) {
+    synchronized void announce(Set<String> keys, Set<String> refreshBeans) {
         if (pending.isEmpty() && !keys.isEmpty() && !executor.isShutdown()) {
             executor.execute(this::announcePending);
         }
         pending.addAll(keys);
+        pendingBeans.addAll(refreshBeans);
     }
 
     /** Does not wait, because a listener may be the caller. */
@@ -41,29 +46,30 @@ final class Announcer {
         executor.shutdown();
     }
 
-    private synchronized Set<String> takePending() {
-        Set<String> keys = new TreeSet<>(pending);
-        pending.clear();
-        return keys;
-    }
-
     private void announcePending() {
-        Set<String> keys = takePending();
+        Set<String> keys;
+        Set<String> beans;
+        synchronized (this) {
+            keys = new TreeSet<>(pending);
+            beans = new LinkedHashSet<>(pendingBeans);
+            pending.clear();
+            pendingBeans.clear();
+        }
         if (executor.isShutdown()) {
             return;
         }
         try {
-            renewRefreshScope();
-            log.info("Applied a change of " + StringUtils.truncate(String.join(", ", keys), 500));
+            renew(beans);
+            log.info("Got a change of " + StringUtils.truncate(String.join(", ", keys), 500));
             context.publishEvent(new ConfmanChangeEvent(context, keys));
         } catch (RuntimeException | Error failure) {
             log.warn("A listener failed: " + secrets.maskedTrace(failure));
         }
     }
 
-    private void renewRefreshScope() {
+    private void renew(Set<String> beans) {
         try {
-            new SpringCloud(context).renewRefreshScope();
+            new SpringCloud(context).renew(beans, liveness::isOwn);
         } catch (BeanCreationException quotesValues) {
             String cause = quotesValues.getMostSpecificCause().getClass().getSimpleName();
             String reason = "the bean " + quotesValues.getBeanName() + " cannot be created (" + cause + ")";

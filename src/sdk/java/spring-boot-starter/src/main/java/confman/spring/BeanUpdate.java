@@ -3,12 +3,11 @@ package confman.spring;
 import java.lang.invoke.VarHandle;
 import java.util.Collection;
 import java.util.HashSet;
-import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import org.apache.commons.logging.Log;
-import org.apache.commons.logging.LogFactory;
+import java.util.stream.Stream;
 import org.springframework.boot.context.properties.bind.BindConstructorProvider;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 
@@ -17,31 +16,57 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
  * others are not touched. Binding the bean itself would keep deleted keys, and modify collections that are in use.
  */
 final class BeanUpdate {
-    private static final Log log = LogFactory.getLog(BeanUpdate.class);
-
     private final int prefixLength;
+    private final Change change;
+    private final Map<ConfigurationPropertyName, String> before;
     private final PropertiesBinder.Bound after;
-    private final Set<ConfigurationPropertyName> changed = new LinkedHashSet<>();
     private final Set<ConfigurationPropertyName> written = new HashSet<>();
 
-    BeanUpdate(String prefix, Map<ConfigurationPropertyName, String> before, PropertiesBinder.Bound after) {
+    /**
+     * A value that the running bean does not take.
+     *
+     * @param kept the text that it has taken last, or null for its default
+     */
+    record Refusal(String kept, List<Property> causes) {}
+
+    BeanUpdate(
+            String prefix, Change change, Map<ConfigurationPropertyName, String> before, PropertiesBinder.Bound after) {
         this.prefixLength = ConfigurationPropertyName.of(prefix).getNumberOfElements();
+        this.change = change;
+        this.before = before;
         this.after = after;
-        changed.addAll(after.inputs().keySet());
-        changed.addAll(before.keySet());
-        changed.removeIf(name -> Objects.equals(before.get(name), after.inputs().get(name)));
     }
 
-    void applyTo(Object bean) {
+    /** Also tries the names of earlier refusals, and brings those up to date. */
+    void applyTo(Object bean, Map<ConfigurationPropertyName, Refusal> refusals) {
         // Most beans have no volatile fields. Their readers must still never see a half-built value.
         VarHandle.releaseFence();
-        for (ConfigurationPropertyName name : changed) {
-            try {
-                move(name, prefixLength, bean, after.value());
-            } catch (RuntimeException quotesTheValue) {
-                log.warn(name + " needs a restart: the running " + bean.getClass().getName() + " refuses it ("
-                        + quotesTheValue.getClass().getSimpleName() + ")");
+        Set<ConfigurationPropertyName> left = PropertiesBinder.difference(before, after.inputs());
+        left.addAll(refusals.keySet());
+        // A setter may take a value only after another one, like a minimum after its maximum.
+        for (int count = Integer.MAX_VALUE; left.size() < count; ) {
+            count = left.size();
+            left.removeIf(name -> takes(bean, name));
+        }
+        refusals.keySet().retainAll(left);
+        for (ConfigurationPropertyName name : left) {
+            Refusal first = refusals.getOrDefault(name, new Refusal(before.get(name), List.of()));
+            if (Objects.equals(first.kept(), after.inputs().get(name))) {
+                refusals.remove(name);
+            } else {
+                var causes = Stream.concat(first.causes().stream(), change.causesOf(name.toString()).stream());
+                refusals.put(name, new Refusal(first.kept(), causes.distinct().toList()));
             }
+        }
+    }
+
+    private boolean takes(Object bean, ConfigurationPropertyName name) {
+        try {
+            move(name, prefixLength, bean, after.value());
+            return true;
+        } catch (RuntimeException quotesTheValue) {
+            written.removeIf(path -> path.equals(name) || path.isAncestorOf(name));
+            return false;
         }
     }
 
@@ -60,7 +85,7 @@ final class BeanUpdate {
         Accessor accessor = new Accessor(copy.getClass(), path.getLastElement(ConfigurationPropertyName.Form.UNIFORM));
         Object value = after.results().containsKey(path) ? after.results().get(path) : accessor.get(copy);
         boolean isWhole = path.equals(name) || !canMerge(accessor.get(running), value);
-        if (isWhole && accessor.set(running, value, copy)) {
+        if (isWhole && accessor.set(running, value, copy, !after.results().containsKey(path))) {
             written.add(path);
         } else {
             move(name, depth + 1, accessor.get(running), value);

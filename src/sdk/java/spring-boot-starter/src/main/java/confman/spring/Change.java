@@ -7,6 +7,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.springframework.boot.context.properties.bind.BindException;
 import org.springframework.boot.context.properties.bind.UnboundConfigurationPropertiesException;
 import org.springframework.boot.context.properties.bind.validation.BindValidationException;
@@ -39,14 +40,35 @@ final class Change {
         return imported.stream().map(Property::name).collect(Collectors.toSet());
     }
 
+    /** The imported properties that have changed, as they were and as they are. */
+    List<Property> properties() {
+        Set<String> names = keys();
+        Stream<Property> all = Stream.concat(before.imported().all(), after.imported().all());
+        return all.filter(property -> names.contains(property.name())).toList();
+    }
+
+    /** Whether no stronger source hides the change of an imported property. */
+    boolean isVisible(Property property) {
+        return !before.text(property.name()).equals(after.text(property.name()));
+    }
+
+    /** The imported properties that have changed the value of a name, or the items of its list. */
+    List<Property> causesOf(String name) {
+        Set<String> wanted = Set.of(Names.loose(name));
+        Set<String> inputs = inputsOf(other -> Names.isAtOrBelow(other, wanted));
+        Set<String> loose = inputs.stream().map(Names::loose).collect(Collectors.toSet());
+        return properties().stream().filter(property -> loose.contains(Names.loose(property.name()))).toList();
+    }
+
     boolean touches(String prefix) {
         return touched.stream().anyMatch(property -> Names.isWithin(property.name(), prefix));
     }
 
-    void refuseCircularPlaceholders() {
+    void refuseUnreadable() {
         for (Revision.Resolved property : after.without(before)) {
             if (property.text() == null) {
-                throw misfit(property.inputs(), property.name() + " has a circular placeholder");
+                String reason = property.name() + " has a circular placeholder, or cannot be decrypted";
+                throw misfit(property.inputs(), reason);
             }
         }
     }

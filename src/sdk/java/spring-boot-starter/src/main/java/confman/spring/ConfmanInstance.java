@@ -2,6 +2,7 @@ package confman.spring;
 
 import confman.Live;
 import confman.Status;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
@@ -42,6 +43,15 @@ public final class ConfmanInstance {
         Map<String, Status> status = new TreeMap<>();
         views.forEach((namespace, view) -> status.put(namespace, view.status()));
         return status;
+    }
+
+    /** Returns the keys whose values the application has, and runs only after a restart. */
+    public List<String> needsRestart() {
+        return views.values().stream().flatMap(view -> view.needsRestart().stream()).distinct().sorted().toList();
+    }
+
+    List<String> needsRestart(String namespace) {
+        return views.get(namespace).needsRestart();
     }
 
     private static boolean hasRollout(Live<?> view) {

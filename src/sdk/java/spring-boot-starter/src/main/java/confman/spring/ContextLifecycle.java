@@ -1,5 +1,6 @@
 package confman.spring;
 
+import java.util.List;
 import java.util.Optional;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.ExitCodeEvent;
@@ -16,19 +17,23 @@ import org.springframework.core.Ordered;
 final class ContextLifecycle implements ApplicationListener<ApplicationEvent>, Ordered {
     private final ConfigurableApplicationContext context;
     private final Imports imports;
+    private final Reads reads;
     private final Secrets secrets = new Secrets();
     private final PropertiesBeans beans;
     private final Updates updates;
 
-    private ContextLifecycle(ConfigurableApplicationContext context, Imports imports) {
+    private ContextLifecycle(
+            ConfigurableApplicationContext context, Imports imports, Reads reads, List<String> packages) {
         this.context = context;
         this.imports = imports;
+        this.reads = reads;
         this.beans = new PropertiesBeans(context);
-        this.updates = new Updates(context, imports, beans, secrets);
+        this.updates = new Updates(context, imports, beans, secrets, reads, packages);
     }
 
-    static void attach(ConfigurableApplicationContext context, Imports imports) {
-        ContextLifecycle lifecycle = new ContextLifecycle(context, imports);
+    /** The packages are those of the application itself. */
+    static void attach(ConfigurableApplicationContext context, Imports imports, Reads reads, List<String> packages) {
+        ContextLifecycle lifecycle = new ContextLifecycle(context, imports, reads, packages);
         context.addApplicationListener(lifecycle);
         context.addBeanFactoryPostProcessor(lifecycle::register);
     }
@@ -80,6 +85,7 @@ final class ContextLifecycle implements ApplicationListener<ApplicationEvent>, O
         secrets.add(new Revision(context.getEnvironment().getPropertySources(), imports.held()));
         // Added here, it runs after the injection of dependencies, and before Boot's binder.
         factory.addBeanPostProcessor(beans);
+        reads.watch(factory);
         factory.registerSingleton(Updates.class.getName(), updates);
         factory.registerSingleton(Secrets.class.getName(), secrets);
         factory.registerSingleton(Imports.class.getName(), imports);

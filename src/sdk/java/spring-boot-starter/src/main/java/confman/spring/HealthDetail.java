@@ -5,6 +5,7 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -58,19 +59,24 @@ final class HealthDetail implements FactoryBean<Object>, InvocationHandler {
 
     private Object up(Class<?> health) throws ReflectiveOperationException {
         Map<String, Object> details = new TreeMap<>();
-        instance.getObject().status().forEach((namespace, status) -> details.put(namespace, describe(status)));
+        ConfmanInstance own = instance.getObject();
+        own.status()
+                .forEach((namespace, status) -> details.put(namespace, describe(status, own.needsRestart(namespace))));
         Object builder = health.getMethod("up").invoke(null);
         builder.getClass().getMethod("withDetails", Map.class).invoke(builder, details);
         return builder.getClass().getMethod("build").invoke(builder);
     }
 
-    private static Map<String, Object> describe(Status status) {
+    private static Map<String, Object> describe(Status status, List<String> needsRestart) {
         Map<String, Object> detail = new LinkedHashMap<>();
         detail.put("current", status.current());
         detail.put("source", status.source().toString());
         detail.put("revision", status.revision());
         status.rollout().ifPresent(rollout -> detail.put("rollout", rollout));
         status.error().ifPresent(error -> detail.put("error", error.getMessage()));
+        if (!needsRestart.isEmpty()) {
+            detail.put("needsRestart", needsRestart);
+        }
         return detail;
     }
 

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.springframework.boot.env.OriginTrackedMapPropertySource;
 import org.springframework.boot.origin.OriginTrackedValue;
@@ -25,10 +26,12 @@ record Imported(Map<String, List<Property>> byImport) {
     }
 
     /** Replaces the sources of all imports. Boot caches the names of a source, so each revision gets new ones. */
-    void replaceIn(MutablePropertySources target) {
-        for (String namespace : byImport.keySet()) {
-            sources(namespace).forEach(source -> target.replace(source.getName(), source));
-        }
+    void replaceIn(MutablePropertySources target, UnaryOperator<PropertySource<?>> wrap) {
+        sources().forEach(source -> target.replace(source.getName(), wrap.apply(source)));
+    }
+
+    Stream<PropertySource<?>> sources() {
+        return byImport.keySet().stream().flatMap(namespace -> sources(namespace).stream());
     }
 
     /** The same imports without properties. */

@@ -80,6 +80,30 @@ final class Imports {
         return merged(namespace -> views.get(namespace).get());
     }
 
+    Settings settings() {
+        return settings;
+    }
+
+    /** Tells each view which of its entries need a restart. */
+    void setNeedsRestart(List<Property> waiting) {
+        views.forEach((namespace, view) -> view.setNeedsRestart(waiting.stream()
+                .map(Property::source)
+                .filter(source -> source.namespace().equals(namespace))
+                .map(Property.Source::key)
+                .toList()));
+    }
+
+    /** Aborts the rollouts that may have brought these properties, or all rollouts if none is named. */
+    void rejectRollouts(String reason, List<Property> causes) {
+        lock.run(() -> views.forEach((namespace, view) -> {
+            Optional<Property.Source> cause =
+                    causes.stream().map(Property::source).filter(it -> it.namespace().equals(namespace)).findFirst();
+            if (view.status().rollout().isPresent() && (causes.isEmpty() || cause.isPresent())) {
+                view.reject(reason, view.get(), cause.map(Property.Source::key).orElse(null));
+            }
+        }));
+    }
+
     ConfmanInstance instance() {
         return new ConfmanInstance(views, lock);
     }
@@ -137,7 +161,7 @@ final class Imports {
     private Managed<List<Property>> view(String namespace) {
         return views.computeIfAbsent(namespace, unused -> {
             Confman.Builder builder = settings.builder(namespace);
-            builder.onError(warning -> log.warn(namespace + ": " + warning.getMessage()));
+            builder.onError(warning -> log.warn(namespace + ": " + inOwnWords(warning)));
             cacheOf(namespace).ifPresent(file -> builder.cache(file).cacheSecrets(settings.cachesSecrets()));
             return builder.managed(values -> parse(namespace, values), lock);
         });
@@ -175,6 +199,10 @@ final class Imports {
 
     private boolean isCached(String namespace) {
         return cacheOf(namespace).filter(Files::exists).isPresent();
+    }
+
+    private static String inOwnWords(ConfmanException warning) {
+        return warning.getMessage().replace("cacheSecrets", "confman.cache-secrets");
     }
 
     private static boolean isNotFound(ConfmanException error) {

@@ -2,7 +2,10 @@ package confman.spring;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** What the name of a property means to Spring Boot. */
 final class Names {
@@ -53,6 +56,20 @@ final class Names {
     /** Whether a name can be the prefix, or below it. It errs towards true. */
     static boolean isWithin(String name, String prefix) {
         return loose(name).startsWith(loose(prefix));
+    }
+
+    /** Whether a name, or one above it, is among these loose names. The binder looks up only the name of a map. */
+    static boolean isAtOrBelow(String name, Set<String> looseNames) {
+        String uniform = uniform(name);
+        return Stream.of(List.of(name), outer(uniform, '.'), outer(uniform, '['))
+                .flatMap(List::stream)
+                .anyMatch(start -> looseNames.contains(loose(start)));
+    }
+
+    /** Matches the uniform names at or below a pattern, in which a star stands for any text. */
+    static Pattern pattern(String pattern) {
+        Stream<String> parts = Stream.of(pattern.split("\\*", -1)).map(Names::uniform).map(Pattern::quote);
+        return Pattern.compile(parts.collect(Collectors.joining(".*")) + "([.\\[].*)?", Pattern.DOTALL);
     }
 
     /** The starts of a name that the separator follows: a dot for its mappings, or a bracket for its lists. */

@@ -113,7 +113,7 @@ final class PropertiesBeans implements BeanPostProcessor {
                 .withExistingValue(copy);
     }
 
-    private static Object withoutProxies(Object bean) {
+    static Object withoutProxies(Object bean) {
         Object target = AopProxyUtils.getSingletonTarget(bean);
         return target == null ? bean : withoutProxies(target);
     }

@@ -3,8 +3,10 @@ package confman.spring;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.StreamSupport;
@@ -100,6 +102,15 @@ final class PropertiesBinder {
         String prefix = target.getAnnotation(ConfigurationProperties.class).prefix();
         binder(revision).bind(prefix, target, advised(new IgnoreErrorsBindHandler(recorder)));
         return recorder.inputs;
+    }
+
+    /** The names that are new, changed or gone. */
+    static Set<ConfigurationPropertyName> difference(
+            Map<ConfigurationPropertyName, String> before, Map<ConfigurationPropertyName, String> after) {
+        Set<ConfigurationPropertyName> changed = new LinkedHashSet<>(after.keySet());
+        changed.addAll(before.keySet());
+        changed.removeIf(name -> Objects.equals(before.get(name), after.get(name)));
+        return changed;
     }
 
     Binder binder(Revision revision) {

@@ -3,7 +3,10 @@ package confman.spring;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
 import org.springframework.core.env.AbstractEnvironment;
 import org.springframework.core.env.ConfigurableEnvironment;
@@ -11,7 +14,6 @@ import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.MutablePropertySources;
 import org.springframework.core.env.PropertySource;
 import org.springframework.core.env.PropertySources;
-import org.springframework.util.PlaceholderResolutionException;
 import org.springframework.util.PropertyPlaceholderHelper;
 
 /** The application's property sources, as they would be with certain imported properties. No bean sees them. */
@@ -26,22 +28,27 @@ final class Revision {
     /**
      * A property with its placeholders replaced. Random ones stay, because they would look like a change.
      *
-     * @param text null if the placeholders are circular
+     * @param text null if the placeholders are circular, or a library cannot decrypt it
      * @param inputs its own name, and those of the properties that it uses
      */
     record Resolved(String source, String name, String text, Set<String> inputs) {}
 
     Revision(Iterable<PropertySource<?>> base, Imported imported) {
+        this(base, imported, UnaryOperator.identity());
+    }
+
+    Revision(Iterable<PropertySource<?>> base, Imported imported, UnaryOperator<PropertySource<?>> wrap) {
         ConfigurableEnvironment environment = new AbstractEnvironment() {};
         this.imported = imported;
         this.sources = environment.getPropertySources();
         base.forEach(sources::addLast);
-        imported.replaceIn(sources);
+        sources.remove(Reads.SOURCE);
+        imported.replaceIn(sources, wrap);
         ConfigurationPropertySources.attach(environment);
         for (PropertySource<?> source : sources) {
             if (source instanceof EnumerablePropertySource<?> enumerable) {
                 for (String name : enumerable.getPropertyNames()) {
-                    properties.add(resolve(source.getName(), name, source.getProperty(name)));
+                    properties.add(resolve(source.getName(), name, () -> source.getProperty(name)));
                 }
             }
         }
@@ -65,7 +72,12 @@ final class Revision {
     }
 
     Resolved resolve(Object value) {
-        return resolve("", "", value);
+        return resolve("", "", () -> value);
+    }
+
+    /** What the environment would return for a name. It is empty also if that fails. */
+    Optional<String> text(String name) {
+        return Optional.ofNullable(resolve("", name, () -> lookUp(name)).text());
     }
 
     /** Replaces placeholders as {@code @Value} does: an unknown one is an error. */
@@ -73,15 +85,19 @@ final class Revision {
         return STRICT.replacePlaceholders(text, this::lookUp);
     }
 
-    private Resolved resolve(String source, String name, Object value) {
+    private Resolved resolve(String source, String name, Supplier<Object> read) {
         Set<String> inputs = new HashSet<>(Set.of(name));
         try {
-            String text = LENIENT.replacePlaceholders(String.valueOf(value), placeholder -> {
+            Object value = read.get();
+            if (value == null) {
+                return new Resolved(source, name, source.isEmpty() ? null : "", inputs);
+            }
+            String text = LENIENT.replacePlaceholders(value.toString(), placeholder -> {
                 inputs.add(placeholder);
                 return placeholder.startsWith("random.") ? null : lookUp(placeholder);
             });
             return new Resolved(source, name, text, inputs);
-        } catch (PlaceholderResolutionException circular) {
+        } catch (RuntimeException quotesTheValue) {
             return new Resolved(source, name, null, inputs);
         }
     }

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
@@ -16,10 +17,14 @@ final class Settings {
 
     private final Environment environment;
     private final Binder binder;
+    private final List<Pattern> restartKeys;
+    private final List<Pattern> liveKeys;
 
     Settings(Environment environment) {
         this.environment = environment;
         this.binder = Binder.get(environment);
+        this.restartKeys = patterns("restart-keys");
+        this.liveKeys = patterns("live-keys");
     }
 
     boolean isEnabled() {
@@ -47,6 +52,23 @@ final class Settings {
 
     boolean cachesSecrets() {
         return flag("cache-secrets", false);
+    }
+
+    boolean isRestartKey(Property property) {
+        return matches(restartKeys, property);
+    }
+
+    boolean isLiveKey(Property property) {
+        return matches(liveKeys, property);
+    }
+
+    private static boolean matches(List<Pattern> patterns, Property property) {
+        return patterns.stream().anyMatch(pattern -> pattern.matcher(Names.uniform(property.name())).matches());
+    }
+
+    private List<Pattern> patterns(String name) {
+        List<String> texts = binder.bind("confman." + name, Bindable.listOf(String.class)).orElse(List.of());
+        return texts.stream().map(Names::pattern).toList();
     }
 
     /** For Spring, {@code CONFMAN_KEY_FILE} is {@code confman.key-file}. So the core alone decides what both mean. */

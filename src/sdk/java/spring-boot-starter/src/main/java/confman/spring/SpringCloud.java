@@ -1,17 +1,22 @@
 package confman.spring;
 
+import java.lang.reflect.Method;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.Deque;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import org.springframework.aop.scope.ScopedProxyUtils;
 import org.springframework.aop.support.AopUtils;
-import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.Scope;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.MapPropertySource;
-import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /** The parts of Spring Cloud that matter to an update. Without it, these methods do nothing. */
@@ -27,20 +32,43 @@ final class SpringCloud {
         this.factory = context.getBeanFactory();
     }
 
+    static boolean isRefreshScoped(ConfigurableListableBeanFactory factory, String name) {
+        return factory.containsBeanDefinition(name) && REFRESH_SCOPE.equals(factory.getBeanDefinition(name).getScope());
+    }
+
+    /** The beans of the refresh scope among these, and among all that depend on them. */
+    Set<String> refreshBeansBehind(Collection<String> changed) {
+        Set<String> reached = new LinkedHashSet<>();
+        Deque<String> open = new ArrayDeque<>(changed);
+        while (!open.isEmpty()) {
+            String name = open.pop();
+            if (reached.add(name)) {
+                open.addAll(List.of(factory.getDependentBeans(name)));
+                if (ScopedProxyUtils.isScopedTarget(name)) {
+                    open.add(ScopedProxyUtils.getOriginalBeanName(name));
+                }
+            }
+        }
+        reached.removeIf(name -> !isRefreshScoped(factory, name));
+        return reached;
+    }
+
     /** Sends no {@code EnvironmentChangeEvent}: Spring Cloud would then destroy and bind all properties beans. */
-    void renewRefreshScope() {
+    void renew(Set<String> beans, Predicate<Class<?>> isOwn) {
         Scope scope = factory.getRegisteredScope(REFRESH_SCOPE);
         if (scope == null) {
             return;
         }
-        ReflectionUtils.invokeMethod(ClassUtils.getMethod(scope.getClass(), "refreshAll"), scope);
-        // As at the start. Otherwise only a request would find out that a bean cannot be created.
-        for (String name : factory.getBeanDefinitionNames()) {
-            BeanDefinition definition = factory.getBeanDefinition(name);
-            if (REFRESH_SCOPE.equals(definition.getScope()) && !definition.isLazyInit()) {
-                factory.getBean(name);
-            }
+        for (String name : beans) {
+            // Only "refresh" sends the event on which Eureka registers again. That is not needed for an own bean.
+            Class<?> type = factory.getType(name);
+            String action = type != null && isOwn.test(type) ? "destroy" : "refresh";
+            Method method = ReflectionUtils.findMethod(scope.getClass(), action, String.class);
+            ReflectionUtils.makeAccessible(method);
+            ReflectionUtils.invokeMethod(method, scope, name);
         }
+        // As at the start. Otherwise only a request would find out that a bean cannot be created.
+        beans.stream().filter(name -> !factory.getBeanDefinition(name).isLazyInit()).forEach(factory::getBean);
     }
 
     /**

@@ -11,6 +11,7 @@ import org.springframework.context.ApplicationListener;
 import org.springframework.core.Ordered;
 import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.PropertySource;
+import org.springframework.util.ClassUtils;
 
 /** Opens the imports of a {@code SpringApplication}, and hands them to its context. */
 final class StartListener implements ApplicationListener<SpringApplicationEvent>, Ordered {
@@ -19,6 +20,8 @@ final class StartListener implements ApplicationListener<SpringApplicationEvent>
 
     /** Null unless imports are open, and have no context yet. */
     private Imports pending;
+
+    private Reads reads;
 
     /** Runs just after Boot has loaded the config data. */
     @Override
@@ -31,7 +34,7 @@ final class StartListener implements ApplicationListener<SpringApplicationEvent>
         if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
             open(prepared.getEnvironment());
         } else if (pending != null && event instanceof ApplicationContextInitializedEvent initialized) {
-            ContextLifecycle.attach(initialized.getApplicationContext(), takePending());
+            ContextLifecycle.attach(initialized.getApplicationContext(), takePending(), reads, ownPackages(event));
         } else if (pending != null && event instanceof ApplicationFailedEvent) {
             takePending().closeFailed();
         }
@@ -55,9 +58,18 @@ final class StartListener implements ApplicationListener<SpringApplicationEvent>
             pending.open(marker.location);
         }
         Imported imported = pending.held();
+        reads = new Reads(imported);
+        environment.getPropertySources().addBefore(weakestFirst.get(weakestFirst.size() - 1).getName(), reads.source());
         for (ConfmanConfigData.Marker marker : weakestFirst) {
             imported.fill(marker, environment.getPropertySources());
         }
+    }
+
+    private static List<String> ownPackages(SpringApplicationEvent event) {
+        return event.getSpringApplication().getAllSources().stream()
+                .map(source -> source instanceof Class<?> type ? type.getName() : source.toString())
+                .map(ClassUtils::getPackageName)
+                .toList();
     }
 
     private Imports takePending() {

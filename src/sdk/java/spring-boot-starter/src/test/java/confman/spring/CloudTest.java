@@ -37,6 +37,17 @@ class CloudTest extends Trial {
     }
 
     @Test
+    void aBeanThatAChangeDoesNotReachStays() throws IOException {
+        store("count=1");
+        start(Cloud.class);
+        Object counter = context.getBean("scopedTarget.counter");
+        store("count=1", "scoped.size=3", "method.size=3", "logging.level.cloud=debug");
+        awaitEvents(1);
+        assertThat(context.getBean("scopedTarget.counter")).isSameAs(counter);
+        assertThat(context.getBean("scoped", Pool.class).getSize()).isEqualTo(3);
+    }
+
+    @Test
     void aBeanThatCannotBeRenewedAbortsTheRollout() throws IOException {
         set("count", "1");
         start(Cloud.class);

@@ -135,6 +135,12 @@ abstract class Trial {
         eventually(() -> assertThat(events).as(() -> String.join("\n", logLines)).hasSize(count));
     }
 
+    void awaitRestartKeys(String... keys) {
+        eventually(() -> assertThat(context.getBean(ConfmanInstance.class).needsRestart())
+                .as(() -> String.join("\n", logLines))
+                .containsExactly(keys));
+    }
+
     void awaitRejection(String key) {
         eventually(() -> assertThat(status(namespace).error().flatMap(ConfmanException::key))
                 .as(() -> String.join("\n", logLines))

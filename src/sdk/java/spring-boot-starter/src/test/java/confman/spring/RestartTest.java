@@ -1,0 +1,153 @@
+package confman.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import com.zaxxer.hikari.HikariDataSource;
+import java.io.IOException;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Locale;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.core.env.ConfigurableEnvironment;
+import org.springframework.core.env.Environment;
+import org.springframework.core.env.PropertySource;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.EnableScheduling;
+import org.springframework.scheduling.annotation.Scheduled;
+
+class RestartTest extends Trial {
+    private static final String PASSWORD = "spring.datasource.password";
+
+    @Test
+    void whatTheStartHasConsumedWaitsUntilItReturns() throws IOException {
+        store("count=1", "host=a");
+        start(Consumers.class, "url=//${host}", "--hidden=1");
+        store("count=2", "host=b", "cron=0 0 1 * * *", "feature=true", "hidden=2", "later=2", "unused=1", "pool.size=3",
+                "logging.level.restarts=debug", "logging.pattern.level=%p");
+        awaitRestartKeys("count", "cron", "feature", "host", "logging.pattern.level");
+        awaitInstance("outdated");
+        assertThat(instances()).contains("\"needsRestart\":[\"count\",");
+        assertThat(status(namespace).current()).isFalse();
+        assertThat(logLines).anyMatch(line -> line.startsWith("These keys need a restart: count, cron"));
+        assertThat(logLines).noneMatch(line -> line.contains("BeanPostProcessor"));
+
+        assertThat(context.getBean("lazy")).isEqualTo("2");
+        store("count=1", "host=a", "later=3");
+        awaitRestartKeys("later");
+        store("count=1", "host=a", "later=2");
+        awaitInstance("current");
+    }
+
+    @Test
+    void theApplicationCorrectsItInBothDirections() throws IOException {
+        store("count=1");
+        start(Consumers.class, "url=a", "confman.live-keys=cou*", "confman.restart-keys=pool.user-name,other");
+        store("count=2", "pool.size=3", "pool.userName=a", "other.deep=1");
+        awaitRestartKeys("other.deep", "pool.userName");
+    }
+
+    @Test
+    void behindAnUnknownWrapperAllKeysWait() throws IOException {
+        store("word=old");
+        start(Shouting.class);
+        store("word=new");
+        awaitRestartKeys("word");
+        assertThat(property("word")).isEqualTo("OLD");
+    }
+
+    @Test
+    void aPoolTakesAPasswordOnceItWorks() throws IOException, SQLException {
+        HikariDataSource pool = startDatabase();
+        store(PASSWORD + "=second", "spring.datasource.hikari.maximum-pool-size=3");
+        awaitRestartKeys(PASSWORD);
+        assertThat(pool.getPassword()).isEqualTo("first");
+        assertThat(pool.getMaximumPoolSize()).isEqualTo(3);
+
+        context.getBean(JdbcTemplate.class).update("set password 'second'");
+        awaitRestartKeys();
+        pool.getHikariPoolMXBean().softEvictConnections();
+        try (Connection connection = pool.getConnection()) {
+            assertThat(connection.isValid(0)).isTrue();
+        }
+
+        store(PASSWORD + "=second", "spring.datasource.hikari.auto-commit=false");
+        awaitRestartKeys("spring.datasource.hikari.auto-commit");
+        assertThat(pool.getMaximumPoolSize()).isEqualTo(10);
+    }
+
+    @Test
+    void aWrongPasswordAbortsItsRollout() throws IOException {
+        HikariDataSource pool = startDatabase();
+        String id = rollOut(PASSWORD, "fisrt");
+        eventually(() -> assertThat(confman("change", "show", id)).contains("draft", "reject"));
+        awaitInstance("current");
+        assertThat(pool.getPassword()).isEqualTo("first");
+    }
+
+    private HikariDataSource startDatabase() throws IOException {
+        store(PASSWORD + "=first");
+        start(Database.class, "spring.datasource.url=jdbc:h2:mem:" + namespace + ";DB_CLOSE_DELAY=-1",
+                "spring.datasource.username=shop");
+        context.getBean(JdbcTemplate.class).execute("select 1");
+        return context.getBean(HikariDataSource.class);
+    }
+
+    @EnableAutoConfiguration
+    static class Database {}
+
+    @EnableScheduling
+    @Import(Pool.Application.class)
+    static class Consumers {
+        @Value("${count} ${hidden:0}")
+        String count;
+
+        @Autowired
+        Environment environment;
+
+        @Bean
+        String url() {
+            return environment.getProperty("url");
+        }
+
+        @Bean
+        @ConditionalOnProperty("feature")
+        String feature() {
+            return "on";
+        }
+
+        @Bean
+        @Lazy
+        String lazy() {
+            return environment.getProperty("later");
+        }
+
+        @Scheduled(cron = "${cron:-}")
+        void job() {}
+    }
+
+    static class Shouting {
+        @Bean
+        static BeanFactoryPostProcessor wrapper(ConfigurableEnvironment environment) {
+            return factory -> environment.getPropertySources().stream()
+                    .filter(source -> source.getName().startsWith("confman:"))
+                    .forEach(source -> environment.getPropertySources().replace(source.getName(), shouting(source)));
+        }
+
+        private static PropertySource<?> shouting(PropertySource<?> inner) {
+            return new PropertySource<Object>(inner.getName()) {
+                @Override
+                public Object getProperty(String key) {
+                    return inner.getProperty(key) instanceof String text ? text.toUpperCase(Locale.ROOT) : null;
+                }
+            };
+        }
+    }
+}
