@@ -1009,6 +1009,8 @@ export interface components {
             /** @example shop-7f9c */
             name: string;
             namespace: components["schemas"]["NamespacePath"];
+            /** @description Up to 20 keys whose values it has, and runs only after a restart. It is then outdated. */
+            needsRestart?: string[];
             /** @description The requests that its live processes have recorded since they started. */
             outcomes?: components["schemas"]["Outcomes"];
             principal: components["schemas"]["Principal"];
@@ -1052,6 +1054,8 @@ export interface components {
              * @example shop-7f9c
              */
             name: string;
+            /** @description The keys whose values in `applied` the process runs only after a restart. The node keeps 20. Send it only from report level 6 on, and omit `applied` instead below that level. */
+            needsRestart?: string[];
             /** @description The requests that the process has served since its start. Send this member and the next two only after a response with `X-Confman-Report-Level`. */
             outcomes?: components["schemas"]["Outcomes"];
             /**
@@ -1073,7 +1077,7 @@ export interface components {
             unchecked?: boolean;
         };
         /**
-         * @description The state of an instance. `current`: All its processes run the values that they should. `outdated`: One of them runs other values, or none yet. `rejected`: One of them cannot use its values. `silent`: It has not reported for 30 seconds, or has crashed. `left`: It has said goodbye.
+         * @description The state of an instance. `current`: All its processes run the values that they should. `outdated`: One of them runs other values or none yet, or needs a restart. `rejected`: One of them cannot use its values. `silent`: It has not reported for 30 seconds, or has crashed. `left`: It has said goodbye.
          * @enum {string}
          */
         InstanceStatus: "current" | "outdated" | "rejected" | "silent" | "left";
@@ -1593,6 +1597,8 @@ export interface components {
             ifForced?: string;
             /** @description The path of the request. Empty if the request was too malformed to tell. */
             instance?: string;
+            /** @description Of invalid-request in a search: the query parameter with the invalid value. */
+            invalidParameter?: string;
             /** @description Of invalid-value: the keys that the format cannot represent. Of change-stale: those that have changed. */
             keys?: components["schemas"]["Key"][];
             /**
@@ -1637,6 +1643,8 @@ export interface components {
             type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable" | "https://confman/errors/rollout-required";
             /** @description Of invalid-request: the query parameter that the path does not accept. */
             unknownParameter?: string;
+            /** @description Of not-found: the API has no such path. */
+            unknownPath?: boolean;
             /** @description Of version-unknown: the version that is not in the history of this cluster. */
             version?: string;
             /** @description Of schema-violation: what is refused. */
@@ -1745,8 +1753,10 @@ export interface components {
             failing?: number;
             /** @description The number of instances of these namespaces that run the current values, and do not fail. */
             healthy?: number;
+            /** @description Of `needs-restart`: up to 20 keys whose values the instances do not run. */
+            keys?: string[];
             /**
-             * @description Of instances: `rejecting`, `crashing` or `failing-requests`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later versions may add more.
+             * @description Of instances: `rejecting`, `crashing`, `failing-requests` or `needs-restart`. Of a change: `rollout-aborted`, `timer-failed` or `timer-overdue`. Later versions may add more.
              * @example rejecting
              */
             kind: string;

@@ -7,6 +7,7 @@ import "./style.css";
 
 const REJECTIONS_MAX = 3;
 const NAMES_MAX = 3;
+const KEYS_MAX = 20;
 
 /** The states of instances and canaries. Those that need attention are first. */
 export const TONES = {
@@ -16,6 +17,7 @@ export const TONES = {
   restarted: "danger",
   "with failed requests": "danger",
   silent: "warning",
+  "in need of a restart": "warning",
   outdated: "warning",
   baking: undefined,
   current: "success",
@@ -28,10 +30,11 @@ type State = keyof typeof TONES;
 const STATES = Object.keys(TONES) as State[];
 
 /** Only the canaries of a rolling change are baking or healthy. A fate outlasts their later reports. */
-export function stateOf({ status, healthy, fate, failsRequests }: Instance): State {
+export function stateOf({ status, healthy, fate, failsRequests, needsRestart }: Instance): State {
   const known = STATES.find((state) => state === (fate === "failed-requests" ? "with failed requests" : fate));
   if (known) return known;
   if (failsRequests && status === "current") return "with failed requests";
+  if (needsRestart && status === "outdated") return "in need of a restart";
   return healthy ? "healthy" : healthy === false && status === "current" ? "baking" : status;
 }
 
@@ -89,6 +92,23 @@ export function Rejections({ items }: { items: Instance[] }): VNode {
       ))}
       {groups.size > REJECTIONS_MAX && <p class="muted">And {count(groups.size - REJECTIONS_MAX, "other error")}.</p>}
     </>
+  );
+}
+
+/** Who runs which keys only after a restart. */
+export function Restarts({ items }: { items: Instance[] }): VNode | null {
+  const waiting = items.filter(({ needsRestart }) => needsRestart);
+  if (waiting.length === 0) return null;
+  const keys = [...new Set(waiting.flatMap(({ needsRestart }) => needsRestart ?? []))].sort();
+  return (
+    <Notice tone="warning">
+      <p>
+        Restart {waiting.slice(0, NAMES_MAX).map(({ name }, at) => [at > 0 && ", ", <bdi>{name}</bdi>])}
+        {waiting.length > NAMES_MAX && ` and ${count(waiting.length - NAMES_MAX, "other")}`} to run{" "}
+        {keys.slice(0, KEYS_MAX).map((key, at) => [at > 0 && ", ", <code>{key}</code>])}
+        {keys.length > KEYS_MAX && ` and ${count(keys.length - KEYS_MAX, "other key")}`}
+      </p>
+    </Notice>
   );
 }
 

@@ -204,6 +204,8 @@ test("the instances of a namespace are listed, with rejections and unreachable n
   await says(page.getByRole("region", { name: "Activity" }), /2 current\s+1 rejected/);
   await page.getByRole("link", { name: "3 instances" }).click();
   await says(page.getByRole("main"), /2 current\s+1 rejected/);
+  fleet.reports[0].needsRestart = [MARKUP, "listen"];
+  await see(page, `Restart a to run ${MARKUP}, listen`);
   process.kill(follower.pid, "SIGKILL");
   await inspect(page);
   await page.getByRole("row").nth(1).getByRole("link").click();

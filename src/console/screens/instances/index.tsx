@@ -6,7 +6,7 @@ import { pathOf } from "../../api/client";
 import { type Instance, useInstances } from "../../api/instances";
 import { lacks } from "../../api/me";
 import { namespaceProblem } from "../../api/namespaces";
-import { Rejections, Tally, Unreachable, worstFirst } from "../../rollout/reports";
+import { Rejections, Restarts, Tally, Unreachable, worstFirst } from "../../rollout/reports";
 import { labelPairs } from "../../rollout/syntax";
 import { Below } from "../../ui/below";
 import { Field } from "../../ui/controls";
@@ -88,6 +88,7 @@ function List({ items }: { items: Instance[] }): VNode {
     <>
       <Tally items={items} />
       <Rejections items={items} />
+      <Restarts items={items} />
       <div class="row">
         <div class="instances-filter">
           <Field

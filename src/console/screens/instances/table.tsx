@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { idOf, type Instance } from "../../api/instances";
-import { Rejections, TONES } from "../../rollout/reports";
+import { Rejections, Restarts, TONES } from "../../rollout/reports";
 import { labelPairs } from "../../rollout/syntax";
 import { Dialog } from "../../ui/dialog";
 import { Badge } from "../../ui/layout";
@@ -51,6 +51,7 @@ export function InstanceTable({ rows }: { rows: Instance[] }): VNode {
       {opened && (
         <Dialog title={opened.name} onClose={() => go(linkWith({ name: null, principal: null }), true)}>
           <Rejections items={[opened]} />
+          <Restarts items={[opened]} />
           <dl class="instances-facts">
             {FACTS.map(({ title, cell }) => [<dt class="muted">{title}</dt>, <dd>{cell(opened, 0)}</dd>])}
           </dl>

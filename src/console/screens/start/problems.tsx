@@ -43,7 +43,7 @@ function Card({ problem, onRevert }: Props): VNode {
   const href = change ? link("changes", { id: change }) : link("instances", { ns: namespace });
   return (
     <div class="start-problem">
-      <Notice tone={kind === "rollout-aborted" ? "warning" : "danger"}>
+      <Notice tone={["rollout-aborted", "needs-restart"].includes(kind) ? "warning" : "danger"}>
         <Icon name="warning" />
         <div class="grow">
           <p>

@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import { idOf, type Instance, useInstances } from "../../../api/instances";
-import { Rejections, stateOf, Tally, Unreachable, worstFirst } from "../../../rollout/reports";
+import { Rejections, Restarts, stateOf, Tally, Unreachable, worstFirst } from "../../../rollout/reports";
 import { count } from "../../../ui/layout";
 import { Failure } from "../../../ui/load";
 import { link } from "../../../ui/route";
@@ -17,6 +17,7 @@ export function Canaries({ id }: { id: string }): VNode {
       <Failure error={error} retry={reload} />
       <Unreachable nodes={unreachable} />
       <Rejections items={items} />
+      <Restarts items={items.filter(({ fate }) => !fate)} />
       <Tiles items={items} />
     </>
   );
