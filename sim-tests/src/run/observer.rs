@@ -120,6 +120,7 @@ impl Observer {
             term: seen.term,
             leader: seen.leader,
             applied: seen.applied.map_or(0, |it| it.index.0),
+            applied_term: seen.applied.map_or(0, |it| it.term.0),
             members: is_steady.then(|| Members { voters: membership.voters.clone(), all: membership.members() }),
         });
     }
@@ -135,6 +136,7 @@ impl Observer {
             term: report.term.0,
             leader: report.leader.map(|it| it.0),
             applied: report.applied.map_or(0, |it| it.index.0),
+            applied_term: report.applied.map_or(0, |it| it.term.0),
             members: voters.map(|voters| Members { all: voters.clone(), voters }),
         });
     }

@@ -137,10 +137,11 @@ impl Obstacles<'_> {
         terms.windows(2).any(|pair| (pair[0]..pair[1]).any(|term| !has_leader(term)))
     }
 
-    /// `None` if the term or the members have changed around the request.
+    /// `None` if the term or the members have changed around the request. An election ends with the first commit of its
+    /// leader, which may need many round trips to find the ends of the other logs.
     fn steady_leader(&self, group: GroupId) -> Option<(u64, &Members)> {
         let samples = self.samples(AFTER_ELECTION, BEFORE_ELECTION);
-        let first = samples[0].leader(group)?;
+        let first = samples[0].leader(group).filter(|it| it.applied_term == it.term)?;
         let stays = |sample: &Sample| {
             sample.leader(group).is_some_and(|it| it.term == first.term && it.members == first.members)
         };

@@ -35,8 +35,9 @@ pub struct ReplicaState {
     pub is_in_service: bool,
     pub term: u64,
     pub leader: Option<u64>,
-    /// The index of the last applied entry.
+    /// The index and the term of the last applied entry.
     pub applied: u64,
+    pub applied_term: u64,
     /// `None` unless it leads, and while the members change.
     pub members: Option<Members>,
 }

@@ -21,6 +21,7 @@ fn cluster(change: impl Fn(u64, &mut Sample)) -> Circumstances {
                 term: 2,
                 leader: Some(1),
                 applied: 4,
+                applied_term: 2,
                 members: Some(Members { voters: all.clone(), all: all.clone() }),
             });
         }
