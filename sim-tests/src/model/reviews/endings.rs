@@ -69,11 +69,11 @@ fn blames_canaries(attempt: &Value, polls: &Polls<'_>, at: Duration) -> bool {
         |canary: &Value| fate(attempt, canary).is_some() || (attempt["fates"].is_null() && has_lost_process(canary));
     let placed = placed(attempt);
     let failed = placed.iter().filter(|canary| has_failed(canary)).count();
-    // The canaries that wait for a restart excuse no failure, and a restart can end all the others.
-    let has_waited = reports.clone().any(|report| report["needsRestart"].is_array());
-    100 * failed
-        > if has_waited { failed } else { placed.len() }
-            * attempt["plan"]["toleratePercent"].as_u64().unwrap_or(0) as usize
+    // The canaries that wait for a restart excuse no failure. That restart can also end those of earlier stages.
+    let has_waited = |canary: &Value| polls.of(canary, at).iter().any(|it| it.report["needsRestart"].is_array());
+    let ends_earlier = attempt["progress"]["stage"].as_u64() > Some(1) && all.iter().any(has_waited);
+    let waiting = placed.iter().filter(|it| !has_failed(it) && (has_waited(it) || ends_earlier)).count();
+    100 * failed > (placed.len() - waiting) * attempt["plan"]["toleratePercent"].as_u64().unwrap_or(0) as usize
         || count("left") > 1
         || (!all.is_empty() && count("unaffected") == all.len())
         || reports.any(|report| report["rejected"]["rollout"] == attempt["progress"]["rollout"])
