@@ -18,7 +18,9 @@ class RestartKeys:
     def changed(self, entries: list[Entry]) -> tuple[str, ...]:
         """The first call is for the entries with which the application starts."""
         now = {entry["key"]: (entry["type"], entry["value"]) for entry in entries if self._covers(entry)}
-        first = self._first = now if self._first is None else self._first
+        if self._first is None:
+            self._first = now
+        first = self._first
         return tuple(sorted(key for key in first.keys() | now.keys() if first.get(key) != now.get(key)))
 
     def _covers(self, entry: Entry) -> bool:

@@ -40,10 +40,10 @@ final class Accessor {
     }
 
     /**
-     * Gives the bean the value that its copy already has. Returns false if there is no way to replace it, and throws an
-     * exception if the bean refuses it.
+     * Gives the bean the value that its copy already has. Returns false if the property cannot be written. Throws an
+     * exception if the setter refuses or ignores the value.
      *
-     * @param isDefault whether no property has the value, so that a start would not pass it to the setter
+     * @param isDefault whether the value is the default of the class. A start does not call the setter with that.
      */
     boolean set(Object bean, Object value, Object copy, boolean isDefault) {
         if (setter == null) {

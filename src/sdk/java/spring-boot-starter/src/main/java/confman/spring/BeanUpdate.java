@@ -8,6 +8,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.boot.context.properties.bind.BindConstructorProvider;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 
@@ -16,6 +18,8 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
  * others are not touched. Binding the bean itself would keep deleted keys, and modify collections that are in use.
  */
 final class BeanUpdate {
+    private static final Log log = LogFactory.getLog(BeanUpdate.class);
+
     private final int prefixLength;
     private final Change change;
     private final Map<ConfigurationPropertyName, String> before;
@@ -55,7 +59,9 @@ final class BeanUpdate {
                 refusals.remove(name);
             } else {
                 var causes = Stream.concat(first.causes().stream(), change.causesOf(name.toString()).stream());
-                refusals.put(name, new Refusal(first.kept(), causes.distinct().toList()));
+                if (refusals.put(name, new Refusal(first.kept(), causes.distinct().toList())) == null) {
+                    log.warn(name + " needs a restart: the running " + bean.getClass().getName() + " refuses it");
+                }
             }
         }
     }

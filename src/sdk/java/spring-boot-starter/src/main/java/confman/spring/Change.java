@@ -40,7 +40,7 @@ final class Change {
         return imported.stream().map(Property::name).collect(Collectors.toSet());
     }
 
-    /** The imported properties that have changed, as they were and as they are. */
+    /** Returns the old and the new version of each imported property that has changed. */
     List<Property> properties() {
         Set<String> names = keys();
         Stream<Property> all = Stream.concat(before.imported().all(), after.imported().all());

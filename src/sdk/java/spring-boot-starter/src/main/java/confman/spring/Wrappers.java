@@ -17,7 +17,7 @@ final class Wrappers {
         this.context = context;
     }
 
-    /** Returns what a start would make of a source of an import. Behind an unknown wrapper, the old one stays. */
+    /** Wraps a new source of an import as the start did. Returns the running source if its wrapper is unknown. */
     PropertySource<?> wrap(PropertySource<?> fresh) {
         PropertySource<?> running = running(fresh);
         if (isPlain(running)) {

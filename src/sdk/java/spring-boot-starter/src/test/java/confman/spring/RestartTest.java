@@ -2,11 +2,13 @@ package confman.spring;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.ulisesbocchio.jasyptspringboot.annotation.EnableEncryptableProperties;
 import com.zaxxer.hikari.HikariDataSource;
 import java.io.IOException;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Locale;
+import org.jasypt.encryption.StringEncryptor;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
@@ -61,6 +63,18 @@ class RestartTest extends Trial {
         store("word=new");
         awaitRestartKeys("word");
         assertThat(property("word")).isEqualTo("OLD");
+    }
+
+    @Test
+    void valuesOfJasyptStayDecrypted() throws IOException {
+        store("word=ENC(tsrif)", "other=1");
+        start(Decrypting.class);
+        store("word=ENC(tsrif)", "other=2");
+        eventually(() -> assertThat(property("other")).isEqualTo("2"));
+        assertThat(property("word")).isEqualTo("first");
+        store("word=ENC(dnoces)");
+        eventually(() -> assertThat(property("word")).isEqualTo("second"));
+        awaitInstance("current");
     }
 
     @Test
@@ -131,6 +145,24 @@ class RestartTest extends Trial {
 
         @Scheduled(cron = "${cron:-}")
         void job() {}
+    }
+
+    @EnableEncryptableProperties
+    static class Decrypting {
+        @Bean
+        StringEncryptor jasyptStringEncryptor() {
+            return new StringEncryptor() {
+                @Override
+                public String encrypt(String text) {
+                    return new StringBuilder(text).reverse().toString();
+                }
+
+                @Override
+                public String decrypt(String text) {
+                    return encrypt(text);
+                }
+            };
+        }
     }
 
     static class Shouting {
