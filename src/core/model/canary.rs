@@ -63,10 +63,12 @@ pub enum Fate {
     Left,
     /// The change makes no difference to it.
     Unaffected,
+    /// It needed a restart, and a new instance has taken its place. From format level 6 on.
+    Replaced,
 }
 
 impl Fate {
-    /// The name in the public API.
+    /// The name in the public API. Released clients would take a new name for a failure.
     pub fn as_str(self) -> &'static str {
         match self {
             Fate::Rejected => "rejected",
@@ -74,14 +76,19 @@ impl Fate {
             Fate::Vanished => "vanished",
             Fate::Restarted => "restarted",
             Fate::FailedRequests => "failed-requests",
-            Fate::Left => "left",
+            Fate::Left | Fate::Replaced => "left",
             Fate::Unaffected => "unaffected",
         }
     }
 
     /// Whether it counts against the change. Such a canary is never replaced.
     pub fn is_failure(self) -> bool {
-        !matches!(self, Fate::Left | Fate::Unaffected)
+        !self.is_departure() && self != Fate::Unaffected
+    }
+
+    /// Whether the instance may become a canary again when it returns.
+    pub fn is_departure(self) -> bool {
+        matches!(self, Fate::Left | Fate::Replaced)
     }
 }
 

@@ -226,12 +226,20 @@ impl RolloutStep {
     }
 
     pub(super) fn level(&self) -> Level {
-        if matches!(self, RolloutStep::Revise(..) | RolloutStep::FailWith(..)) { Level::EVIDENCE } else { Level::TEAMS }
+        match self {
+            _ if self.has_fate(|fate| fate == Fate::Replaced) => Level::REPAIRS,
+            RolloutStep::Revise(..) | RolloutStep::FailWith(..) => Level::EVIDENCE,
+            _ => Level::TEAMS,
+        }
     }
 
     pub(super) fn has_failed_canary(&self) -> bool {
+        self.has_fate(Fate::is_failure)
+    }
+
+    fn has_fate(&self, is_wanted: impl Fn(Fate) -> bool) -> bool {
         let (RolloutStep::Revise(.., records) | RolloutStep::FailWith(.., records)) = self else { return false };
-        records.values().flat_map(BTreeMap::values).any(|record| record.fate().is_some_and(Fate::is_failure))
+        records.values().flat_map(BTreeMap::values).any(|record| record.fate().is_some_and(&is_wanted))
     }
 
     /// Whether more instances get the values, so that all checks of publishing are repeated.

@@ -243,6 +243,14 @@ pub struct Instance {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub fate: Option<String>,
+    /// Of a canary with the fate `left`: it needed a restart, and a new instance has taken its place. It may still run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub replaced: bool,
+    /// Whether its last process has reported a crash, and no other one runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub crashed: bool,
     /// The requests that its live processes have recorded since they started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]

@@ -49,7 +49,7 @@ fields! {
     InheritedValue { from, content }
     Instance {
         namespace, name, principal, processes, status, revision, rollout, age_ms, labels, rejected, healthy, fate,
-        outcomes, fails_requests, needs_restart
+        replaced, crashed, outcomes, fails_requests, needs_restart
     }
     InstanceList { items, unreachable, reporting, pagination = NO_PAGE }
     MissingApprovals { namespace, count }

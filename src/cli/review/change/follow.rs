@@ -97,11 +97,19 @@ fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
     let runs_it = |it: &&Instance| it.processes > 0 && it.rollout.as_ref() == rollout && it.needs_restart.is_empty();
     let running = canaries.iter().filter(runs_it).count();
     let healthy = canaries.iter().filter(|it| it.healthy == Some(true)).count();
-    match canaries.iter().filter(|it| it.fate.is_some()).count() {
-        _ if canaries.is_empty() || is_picking => stage,
-        0 => format!("{stage}: {running} running it, {healthy} healthy"),
-        out => format!("{stage}: {running} running it, {healthy} healthy, {out} dropped out"),
+    if canaries.is_empty() || is_picking {
+        return stage;
     }
+    let mut line = format!("{stage}: {running} running it, {healthy} healthy");
+    let out = canaries.iter().filter(|it| it.fate.is_some()).count();
+    if out > 0 {
+        line += &format!(", {out} dropped out");
+    }
+    let away = canaries.iter().filter(|it| it.fate.is_none() && it.status == InstanceStatus::Left).count();
+    if away > 0 {
+        line += &format!(", waiting for {away} to come back");
+    }
+    line
 }
 
 /// Names the canaries for whose restart a stage waits.
@@ -146,6 +154,7 @@ pub(super) fn canary_lines(change: &ChangeRequest, canaries: &[Instance]) -> Vec
             continue;
         };
         let label = if matches!(fate, "left" | "unaffected") { Label::Retired } else { Label::Failed };
+        let fate = if canary.replaced { "replaced by a new instance" } else { fate };
         let why = rejection(canary).map(|why| format!(" {why}")).unwrap_or_default();
         lines.push((label, one_line(&format!("canary {} of {}: {fate}{why}", canary.name, canary.namespace))));
     }
@@ -199,5 +208,9 @@ mod tests {
         assert_eq!(lines[0], (Label::Failed, "canary sick of shop: vanished".to_owned()));
         assert_eq!(lines[NAMED_MAX].1, "and 2 more that have dropped out");
         assert_eq!(lines[NAMED_MAX + 1], (Label::Other, "fine".to_owned()));
+
+        let replaced = literal!(Instance { replaced: true, ..canary("old", Some("left")) });
+        let line = "canary old of shop: replaced by a new instance".to_owned();
+        assert_eq!(canary_lines(&ChangeRequest::default(), &[replaced]), [(Label::Retired, line)]);
     }
 }

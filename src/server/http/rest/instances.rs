@@ -166,13 +166,13 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
             requests: sent.outcomes.map(|it| Requests { ok: it.ok, failed: it.failed }).unwrap_or_default(),
             is_unaffected: sent.unaffected,
             is_unchecked: sent.unchecked,
-            wait_seconds: wait.as_secs() as u8,
+            wait_seconds: wait.as_millis().div_ceil(1000) as u8,
         },
         history: History::default(),
         course,
         restart_keys: sent.needs_restart.into_iter().take(RESTART_KEYS_MAX).map(cut).collect(),
     };
-    let awaits_place = report.is_first() && !wait.is_zero();
+    let awaits_place = report.awaits_place();
     let (id, deadline) =
         (InstanceId { name, principal: call.caller().principal.clone() }, state.host().clock.now().after(wait));
     let deadline = if wait < WAIT.get() / 2 { deadline } else { deadline.next_multiple(WAIT_STEP.get()) };

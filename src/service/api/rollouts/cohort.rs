@@ -42,7 +42,7 @@ pub(super) fn examine<'a>(
         let canaries = Vec::from_iter(rollout.canaries_of(namespace).map(|it| (collected.processes(&it.key), it)));
         let mut habit_of_others = cohort.habit_of_others(examiner.rollout());
         // After a deployment, no instance has run for long enough to show the habit of those that it has replaced.
-        for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate() == Some(Fate::Left)) {
+        for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate().is_some_and(Fate::is_departure)) {
             habit_of_others.vanished = habit_of_others.vanished.max(left.record.habit.vanished);
         }
         let examiner = Examiner {
@@ -101,7 +101,7 @@ impl<'a> Cohort<'a> {
         let vanished = canaries.iter().filter(|(processes, _)| processes.have_vanished() && was_exposed(processes));
         let mut silent = Vec::from_iter(vanished.map(|(_, canary)| canary.record));
         silent.retain(|record| {
-            record.retirement.is_none_or(|it| it.fate == Fate::Left && it.stage == progress.stage.number)
+            record.retirement.is_none_or(|it| it.fate.is_departure() && it.stage == progress.stage.number)
         });
         let is_new = |processes: &&Processes| {
             processes.gone_for().is_none() && (SETTLED_AFTER.get()..stage_age).contains(&processes.started_ago())

@@ -134,11 +134,12 @@ impl<'a> Examiner<'a> {
             return Health::Retired(fate);
         }
         let turnover = Turnover::of(processes);
-        if let Some(fate) = self.count_endings(record, processes, &turnover) {
+        let waited = Vec::from_iter(processes.reports().filter(|it| it.awaits_restart(rollout) && !it.is_running()));
+        if let Some(fate) = self.count_endings(record, processes, &turnover, &waited) {
             return Health::Retired(fate);
         }
         if processes.gone_for().is_some_and(|ago| ago < RESTART_WAIT.get())
-            && processes.newest().is_some_and(|last| self.wants_restart_of(last, processes))
+            && processes.newest().is_some_and(|last| self.wants_restart_of(last, &waited))
         {
             return Health::Restarting;
         }
@@ -179,27 +180,26 @@ impl<'a> Examiner<'a> {
         if record.habit.vanished == 0 && self.has_lost_process(processes) {
             return Health::Silent;
         }
-        self.note_restart(record, processes);
+        self.note_restart(record, processes, &waited);
         if self.has_baked(record, processes) { Health::Healthy } else { Health::Unproven }
     }
 
     /// Whether the end of a process is a part of the stage. A rolling restart also ends the canaries of earlier stages.
-    fn wants_restart_of(&self, report: &Report, all: &Processes) -> bool {
+    /// `waited` has the processes of its instance that have ended while they needed a restart.
+    fn wants_restart_of(&self, report: &Report, waited: &[&Report]) -> bool {
         let is_of_earlier_stage = report.rollout() == Some(self.rollout())
             && report.exposed_ago() > self.ago(self.attempt.progress.since).saturating_add(JITTER.get());
         // A new worker may run the change already, and ends with its parent.
         let ends_with = |other: &Report| {
             let is_near = other.age.abs_diff(report.age) <= other.wait() + JITTER.get();
-            is_near && !other.is_running() && report.started_ago() >= other.age
+            is_near && report.started_ago() >= other.age
         };
-        let has_waited = all.reports().any(|other| other.awaits_restart(self.rollout()) && ends_with(other));
-        has_waited || (self.expects_restarts && is_of_earlier_stage)
+        waited.iter().copied().any(ends_with) || (self.expects_restarts && is_of_earlier_stage)
     }
 
     /// The time of a canary begins again after such a restart. That is not a setback.
-    fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes) {
-        let ended =
-            processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, processes));
+    fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes, waited: &[&Report]) {
+        let ended = processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, waited));
         let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
         let Some(started_ago) = processes.running().map(Report::started_ago).min() else { return };
         if record.since.is_none_or(|since| ended_ago + JITTER.get() < self.ago(since)) {
@@ -240,7 +240,13 @@ impl<'a> Examiner<'a> {
     }
 
     /// Records the habit and the new setbacks. Returns the fate of a canary that has had too many.
-    fn count_endings(&self, record: &mut CanaryRecord, processes: &Processes, turnover: &Turnover<'_>) -> Option<Fate> {
+    fn count_endings(
+        &self,
+        record: &mut CanaryRecord,
+        processes: &Processes,
+        turnover: &Turnover<'_>,
+        waited: &[&Report],
+    ) -> Option<Fate> {
         let own = turnover.habit(processes, self.rollout());
         raise(&mut record.habit.vanished, own.vanished.max(self.habit_of_others.vanished));
         raise(&mut record.habit.restarted, own.restarted.max(self.habit_of_others.restarted));
@@ -253,9 +259,9 @@ impl<'a> Examiner<'a> {
         let exposed_for = processes.exposed_ago(self.rollout()).unwrap_or_default().min(KEPT_FOR.get());
         let mut has_too_many = |endings: &[Ending<'_>], per_day: u32, setbacks: &mut u32, limit: u32| {
             let on_overlay = || {
-                endings.iter().filter(|it| {
-                    it.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(it.last, processes)
-                })
+                endings
+                    .iter()
+                    .filter(|it| it.last.overlay() == Some(self.rollout()) && !self.wants_restart_of(it.last, waited))
             };
             // One overdue process may be changing its node. A series of them is not.
             let certain = || on_overlay().filter(|ending| ending.last.is_goodbye() || ending.last.has_vanished());

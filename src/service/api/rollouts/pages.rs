@@ -7,9 +7,10 @@ use super::collected::{CollectedReports, Processes};
 use super::failing::failing_requests;
 use super::health::{Examined, Examiner, Health};
 use super::history::Requests;
-use super::report::InstanceKey;
+use super::report::{End, InstanceKey};
 use super::restarts::first_keys;
 use super::status::{Targets, Verdict};
+use super::succession::has_made_way;
 use crate::base::limits::limits;
 use crate::base::{WallTime, literal};
 use crate::model::Fate;
@@ -63,12 +64,15 @@ impl Listing<'_> {
                     ..InstanceStatus::Rejected.into()
                 },
                 Health::Away => InstanceStatus::Left.into(),
-                Health::Retired(Fate::Left) if processes.running().next().is_none() => InstanceStatus::Left.into(),
+                Health::Retired(fate) if fate.is_departure() && processes.running().next().is_none() => {
+                    InstanceStatus::Left.into()
+                }
                 _ => self.targets.judge(&canary.key.id, processes),
             };
             let healthy = rollout.is_rolling.then_some(health == Health::Healthy);
             let fate = canary.record.fate().map(|fate| fate.as_str().to_owned());
-            let instance = literal!(Instance { healthy, fate, ..show(&canary.key, processes, verdict) });
+            let replaced = has_made_way(&canary.record);
+            let instance = literal!(Instance { healthy, fate, replaced, ..show(&canary.key, processes, verdict) });
             Some((canary.key, instance))
         }))
     }
@@ -152,6 +156,8 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
         })),
         healthy: None,
         fate: None,
+        replaced: false,
+        crashed: fallback.is_some_and(|report| report.end == Some(End::Crash)),
         outcomes: (requests.total() > 0).then_some(literal!(Outcomes { ok: requests.ok, failed: requests.failed })),
         fails_requests: failing_requests(processes).is_some(),
         needs_restart: first_keys(processes.restart_keys()),

@@ -150,7 +150,7 @@ impl<'a> Refill<'a> {
 
     fn departure(&self, examined: &Examined<'_>) -> Option<Retirement> {
         let number = self.examiner.attempt.progress.stage.number;
-        examined.record.retirement.filter(|it| it.fate == Fate::Left && it.stage == number)
+        examined.record.retirement.filter(|it| it.fate.is_departure() && it.stage == number)
     }
 
     /// Whether the value can be the reason for a departure. It is not if the canary has only waited for a restart.
@@ -169,7 +169,8 @@ impl<'a> Refill<'a> {
 
     /// The processes of each instance that has no place, and could get one.
     fn unplaced(&self) -> impl Iterator<Item = &'a Processes> {
-        let left = self.cohort.canaries.iter().filter(|examined| examined.record.fate() == Some(Fate::Left));
+        let left =
+            self.cohort.canaries.iter().filter(|examined| examined.record.fate().is_some_and(Fate::is_departure));
         self.cohort.other_processes().chain(left.map(|examined| examined.processes))
     }
 
@@ -179,7 +180,7 @@ impl<'a> Refill<'a> {
         for candidate in self.candidates {
             let processes = candidate.processes;
             let has_returned = |it: Retirement| {
-                it.fate == Fate::Left && processes.running().any(|report| report.age < self.examiner.ago(it.at))
+                it.fate.is_departure() && processes.running().any(|report| report.age < self.examiner.ago(it.at))
             };
             let is_free =
                 self.cohort.canary(candidate.key).is_none_or(|it| it.record.retirement.is_some_and(has_returned));

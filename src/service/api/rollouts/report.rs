@@ -70,7 +70,7 @@ pub struct Details {
     pub is_unaffected: bool,
     /// Whether it checks nothing but that it has written a file.
     pub is_unchecked: bool,
-    /// How long its poll waits.
+    /// How long its poll waits, rounded up.
     pub wait_seconds: u8,
 }
 
@@ -156,12 +156,12 @@ impl Report {
     }
 
     /// Whether the process has got no values yet.
-    pub fn is_first(&self) -> bool {
+    pub(super) fn is_first(&self) -> bool {
         self.seen.is_none() && self.applied.is_none()
     }
 
     /// Whether the process has asked a node to hold its first poll.
-    pub(super) fn awaits_place(&self) -> bool {
+    pub fn awaits_place(&self) -> bool {
         self.is_first() && self.details.wait_seconds > 0
     }
 

@@ -80,11 +80,11 @@ fn starting<'a>(refill: &Refill<'a>) -> Vec<&'a InstanceKey> {
 
 /// The record of a canary whose place a new instance takes. Its time begins now, which moves the deadline.
 pub(super) fn making_way(record: CanaryRecord, stage: u32, now: WallTime) -> CanaryRecord {
-    CanaryRecord { since: Some(now), retirement: Some(Retirement { fate: Fate::Left, stage, at: now }), ..record }
+    CanaryRecord { since: Some(now), retirement: Some(Retirement { fate: Fate::Replaced, stage, at: now }), ..record }
 }
 
 pub(super) fn has_made_way(record: &CanaryRecord) -> bool {
-    record.retirement.is_some_and(|it| it.fate == Fate::Left && record.since == Some(it.at))
+    record.fate() == Some(Fate::Replaced)
 }
 
 /// Whether instances have come and gone within a short time before the rollout.

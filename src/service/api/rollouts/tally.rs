@@ -104,6 +104,7 @@ impl Tally {
         let describe = |(fate, count): (&Fate, &usize)| match fate {
             Fate::Restarted => format!("{count} left and restarted repeatedly"),
             Fate::FailedRequests => format!("{count} with failed requests"),
+            Fate::Replaced => format!("{count} replaced by new instances"),
             _ => format!("{count} {}", fate.as_str()),
         };
         let fates = Vec::from_iter(self.fates.iter().map(describe));
