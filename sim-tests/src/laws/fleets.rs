@@ -38,6 +38,8 @@ const ENOUGH_TIME: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug)]
 pub struct Process {
     pub instance: usize,
+    /// The number of its namespace.
+    pub service: usize,
     /// The number of a worker, or else 0.
     pub slot: usize,
     /// Whether it uses the key. A parent does not.
@@ -61,6 +63,8 @@ pub struct Outcome<'a> {
     /// `None` if it was published.
     pub notice: Option<String>,
     pub has_faults: bool,
+    /// The fewest namespaces with which a stage begins.
+    pub wave_min: usize,
 }
 
 /// How long a rollout may take, if its instances change at most once, besides jobs and workers.
@@ -69,7 +73,8 @@ pub fn time_limit(fleet: &Fleet, has_faults: bool) -> Duration {
     let of_stage = |bake: u64| {
         3 * Duration::from_secs(bake.max(for_traffic) + fleet.start_time) + STAGE_SLACK + 3 * restart_time(fleet)
     };
-    fleet.stages.iter().map(|(_, bake)| of_stage(*bake)).sum::<Duration>() + FAULT_SLACK * u32::from(has_faults)
+    let waves = if fleet.services.is_some() { 2 } else { 1 };
+    waves * fleet.stages.iter().map(|(_, bake)| of_stage(*bake)).sum::<Duration>() + FAULT_SLACK * u32::from(has_faults)
 }
 
 /// How long the operator of a fleet needs to notice that instances wait, and to restart them.
@@ -148,7 +153,8 @@ impl Outcome<'_> {
             }
             let is_steady = |it: &Process| it.lived.start + self.lag() < span.start && it.lived.end > span.end;
             let uses_key = |instance| self.processes.iter().any(|it| it.instance == instance && it.is_affected);
-            let least = self.share(stage, self.count(|it| is_steady(it) && uses_key(it.instance)));
+            let steady = self.count(|it| is_steady(it) && uses_key(it.instance));
+            let least = self.share(stage, steady - steady % self.fleet.services.unwrap_or(1));
             let canaries = self.holders(Duration::ZERO..span.end - REPORTED_WITHIN);
             // The leader cannot pick the instances of a node that it does not reach.
             if canaries < if self.has_faults { 1 } else { least.max(1) } {
@@ -156,6 +162,15 @@ impl Outcome<'_> {
             }
         }
         Ok(())
+    }
+
+    /// No further namespace gets the value before the first ones have run it for the time of the first stage.
+    pub fn check_first_wave(&self) -> Result<(), String> {
+        let arrivals = || self.processes.iter().filter_map(|it| Some((it.held.first()?.start, it.service)));
+        let Some((first, _)) = arrivals().min() else { return Ok(()) };
+        let end = first + Duration::from_secs(self.fleet.stages[0].1) - REPORTED_WITHIN;
+        let reached = BTreeSet::from_iter(arrivals().filter(|(at, _)| *at < end).map(|(_, service)| service)).len();
+        if reached > self.first_wave(0) { Err(format!("it has begun with {reached} namespaces")) } else { Ok(()) }
     }
 
     pub fn check_traffic(&self) -> Result<(), String> {
@@ -198,7 +213,16 @@ impl Outcome<'_> {
     }
 
     fn share(&self, stage: usize, instances: usize) -> usize {
-        (self.fleet.stages[stage].0 * instances).div_ceil(100)
+        let services = self.fleet.services.unwrap_or(1);
+        let has_all = self.fleet.is_required || stage + 1 == self.fleet.stages.len();
+        let of_service = (self.fleet.stages[stage].0 * instances.div_ceil(services)).div_ceil(100);
+        of_service * if has_all { services } else { self.first_wave(stage) }
+    }
+
+    /// The number of namespaces with which a stage begins.
+    fn first_wave(&self, stage: usize) -> usize {
+        let services = self.fleet.services.unwrap_or(1);
+        (self.fleet.stages[stage].0 * services).div_ceil(100).max(self.wave_min).min(services)
     }
 
     /// The share of the largest size that the fleet has had until the end of a stage.

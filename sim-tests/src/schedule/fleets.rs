@@ -8,6 +8,7 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
+use super::limits::WAVE_LIMIT;
 use super::{History, Knobs, Schedule};
 use crate::host::files::DiskSettings;
 use crate::host::net::NetSettings;
@@ -67,6 +68,12 @@ pub struct Fleet {
     /// The applications read the key only at their start. An operator restarts them in this way when the cluster says so.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restarts: Option<Restarts>,
+    /// The instances are spread over this many namespaces, which inherit the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub services: Option<usize>,
+    /// A policy requires the stages.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_required: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -154,18 +161,25 @@ impl Schedule {
         if self.fleets.as_ref().is_some_and(|fleets| fleets.old_rules) { Level::TEAMS } else { Level::NEWEST }
     }
 
+    /// The fewest namespaces with which a stage begins.
+    pub fn wave_min(&self) -> usize {
+        self.knobs.limits.get(WAVE_LIMIT).copied().unwrap_or(20)
+    }
+
     /// Whether nodes fail while fleets run. Their instances then need the default waits to reconnect.
     pub fn disturbs_fleets(&self) -> bool {
         self.fleets.as_ref().is_some_and(|fleets| fleets.leader_crashes_at.is_some() || self.liveness.is_some())
     }
 }
 
-/// Every other fleet gets a value without an effect. For each five, one more gets a harmful value without stages.
+/// Every other fleet gets a value without an effect. For each five, one more gets a harmful value without stages,
+/// and one has many namespaces.
 pub(super) fn draw(seed: u64, count: usize) -> Fleets {
     let rng = |number| stream(seed, &format!("schedule/fleet/{number}"));
     let staged = (0..count).map(|n| fleet(n, &mut rng(n)));
     let direct = (count..count + count.div_ceil(5)).map(|n| direct_fleet(n, &mut rng(n)));
-    Fleets { all: staged.chain(direct).collect(), ..Fleets::default() }
+    let companies = (2 * count..2 * count + count.div_ceil(5)).map(|n| company(n, &mut rng(n)));
+    Fleets { all: staged.chain(direct).chain(companies).collect(), ..Fleets::default() }
 }
 
 /// Replaces faults and clients with many fleets. Heartbeats are slow, so that minutes are cheap.
@@ -181,7 +195,7 @@ pub(super) fn instead_of(usual: Schedule) -> Schedule {
         history: History::default(),
         silent_at_start: None,
         memory_bytes: None,
-        limits: BTreeMap::new(),
+        limits: BTreeMap::from([(WAVE_LIMIT.to_owned(), 2)]),
         ..usual.knobs.clone()
     };
     Schedule {
@@ -248,6 +262,23 @@ fn direct_fleet(number: usize, rng: &mut StdRng) -> Fleet {
         effect: Some(Effect { harm, after, victims: Victims::All }),
         requests: if let Harm::Fails(_) = harm { 10 } else { 0 },
         is_direct: true,
+        ..Fleet::default()
+    }
+}
+
+fn company(number: usize, rng: &mut StdRng) -> Fleet {
+    let services = rng.random_range(3..=6);
+    let harm = *pick(rng, &[None, None, None, Some(Harm::Crashes), Some(Harm::Rejects), Some(Harm::Leaves)]);
+    let incident = *pick(rng, &[None, Some(Incident::ScaleDown(1)), Some(Incident::Deployment(5))]);
+    Fleet {
+        name: number.to_string(),
+        instances: services * *pick(rng, &[1, 2]),
+        services: Some(services),
+        is_required: rng.random(),
+        restart_pause: 1,
+        incidents: Vec::from_iter(incident.map(|it| (rng.random_range(2..40), it))),
+        stages: pick::<&[usize]>(rng, &[&[5], &[5, 100], &[5, 50, 100]]).iter().map(|percent| (*percent, 20)).collect(),
+        effect: harm.map(|harm| Effect { harm, after: *pick(rng, &[0, 7]), victims: Victims::All }),
         ..Fleet::default()
     }
 }

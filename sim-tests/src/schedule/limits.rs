@@ -84,6 +84,9 @@ const LOW_OF_MODULES: &[(&str, &[usize])] = &[
     ("raft::log_store::PREFETCHED_VALUE_BYTES", &[0, 100]),
 ];
 
+/// The fewest namespaces with which a stage begins.
+pub(super) const WAVE_LIMIT: &str = "api::rollouts::wave::NAMESPACES_MIN";
+
 /// Low values for the limits of reviews and environments.
 const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
     ("pageBytes", &[1_500, 4_000]),
@@ -97,6 +100,7 @@ const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
     ("api::service::recent::walk::EVENTS_READ_MAX", &[5, 50]),
     ("keys::search::SEARCHED_ROWS_MAX", &[1, 5]),
     ("keys::search::SEARCHED_BYTES_MAX", &[500]),
+    (WAVE_LIMIT, &[1]),
 ];
 
 /// Lowers some of [`LOW_OF_FEATURES`], unless a seed has the normal limits.

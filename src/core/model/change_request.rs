@@ -62,6 +62,12 @@ pub struct ChangeRequest {
     pub canary_records: CanaryRecords,
     #[serde(skip)]
     pub(crate) rollout_terms: RolloutTerms,
+    /// Whether the current stage of its rollout has had its [`RolloutStep::Widen`](super::RolloutStep::Widen).
+    #[serde(skip)]
+    pub is_widened: bool,
+    /// The change request whose rollout was in the way when the time of its schedule had come.
+    #[serde(skip)]
+    pub waits_for: Option<String>,
 }
 
 /// Stored: the order is fixed.
@@ -156,6 +162,9 @@ pub struct OpenChange {
     /// The keys of its approvals, while it is pending.
     #[serde(skip)]
     pub approving_keys: Vec<ApprovingKey>,
+    /// See [`ChangeRequest::waits_for`].
+    #[serde(skip)]
+    pub waits_for: Option<String>,
 }
 
 /// A small row for each closed change request. Its name begins with the index of its last step, so these rows are
@@ -209,14 +218,14 @@ impl Resource for ChangeRequest {
         ],
     };
 
-    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records]);
+    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records], REPAIRS: [is_widened, waits_for]);
 }
 
 impl Resource for OpenChange {
     const KIND: ResourceKind =
         ResourceKind { byte: 3, noun: "open change", scope: Scope::Together, actions: &[], ..ChangeRequest::KIND };
 
-    annexes!(TEAMS: [approving_keys]);
+    annexes!(TEAMS: [approving_keys], REPAIRS: [waits_for]);
 }
 
 impl Resource for ClosedChange {
@@ -348,7 +357,11 @@ impl ChangeRequest {
 
     /// Its operations with their derived labels. A revert restores exactly the labels that its entries had.
     pub fn ops_to_publish<V: View>(&self, view: &V) -> Result<Cow<'_, [TxnOp]>, V::Error> {
-        let ops = self.draft.txn.ops();
+        self.with_labels(view, self.draft.txn.ops())
+    }
+
+    /// The same for a part of its operations. That must have all those of a namespace and of its ancestors.
+    pub fn with_labels<'a, V: View>(&self, view: &V, ops: &'a [TxnOp]) -> Result<Cow<'a, [TxnOp]>, V::Error> {
         if self.reverts.is_some() {
             return Ok(Cow::Borrowed(ops));
         }

@@ -68,7 +68,15 @@ pub(super) fn moved<V: View>(view: &V, expected: Vec<Compare>) -> Result<Vec<Mov
 
 impl ChangeView {
     pub fn of<V: View>(view: &V, record: &Record) -> Result<ChangeView, V::Error> {
-        ChangeView::during(view, record, None)
+        ChangeView::during(view, record, None)?.with_reach(view)
+    }
+
+    /// Adds `reach`, which takes time for each descendant.
+    pub(super) fn with_reach<V: View>(mut self, view: &V) -> Result<ChangeView, V::Error> {
+        if self.change.state.is_open() {
+            self.reach = Reach::of_each(view, self.change.draft.txn.ops())?;
+        }
+        Ok(self)
     }
 
     /// `applying` is the command that writes the record. The view is of the state before it.
@@ -78,9 +86,10 @@ impl ChangeView {
         let rollout = std::mem::take(&mut change.rollout);
         let edits = change.last_edits.take();
         change.canary_records.clear();
+        change.is_widened = false;
+        change.waits_for = None;
         let approvals_needed = Policies::above(view, &change.draft.changed())?.approvals();
         let moved = if change.state.is_pending() { moved(view, change.recorded())? } else { Vec::new() };
-        let reach = if change.state.is_open() { Reach::of_each(view, change.draft.txn.ops())? } else { Vec::new() };
         let mut shown = ChangeView {
             id: record.id.name.clone(),
             revision: record.revision,
@@ -90,7 +99,7 @@ impl ChangeView {
             self_approval: Vec::new(),
             missing_approvals: Vec::new(),
             moved,
-            reach,
+            reach: Vec::new(),
             inherited: Vec::new(),
             rollout: None,
         };

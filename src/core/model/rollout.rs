@@ -93,6 +93,8 @@ pub enum RolloutStep {
     Revise(StageId, Option<WallTime>, CanaryRecords),
     /// Like `Fail`, with the last records of some canaries.
     FailWith(StageId, String, CanaryRecords),
+    /// The leader adds the canaries that a stage with many namespaces has held back. Its time begins again.
+    Widen(StageId, WallTime, Canaries),
 }
 
 /// What a change request stores about its rollout.
@@ -141,8 +143,8 @@ pub struct RolloutSummary {
     pub min_outcomes: u64,
 }
 
-/// A small row for each namespace with canaries. Its revision changes when they do. Its namespaces are those of the
-/// change request.
+/// A small row for each namespace with canaries. Its revision changes when they do. Below format level 6, its
+/// namespaces are those of the change request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CanaryMark {
     pub change: String,
@@ -179,21 +181,30 @@ impl RolloutPlan {
     /// The stages of the innermost policy above a namespace that has stages, and likewise the principals. Policies that
     /// require stages take precedence.
     pub fn of_policies<V: View>(view: &V, namespace: &Namespace) -> Result<RolloutPlan, V::Error> {
+        Ok(RolloutPlan::of(&Policies::above(view, [namespace])?))
+    }
+
+    /// The same for the policies above one namespace.
+    pub fn of(policies: &Policies) -> RolloutPlan {
         let mut plan = RolloutPlan::default();
-        let policies = Policies::above(view, [namespace])?;
         for inner in policies.0.values().filter_map(|(_, policy)| policy.plan()).chain(policies.required_plan()) {
             let principals = if inner.principals.is_empty() { &plan } else { &inner }.principals.clone();
             plan = RolloutPlan { principals, ..if inner.stages.is_empty() { plan } else { inner } };
         }
-        Ok(plan)
+        plan
     }
 
     /// The plan that the policies above a namespace require.
     #[cfg(feature = "node")]
     pub fn required_in<V: View>(view: &V, namespace: &Namespace) -> Result<Option<RequiredPlan>, V::Error> {
-        let policies = Policies::above(view, [namespace])?;
+        Ok(RolloutPlan::required_by(&Policies::above(view, [namespace])?))
+    }
+
+    /// The same for the policies above one namespace.
+    #[cfg(feature = "node")]
+    pub fn required_by(policies: &Policies) -> Option<RequiredPlan> {
         let prefixes = policies.requiring_stages().cloned().collect();
-        Ok(policies.required_plan().map(|plan| RequiredPlan { prefixes, plan }))
+        policies.required_plan().map(|plan| RequiredPlan { prefixes, plan })
     }
 
     /// For the audit log.
@@ -220,17 +231,22 @@ impl RolloutStep {
         use RolloutStep::*;
         match self {
             Advance(stage) | Pick(stage, ..) | Pass(stage, ..) | Amend(stage, ..) | Fail(stage, _) => Some(*stage),
-            Revise(stage, ..) | FailWith(stage, ..) => Some(*stage),
+            Revise(stage, ..) | FailWith(stage, ..) | Widen(stage, ..) => Some(*stage),
             Abort(_) => None,
         }
     }
 
     pub(super) fn level(&self) -> Level {
         match self {
+            RolloutStep::Widen(..) => Level::REPAIRS,
             _ if self.has_fate(|fate| fate == Fate::Replaced) => Level::REPAIRS,
             RolloutStep::Revise(..) | RolloutStep::FailWith(..) => Level::EVIDENCE,
             _ => Level::TEAMS,
         }
+    }
+
+    pub(super) fn is_of_leader(&self) -> bool {
+        !matches!(self, RolloutStep::Advance(_) | RolloutStep::Abort(_))
     }
 
     pub(super) fn has_failed_canary(&self) -> bool {
@@ -244,7 +260,7 @@ impl RolloutStep {
 
     /// Whether more instances get the values, so that all checks of publishing are repeated.
     pub fn spreads(&self) -> bool {
-        matches!(self, RolloutStep::Advance(_) | RolloutStep::Pick(..) | RolloutStep::Pass(..))
+        matches!(self, RolloutStep::Advance(_) | RolloutStep::Pick(..) | RolloutStep::Pass(..) | RolloutStep::Widen(..))
     }
 }
 

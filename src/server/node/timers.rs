@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::duties::{CHECK_INTERVAL, Duties};
 use crate::api::{OVERDUE_AFTER, Obstacle};
 use crate::base::limits::limits;
-use crate::base::{Monotonic, WallTime};
+use crate::base::{LogIndex, Monotonic, WallTime};
 use crate::model::{
     Applied, ClosedChange, Denial, FailedChange, Op, OpenChange, Outcome, Record, ResourceId, Review, Step, Timer,
 };
@@ -75,11 +75,19 @@ async fn open_changes(duties: &Duties) -> Vec<Record> {
     duties.records::<OpenChange>(&duties.apply, usize::MAX).await.unwrap_or_default()
 }
 
+/// Leaves out the change requests that wait for a rollout which has not ended yet.
+fn without_waiting(open: &[Record], restored: Option<LogIndex>) -> impl Iterator<Item = &Record> {
+    let rolls = |timer: Timer| timer.is_of_rollout() && timer.runs(restored);
+    let rolling = open.iter().filter(|record| record.body::<OpenChange>().timer.is_some_and(rolls));
+    let rolling = BTreeSet::from_iter(rolling.map(|record| &record.id.name));
+    open.iter().filter(move |record| record.body::<OpenChange>().waits_for.is_none_or(|id| !rolling.contains(&id)))
+}
+
 fn due_timers(duties: &Duties, open: &[Record]) -> Vec<DueTimer> {
     let restored = duties.apply.view().summary().restored;
     let now = duties.apply.status().log_time.max(duties.host.clock.wall());
     let mut due = Vec::new();
-    for record in open {
+    for record in without_waiting(open, restored) {
         let timer = record.body::<OpenChange>().timer.filter(|timer| timer.runs(restored) && timer.due <= now);
         due.extend(timer.map(|timer| DueTimer { change: record.id.clone(), timer }));
     }
@@ -129,7 +137,7 @@ async fn report(duties: &Duties, open: &[Record], attempts: &Attempts) {
     let restored = duties.apply.view().summary().restored;
     let limit = duties.host.clock.wall().before(OVERDUE_AFTER.get());
     let mut overdue = BTreeMap::new();
-    for record in open {
+    for record in without_waiting(open, restored) {
         let Some(timer) = record.body::<OpenChange>().timer.filter(|timer| timer.due < limit) else { continue };
         let id = &record.id.name;
         overdue.insert(id.clone(), if timer.runs(restored) { attempts.obstacle(id) } else { Obstacle::Restore });
@@ -155,7 +163,6 @@ async fn remove_closed(duties: &Duties) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::LogIndex;
 
     #[test]
     fn timers_that_fail_slowly_take_turns_after_the_others() {

@@ -73,7 +73,10 @@ impl Page<'_> {
         };
         self.state.row(&id, &self.cut).is_some_and(|request| {
             // The clock of a node decides whether a timer is overdue.
-            let kind = due(request).map(|_| "timer-overdue").or(self.trouble(&id, request));
+            let kind = due(request)
+                .filter(|_| request["waitsFor"].is_null())
+                .map(|_| "timer-overdue")
+                .or(self.trouble(&id, request));
             problem["kind"].as_str() == kind
                 && is_readable(request, self.caller)
                 && changed(request).contains(namespace)

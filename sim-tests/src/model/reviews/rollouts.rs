@@ -25,6 +25,7 @@ pub struct Decision {
     pub id: Id,
     pub before: Value,
     pub after: Value,
+    /// Whether the stage, or its first wave, has passed.
     pub has_passed: bool,
     /// Whether the leader has decided to abort.
     pub has_failed: bool,
@@ -119,8 +120,8 @@ pub fn may_have_stages(state: &State, id: &str) -> bool {
 pub fn show(change: &mut Value, state: &State, cut: &Cut) {
     let plan = current_plan(change, state, cut);
     let member = if is_rolling(change) { "progress" } else { "lastProgress" };
-    let [own, attempt, ..] =
-        ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes"].map(|hidden| change[hidden].take());
+    let [own, attempt, ..] = ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes", "waitsFor"]
+        .map(|hidden| change[hidden].take());
     if let Some(mut plan) = plan {
         let is_required = Policies::above(state, cut, changed(change)).required_plan().is_some();
         change["rolloutRequired"] = json!((is_required && is_in(change, &["draft", "scheduled"])).then_some(true));
@@ -178,15 +179,22 @@ impl Writing<'_> {
     }
 
     fn must_roll_alone(&self, change: &Value) -> Result<(), Expected> {
+        let blocking = if self.state.has_repairs { some_text() } else { Value::Null };
+        require(self.blocker(change).is_null(), 409, "change-conflict")
+            .map_err(|it| it.with("blockingChange", blocking))
+    }
+
+    /// The id of the first rollout that is in the way.
+    pub(super) fn blocker(&self, change: &Value) -> Value {
         let all = self.state.namespaces().chain(changed(change));
         let reached = Vec::from_iter(all.filter(|namespace| self.reaches(change, namespace)));
         let meets = |other: &Value| {
             let has_canary = |namespace| items(&other["attempt"]["canaries"]).iter().any(|it| it[0] == namespace);
             reached.iter().any(|namespace| self.reaches(other, namespace) || has_canary(*namespace))
         };
-        let is_alone = !self.open_changes().iter().any(|it| it["id"] != change["id"] && is_rolling(it) && meets(it));
-        let blocking = if self.state.has_repairs { some_text() } else { Value::Null };
-        require(is_alone, 409, "change-conflict").map_err(|it| it.with("blockingChange", blocking))
+        let others =
+            self.open_changes().into_iter().filter(|it| it["id"] != change["id"] && is_rolling(it) && meets(it));
+        others.map(|it| text(&it["id"]).to_owned()).min().into()
     }
 
     /// A person advances or aborts.
@@ -212,6 +220,7 @@ impl Writing<'_> {
         use RolloutStep::*;
         let (Pick(stage, ..)
         | Pass(stage, ..)
+        | Widen(stage, ..)
         | Amend(stage, ..)
         | Revise(stage, ..)
         | Fail(stage, _)
@@ -227,7 +236,12 @@ impl Writing<'_> {
         }
         let done = match step {
             Pick(..) if attempt["progress"]["bakingSince"].is_string() => return Ok(None),
+            Widen(..) if attempt["widened"] == stage.number => return Ok(None),
             Pick(_, at, canaries) => self.spread(&mut change, 0, *at, Some(canaries)),
+            Widen(_, at, canaries) => {
+                change["attempt"]["widened"] = stage.number.into();
+                self.spread(&mut change, 0, *at, Some(canaries))
+            }
             Pass(_, at, canaries) => self.spread(&mut change, 1, *at, canaries.as_ref()),
             Amend(_, deadline, _) | Revise(_, deadline, _) => {
                 let later = WallTime::parse(text(&attempt["progress"]["deadline"])).max(*deadline);
@@ -251,6 +265,7 @@ impl Writing<'_> {
             ));
         }
         let after = change["attempt"].clone();
+        let has_time = bake(&attempt).is_some();
         let is_last = number(&after) == items(&after["plan"]["stages"]).len();
         let mut bound = BTreeSet::from_iter(items(&after["canaries"]).iter().map(|it| text(&it[0]).to_owned()));
         bound.retain(|namespace| {
@@ -263,7 +278,7 @@ impl Writing<'_> {
             before: attempt,
             after,
             bound,
-            has_passed: matches!(step, Pass(..)),
+            has_passed: matches!(step, Pass(..)) || (matches!(step, Widen(..)) && has_time),
             has_failed: matches!(step, Fail(..) | FailWith(..)),
         }))
     }

@@ -52,6 +52,7 @@ fn words_for(refusal: &Expected) -> &'static str {
 /// The state that follows ends the timer and the notice.
 pub(super) fn enter(change: &mut Value, state: &str) {
     (change["state"], change["confirmBy"], change["notice"]) = (state.into(), Value::Null, Value::Null);
+    change["waitsFor"] = Value::Null;
 }
 
 pub(super) fn push(list: &mut Value, item: Value) {
@@ -218,13 +219,20 @@ impl Writing<'_> {
         let due = changes::due(&before).filter(|due| *due <= agreed && *due <= self.stamp.time)?;
         let (mut change, is_scheduled) = (before.clone(), is_in(&before, &["scheduled"]));
         let done = match is_scheduled {
-            true if agreed > due.after(LATE_MAX) => Err(Expected::problem(409, "change-conflict")),
+            true if before["waitsFor"].is_null() && agreed > due.after(LATE_MAX) => {
+                Err(Expected::problem(409, "change-conflict"))
+            }
             true => self.roll_or_publish(&mut change),
             false => self.revert(&mut change),
         };
         let action = match done {
             Ok(action) => action,
             Err(refusal) if refusal.status == Expected::UNCHECKED => return None,
+            Err(refusal) if !refusal.body["blockingChange"].is_null() => {
+                change["waitsFor"] = Some(self.blocker(&change)).filter(|it| *it != before["waitsFor"])?;
+                change["notice"] = variable_with(format_args!("notice {}", self.stamp.at), text(&change["waitsFor"]));
+                "change.schedule"
+            }
             Err(refusal) => {
                 enter(&mut change, if is_scheduled { "draft" } else { "published" });
                 change["notice"] = variable_with(format_args!("notice {}", self.stamp.at), words_for(&refusal));

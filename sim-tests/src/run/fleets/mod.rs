@@ -80,7 +80,7 @@ impl Course {
             &outcomes,
             |it| if is_chance && it.is_false_alarm() { Ok(()) } else { it.check_passes() },
         );
-        self.judge_fleets(SHARE, &outcomes, |it| it.check_share());
+        self.judge_fleets(SHARE, &outcomes, |it| it.check_share().and(it.check_first_wave()));
         self.judge_fleets(EVIDENCE, &outcomes, |it| it.check_traffic());
         self.stop_if_violated()
     }
@@ -110,9 +110,19 @@ impl<'a> Publisher<'a> {
     async fn rolls_out(&self) -> Result<Outcome<'a>, String> {
         let has_faults = self.scan.cluster.schedule().disturbs_fleets();
         self.write(Plain::set(&format!("{}/k", self.site.namespace), "1")).await?;
+        for service in 0..self.fleet.services.unwrap_or(0) {
+            let path = format!("/api/v1/namespaces/{}", self.site.namespace_of(service).replace('/', "%2F"));
+            self.write(Plain::put(path, json!({ "parents": [self.site.namespace] }))).await?;
+        }
+        let mut draft = self.draft();
+        if let Some(plan) = draft.as_object_mut().filter(|_| self.fleet.is_required).and_then(|it| it.remove("rollout"))
+        {
+            let policy = json!({ "approvals": 0, "rollout": plan, "rolloutRequired": true });
+            self.write(Plain::put(format!("/api/v1/policies/{}", self.site.namespace), policy)).await?;
+        }
         self.site.open();
         sleep(WARM_UP).await;
-        let draft = self.write(Plain::post("/api/v1/changes", Some(self.draft()))).await?;
+        let draft = self.write(Plain::post("/api/v1/changes", Some(draft))).await?;
         let path = format!("/api/v1/changes/{}", draft["id"].as_str().unwrap_or_default());
         self.site.begin_incidents();
         sleep(LOOK_EVERY).await;
@@ -143,7 +153,8 @@ impl<'a> Publisher<'a> {
         if notice.is_some() {
             sleep(BACK_WITHIN * if has_faults { 3 } else { 1 } + 2 * restart_time(self.fleet)).await;
         }
-        Ok(Outcome { fleet: self.fleet, processes: self.site.processes(), stages, ended_at, notice, has_faults })
+        let (processes, wave_min) = (self.site.processes(), self.scan.cluster.schedule().wave_min());
+        Ok(Outcome { fleet: self.fleet, processes, stages, ended_at, notice, has_faults, wave_min })
     }
 
     /// Restarts the instances that the cluster lists as in need of that. Never returns.

@@ -57,7 +57,8 @@ struct Held {
 /// Returns when the process has ended.
 pub(super) async fn run(site: &Arc<Site>, instance: usize, slot: usize) {
     let name = format!("i{instance}");
-    let feed = instance_feed(&site.cluster, site.place, &site.namespace, &name, &mut site.state().rng);
+    let namespace = site.namespace_of(site.state().instances[instance].service);
+    let feed = instance_feed(&site.cluster, site.place, &namespace, &name, &mut site.state().rng);
     let process = Running::new(site, feed.reporter().clone(), instance, slot);
     let feed = if process.reads_once() { feed.with_restart_keys() } else { feed };
     let exit = select(Box::pin(process.follow(feed)), pin!(process.work())).await.factor_first().0;
@@ -83,8 +84,18 @@ impl Running<'_> {
             _ => None,
         };
         let ends_at = life_ms.map_or(NEVER, |ms| elapsed() + Duration::from_millis(ms));
-        let (lived, held) = (elapsed()..NEVER, Vec::new());
-        state.processes.push(Process { instance, slot, is_affected, is_job, lived, held, harmed_at: None, served: 0 });
+        let (lived, held, service) = (elapsed()..NEVER, Vec::new(), state.instances[instance].service);
+        state.processes.push(Process {
+            instance,
+            service,
+            slot,
+            is_affected,
+            is_job,
+            lived,
+            held,
+            harmed_at: None,
+            served: 0,
+        });
         let is_unlucky = state.rng.random();
         Running { site, reporter, number, instance, kind, is_affected, is_unlucky, ends_at, held: Mutex::default() }
     }

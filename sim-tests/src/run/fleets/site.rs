@@ -44,6 +44,8 @@ pub(super) struct State {
 
 pub(super) struct Instance {
     pub kind: Kind,
+    /// The number of its namespace.
+    pub service: usize,
     /// How all its processes must end now.
     pub order: Option<Exit>,
     /// How long its supervisor waits after that. `None` if it does not return.
@@ -111,8 +113,13 @@ impl Site {
     /// Replaces an instance with one that has a new name.
     pub fn replace(self: &Arc<Self>, instance: usize) {
         if self.end(instance, Exit::Goodbye, None) {
-            self.add(Kind::Server);
+            let service = self.state().instances[instance].service;
+            self.add_to(service, Kind::Server);
         }
+    }
+
+    pub fn namespace_of(&self, service: usize) -> String {
+        self.fleet.services.map_or(self.namespace.clone(), |_| format!("{}/s{service}", self.namespace))
     }
 
     /// Ends an instance, which its supervisor starts again.
@@ -163,9 +170,21 @@ impl Site {
     }
 
     fn add(self: &Arc<Self>, kind: Kind) {
+        let service = self.state().instances.len() % self.fleet.services.unwrap_or(1);
+        self.add_to(service, kind);
+    }
+
+    fn add_to(self: &Arc<Self>, service: usize, kind: Kind) {
         let number = self.state().instances.len();
         let pause = (kind != Kind::Job).then(|| self.restart_pause());
-        self.state().instances.push(Instance { kind, order: None, pause, burst_until: Duration::ZERO, waiting: 0 });
+        self.state().instances.push(Instance {
+            kind,
+            service,
+            order: None,
+            pause,
+            burst_until: Duration::ZERO,
+            waiting: 0,
+        });
         self.spawn(self.clone().supervise(number, kind));
     }
 

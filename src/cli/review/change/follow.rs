@@ -1,7 +1,7 @@
 //! What the commands say before, during and after a rollout.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::text;
 use crate::cli::Failure;
@@ -12,6 +12,12 @@ use crate::client::{Client, Error};
 use crate::wire::{ChangeRequest, ChangeState, Instance, InstanceStatus, ReportingInstances};
 
 const PAUSE: Duration = Duration::from_millis(500);
+/// A list of thousands of canaries is much work for the nodes.
+const PAUSE_PER_CANARY: Duration = Duration::from_millis(1);
+/// A stage with healthy canaries passes within this time, unless it waits for something else.
+const PASSES_WITHIN: Duration = Duration::from_secs(5);
+const STILL_WAITING: &str = "all canaries are healthy. The stage waits for instances that have just started or ended, \
+                             for more requests, or after the failure of a node";
 /// The number of canaries or principals that are named.
 const NAMED_MAX: usize = 10;
 /// Two missed polls. A short deadline passes before the nodes call a canary silent.
@@ -50,6 +56,7 @@ pub(in crate::cli::review) async fn until_ended(
     mut change: ChangeRequest,
 ) -> Result<ChangeRequest, Failure> {
     let (mut last_lines, mut named) = (Vec::new(), BTreeSet::new());
+    let mut healthy_since = None;
     loop {
         let canaries = canaries(client, &change).await;
         for (label, line) in canary_lines(&change, &canaries) {
@@ -60,9 +67,14 @@ pub(in crate::cli::review) async fn until_ended(
         if change.state != ChangeState::Scheduled {
             return Ok(change);
         }
-        let lines = Vec::from_iter([progress(&change, &canaries)].into_iter().chain(restart_request(&canaries)));
+        let mut lines = Vec::from_iter([progress(&change, &canaries)].into_iter().chain(restart_request(&canaries)));
+        healthy_since = are_all_healthy(&change, &canaries).then(|| healthy_since.unwrap_or_else(Instant::now));
+        if healthy_since.is_some_and(|since| since.elapsed() > PASSES_WITHIN) {
+            lines.push(STILL_WAITING.to_owned());
+        }
         lines.iter().filter(|line| !last_lines.contains(*line)).for_each(|line| output::remark(line));
         last_lines = lines;
+        tokio::time::sleep(PAUSE_PER_CANARY * canaries.len() as u32).await;
         change = next_state(client, &change.id).await?.ok_or_else(|| super::not_found(&change.id))?;
     }
 }
@@ -90,7 +102,8 @@ pub(in crate::cli::review) fn failure(change: &ChangeRequest) -> Failure {
 
 fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
     let Some(stage) = text::progress(change) else {
-        return format!("scheduled for {}", change.publish_at.as_deref().unwrap_or_default());
+        let notice = change.notice.as_ref().map(|notice| format!(": {}", one_line(notice))).unwrap_or_default();
+        return format!("scheduled for {}{notice}", change.publish_at.as_deref().unwrap_or_default());
     };
     let rollout = change.progress.as_ref().map(|progress| &progress.rollout);
     let is_picking = change.progress.as_ref().is_some_and(|progress| progress.baking_since.is_none());
@@ -110,6 +123,13 @@ fn progress(change: &ChangeRequest, canaries: &[Instance]) -> String {
         line += &format!(", waiting for {away} to come back");
     }
     line
+}
+
+/// Whether a stage with a time has canaries, and all of them have had that time.
+fn are_all_healthy(change: &ChangeRequest, canaries: &[Instance]) -> bool {
+    let has_time = change.progress.as_ref().is_some_and(|progress| progress.deadline.is_some());
+    let mut taking_part = canaries.iter().filter(|it| it.fate.is_none()).peekable();
+    has_time && taking_part.peek().is_some() && taking_part.all(|it| it.healthy == Some(true))
 }
 
 /// Names the canaries for whose restart a stage waits.
@@ -148,15 +168,16 @@ impl Label {
 /// A line for each of the first canaries that have dropped out, and one with the others.
 pub(super) fn canary_lines(change: &ChangeRequest, canaries: &[Instance]) -> Vec<(Label, String)> {
     let (mut lines, mut others) = (Vec::new(), Vec::new());
-    for canary in canaries {
+    let has_several_namespaces = canaries.iter().any(|it| it.namespace != canaries[0].namespace);
+    for canary @ Instance { name, namespace, .. } in canaries {
         let Some(fate) = fate(change, canary) else {
-            others.push(canary.name.as_str());
+            others.push(if has_several_namespaces { format!("{name} of {namespace}") } else { name.clone() });
             continue;
         };
         let label = if matches!(fate, "left" | "unaffected") { Label::Retired } else { Label::Failed };
         let fate = if canary.replaced { "replaced by a new instance" } else { fate };
         let why = rejection(canary).map(|why| format!(" {why}")).unwrap_or_default();
-        lines.push((label, one_line(&format!("canary {} of {}: {fate}{why}", canary.name, canary.namespace))));
+        lines.push((label, one_line(&format!("canary {name} of {namespace}: {fate}{why}"))));
     }
     // A silent canary is a guess, and must not hide a cause.
     lines.sort_by_key(|(label, line)| (*label, line.ends_with(": silent")));

@@ -170,6 +170,8 @@ impl<V: View> Transition<'_, V> {
                 self.may_publish(&subject)?;
                 self.choose_rollout(&mut subject, qualifier.as_ref())?;
                 subject.change.canary_records.clear();
+                subject.change.is_widened = false;
+                subject.change.waits_for = None;
                 match subject.change.draft.publish_at {
                     Some(due) if self.has_teams() && now > due.after(LATE_MAX) => {
                         let why = format!(
@@ -317,6 +319,8 @@ impl<V: View> Transition<'_, V> {
             last_edits: None,
             canary_records: CanaryRecords::new(),
             rollout_terms: RolloutTerms::default(),
+            is_widened: false,
+            waits_for: None,
         };
         change.ask_for_outcomes(min_outcomes);
         if let Some(reverted) = reverted {

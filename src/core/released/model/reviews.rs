@@ -45,7 +45,7 @@ pub struct ChangeRequest {
 twin_structs!(ChangeRequest {
     draft: convert, base: convert, digest, state, author, created_at, writers, edits, approvals, comments, timer,
     published, reverts, notice,
-} added { terms, rollout, last_edits, canary_records, rollout_terms });
+} added { terms, rollout, last_edits, canary_records, rollout_terms, is_widened, waits_for });
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Review {

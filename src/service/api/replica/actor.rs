@@ -18,6 +18,7 @@ use super::cluster::upgrade::Formats;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
 use super::prepare::schemas::SchemaChecks;
 use super::read::watch::{self, Changes};
+use super::rolling::RollingChanges;
 use super::siblings::Siblings;
 use super::tickets::Tickets;
 use super::unconfirmed::UnconfirmedIndex;
@@ -39,6 +40,8 @@ use crate::watch::Hub;
 use crate::wire::Warning;
 
 limits! {
+    /// The reads of polls that can use a thread at the same time. The other threads remain for people and the leader.
+    POLL_READS_MAX: usize = 2;
     /// The size of the actor's inbox. The actor never waits for a single request, so this has to cover the burst of
     /// one scheduling delay. `in_flight_max` bounds the requests that wait for the leader.
     API_INBOX_MAX: usize = 1024;
@@ -92,6 +95,9 @@ pub(in crate::api) struct Shared {
     pub referrers: Arc<tokio::sync::Mutex<ReferrerIndex>>,
     /// The entries of unconfirmed change requests, for the same.
     pub unconfirmed: Mutex<Arc<UnconfirmedIndex>>,
+    pub rolling: Arc<RollingChanges>,
+    /// See [`ApiHandle::look_for_poll`].
+    pub poll_reads: Semaphore,
     pub timers: Mutex<TimerStatus>,
     /// The checks of the node. Used only in group 0.
     pub checks: OnceLock<WeakChecks>,
@@ -167,6 +173,8 @@ impl ApiHandle {
             advice: Arc::default(),
             referrers: Arc::default(),
             unconfirmed: Mutex::default(),
+            rolling: Arc::default(),
+            poll_reads: Semaphore::new(POLL_READS_MAX.get()),
             timers: Mutex::default(),
             checks: OnceLock::new(),
             log_time_ahead: Mutex::default(),

@@ -22,6 +22,7 @@ mod metrics;
 mod pinned;
 pub(super) mod prepare;
 pub(super) mod read;
+pub(super) mod rolling;
 pub(super) mod siblings;
 mod tickets;
 pub(super) mod unconfirmed;

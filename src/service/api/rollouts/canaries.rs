@@ -35,6 +35,9 @@ pub(crate) struct RolloutView {
     /// Those of `reached` that require stages, from format level 6 on. `GetBoundRollout` encodes this field.
     #[serde(skip)]
     pub bound: BTreeMap<Namespace, Binding>,
+    /// Whether the current stage is in its second wave. Only the leader needs it, which reads its own state.
+    #[serde(skip)]
+    pub is_widened: bool,
 }
 
 /// What a namespace that requires stages asks of a rollout. It is sent between nodes.

@@ -146,6 +146,11 @@ impl Processes {
         self.reports().map(Report::started_ago).max().unwrap_or_default()
     }
 
+    /// How long ago the last known process started.
+    pub fn youngest_age(&self) -> Duration {
+        self.reports().map(Report::started_ago).min().unwrap_or_default()
+    }
+
     /// How long ago the first known process got an overlay.
     pub fn exposed_ago(&self, rollout: LogId) -> Option<Duration> {
         self.reports().filter(|report| report.overlay() == Some(rollout)).map(Report::exposed_ago).max()

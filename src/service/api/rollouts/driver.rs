@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::canaries::{Eligibility, RolloutView};
 use super::collected::CollectedReports;
-use super::pick::pick;
 use super::report::Report;
 use super::stage::{Decision, Round, Tracker};
 use super::store::ReportQuery;
@@ -200,6 +199,7 @@ impl Facts {
             timing: &self.timing,
             has_records: self.level >= Level::EVIDENCE,
             judges_single_deaths: self.level >= Level::REPAIRS,
+            has_waves: self.level >= Level::REPAIRS,
         };
         step_for(&round, tracker.decide(&round))
     }
@@ -207,18 +207,17 @@ impl Facts {
 
 /// The log entry that carries out a decision, if it needs one.
 fn step_for(round: &Round<'_>, decision: Decision) -> Option<RolloutStep> {
-    let rollout = round.rollout;
     let stage = round.attempt.progress.stage;
-    let pick_for = |stage, is_patient| pick(rollout, stage, round.candidates?, round.collected, is_patient);
     let step = match decision {
         Decision::Wait => return None,
         Decision::Abort { why, records } if records.is_empty() => RolloutStep::Fail(stage, why),
         Decision::Abort { why, records } => RolloutStep::FailWith(stage, why, records),
         Decision::Revise { deadline, records } => RolloutStep::Revise(stage, deadline, records),
         Decision::Amend { deadline, goodbyes } => RolloutStep::Amend(stage, deadline, goodbyes),
-        Decision::Pick { at, is_patient } => RolloutStep::Pick(stage, at, pick_for(stage, is_patient)?),
+        Decision::Pick { at, is_patient } => RolloutStep::Pick(stage, at, round.pick(stage, is_patient)?),
+        Decision::Widen { at, canaries } => RolloutStep::Widen(stage, at, canaries),
         Decision::Pass { at, may_pick } => {
-            let next_canaries = if may_pick { pick_for(stage.next(), true) } else { None };
+            let next_canaries = if may_pick { round.pick(stage.next(), true) } else { None };
             RolloutStep::Pass(stage, at, next_canaries)
         }
     };

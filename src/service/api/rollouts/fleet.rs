@@ -215,14 +215,11 @@ impl Rollouts {
         let mut targets = Targets::default();
         for followed in Targets::needed_for(collected) {
             let mut position = self.position(&followed.namespace, &Wanted::default()).await?;
-            let mut for_canaries = None;
-            if position.stamp.canaries.is_some() {
-                let offer = self.offer(followed, &mut position).await?;
-                if let Some(overlay) = &offer.overlay {
-                    let version = followed.version(&position.stamp, Some(overlay.rollout), self.cluster_key());
-                    for_canaries = Some(CanaryTarget { offer, version });
-                }
-            }
+            let audience = self.audience(followed, &mut position).await?;
+            let for_canaries = audience.rollout.map(|rollout| {
+                let version = followed.version(&position.stamp, Some(rollout), self.cluster_key());
+                CanaryTarget { audience, version }
+            });
             let published_version = followed.version(&position.stamp, None, self.cluster_key());
             targets.by_selection.insert(followed.clone(), Target { published_version, for_canaries });
         }

@@ -235,7 +235,7 @@ impl<'a> Examiner<'a> {
 
     /// Whether a process has vanished on the overlay, and none has started since it got that.
     fn has_lost_process(&self, processes: &Processes) -> bool {
-        let last_start = processes.reports().map(Report::started_ago).min().unwrap_or_default();
+        let last_start = processes.youngest_age();
         self.exposed(processes).any(|report| report.has_vanished() && last_start >= report.exposed_ago())
     }
 
@@ -335,6 +335,11 @@ fn raise(recorded: &mut u32, seen: u32) {
 }
 
 impl Examined<'_> {
+    /// Whether it has said goodbye, and may come back.
+    pub fn is_away(&self) -> bool {
+        self.health == Health::Away || (self.health == Health::Restarting && self.processes.have_left())
+    }
+
     /// Whether it takes a place in the share of its stage.
     pub fn has_place(&self) -> bool {
         self.record.fate().is_none_or(Fate::is_failure)

@@ -32,6 +32,7 @@ struct Slots<T> {
 struct Slot<T> {
     result: Arc<OnceCell<Arc<T>>>,
     since: Monotonic,
+    used_at: Monotonic,
     bytes: usize,
 }
 
@@ -54,7 +55,7 @@ impl<T: Weighted> Memo<T> {
         make: impl FnOnce() -> F,
     ) -> Result<Arc<T>, E> {
         let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
-        let new = || Slot { result: Arc::default(), since: now, bytes: 0 };
+        let new = || Slot { result: Arc::default(), since: now, used_at: now, bytes: 0 };
         let result = self.slots().by_key.entry(key.clone()).or_insert_with(new).result.clone();
         let fill = || async {
             let made = Box::pin(make()).await?;
@@ -77,9 +78,28 @@ impl<T: Weighted> Memo<T> {
         self.slots().by_key.get(&key)?.result.get().cloned()
     }
 
-    pub fn expire(&self, now: Monotonic) {
+    /// Like [`Memo::find`], and records that the result is in use.
+    pub fn touch(&self, key: &impl Serialize, now: Monotonic) -> Option<Arc<T>> {
+        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
         let mut slots = self.slots();
-        slots.by_key.retain(|_, slot| now.since(slot.since) < KEPT_FOR.get());
+        let slot = slots.by_key.get_mut(&key)?;
+        slot.used_at = now;
+        slot.result.get().cloned()
+    }
+
+    /// Drops the results that were not just made.
+    pub fn expire(&self, now: Monotonic) {
+        self.retain(|slot| now.since(slot.since) < KEPT_FOR.get());
+    }
+
+    /// Drops the results for which [`Memo::touch`] was not called within a time.
+    pub fn expire_unused(&self, now: Monotonic, time: Duration) {
+        self.retain(|slot| now.since(slot.used_at) < time);
+    }
+
+    fn retain(&self, is_kept: impl Fn(&Slot<T>) -> bool) {
+        let mut slots = self.slots();
+        slots.by_key.retain(|_, slot| is_kept(slot));
         slots.bytes = slots.by_key.values().map(|slot| slot.bytes).sum();
     }
 }

@@ -15,6 +15,8 @@
 //! | `counts` | how many instances of each policy fail |
 //! | `canaries` | which instances are canaries, or can be |
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
+//! | `wave` | which namespaces a stage holds back at first, if it has many |
+//! | `losses` | whether a stage can do without the namespaces whose canaries have left |
 //! | `restarts`, `succession` | which instances need a restart, and which new ones take their places as canaries |
 //! | `turnover` | how the processes of an instance end and are replaced |
 //! | `health` | what one canary proves |
@@ -52,6 +54,7 @@ mod failing;
 mod fleet;
 mod health;
 mod history;
+mod losses;
 mod memo;
 mod offer;
 mod pages;
@@ -74,6 +77,7 @@ mod timing;
 mod traffic;
 mod turnover;
 mod waits;
+mod wave;
 mod windows;
 
 use std::fmt;
@@ -93,10 +97,11 @@ pub(super) use self::failing::{Failure, FailureKind, Suspects};
 pub use self::history::{History, Requests};
 use self::memo::Memo;
 pub use self::offer::Followed;
-use self::offer::Offer;
+use self::offer::{Audience, Offer};
 pub use self::pages::InstancePage;
 pub(super) use self::poll::Recipient;
 pub use self::poll::{News, Poll, Polled};
+use self::report::FRESH_FOR;
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub(super) use self::restarts::Restarts;
 pub(super) use self::store::ReportQuery;
@@ -113,7 +118,11 @@ pub(super) struct RolloutTable {
     reports: Mutex<ReportStore>,
     waits: Waits,
     offers: Memo<Offer>,
+    /// Those of the offers with canaries. They must outlast the time between two polls.
+    audiences: Memo<Audience>,
     bodies: Memo<Body>,
+    /// Polls encode one large body at a time, so that other work does not queue behind thousands.
+    encoding: tokio::sync::Mutex<()>,
     /// The digests of the tags that clients may have. They stay until their space is needed.
     digests: Memo<Digests>,
     start: OnceLock<Start>,
@@ -143,6 +152,7 @@ impl RolloutTable {
         self.reports().expire(now);
         self.offers.expire(now);
         self.bodies.expire(now);
+        self.audiences.expire_unused(now, FRESH_FOR.get());
     }
 
     pub fn waiting_polls(&self) -> usize {

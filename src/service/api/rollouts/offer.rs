@@ -72,6 +72,13 @@ pub(crate) struct Overlay {
     pub effects: Effects,
 }
 
+/// The instances that get the overlay of an offer. This is all that a poll without news needs to know.
+#[derive(Default)]
+pub(super) struct Audience {
+    pub rollout: Option<LogId>,
+    pub canaries: BTreeSet<InstanceId>,
+}
+
 /// What a change does to both parts of a [`Layer`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Effects {
@@ -117,7 +124,8 @@ impl Proposal<'_> {
         prefix: &str,
         published: impl Fn(&Namespace, &Key) -> Result<Option<Entry>, E>,
     ) -> Result<Replacements, E> {
-        let ops = BTreeMap::from_iter(self.ops.iter().map(|op| (op.name(), op)));
+        let inherited = self.ops.iter().filter(|op| lineage.contains(op.name().0));
+        let ops = BTreeMap::from_iter(inherited.map(|op| (op.name(), op)));
         let proposed = |namespace: &Namespace, key: &Key| {
             published(namespace, key).map(|before| match ops.get(&(namespace, key)) {
                 None => before,
@@ -129,10 +137,7 @@ impl Proposal<'_> {
             })
         };
         let mut replacements = Replacements::new();
-        for &(namespace, key) in ops.keys() {
-            if !lineage.contains(namespace) || !key.as_str().starts_with(prefix) {
-                continue;
-            }
+        for &(_, key) in ops.keys().filter(|(_, key)| key.as_str().starts_with(prefix)) {
             let after = lineage.iter().find_map(|namespace| proposed(namespace, key).transpose()).transpose()?;
             let before = lineage.iter().find_map(|namespace| published(namespace, key).transpose()).transpose()?;
             if after != before {
@@ -147,6 +152,13 @@ impl Offer {
     /// The rollout whose overlay an instance gets.
     pub(super) fn rollout_for(&self, id: &InstanceId) -> Option<LogId> {
         self.overlay.as_ref().filter(|overlay| overlay.canaries.contains(id)).map(|overlay| overlay.rollout)
+    }
+
+    pub(super) fn audience(&self) -> Audience {
+        match &self.overlay {
+            Some(overlay) => Audience { rollout: Some(overlay.rollout), canaries: overlay.canaries.clone() },
+            None => Audience::default(),
+        }
     }
 
     /// Whether the selected entries are from several ancestors of their namespace.
@@ -185,6 +197,19 @@ impl Offer {
 impl Weighted for Offer {
     fn weight_bytes(&self) -> usize {
         self.bytes()
+    }
+}
+
+impl Audience {
+    /// See [`Offer::rollout_for`].
+    pub fn rollout_for(&self, id: &InstanceId) -> Option<LogId> {
+        self.rollout.filter(|_| self.canaries.contains(id))
+    }
+}
+
+impl Weighted for Audience {
+    fn weight_bytes(&self) -> usize {
+        (1 + self.canaries.len()) * ENTRY_JSON_BYTES
     }
 }
 

@@ -7,6 +7,7 @@ use super::canaries::{Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::{End, InstanceKey};
+use super::wave::Wave;
 use crate::base::limits::limits;
 use crate::base::sha256;
 use crate::model::{CANARIES_MAX, Canaries, Fate, Namespace, Stage, StageId};
@@ -54,6 +55,7 @@ pub(super) fn pick(
     id: StageId,
     candidates: &[Candidate<'_>],
     collected: &CollectedReports,
+    wave: &Wave,
     is_patient: bool,
 ) -> Option<Canaries> {
     let stage = rollout.plan.as_ref()?.stage(id)?;
@@ -75,8 +77,8 @@ pub(super) fn pick(
 
     let seed = id.rollout.to_string();
     let mut ranked = Vec::new();
-    for mut pool in pools.into_values() {
-        let share = (pool.size() * usize::from(stage.percent)).div_ceil(100);
+    for (namespace, mut pool) in pools {
+        let share = (pool.size() * usize::from(wave.percent(namespace, stage.percent))).div_ceil(100);
         pool.others.retain(|candidate| candidate.status != InstanceStatus::Outdated);
         if is_patient && pool.size() < share {
             return None;

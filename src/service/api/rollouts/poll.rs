@@ -8,10 +8,11 @@ use bytes::Bytes;
 
 use super::Rollouts;
 use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
-use super::offer::{Followed, Offer, Position};
+use super::offer::{Audience, Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
 use super::succession::FIRST_POLL_MAX;
 use crate::api::{Age, Disclosure, ReadError, Wanted};
+use crate::base::limits::COMPUTE_HERE_BYTES;
 use crate::base::{GroupId, Level, LogId, Monotonic, sha256};
 use crate::model::{Grants, InstanceId};
 
@@ -92,14 +93,17 @@ impl Rollouts {
         }
         let suffix = tag_suffix(recipient.rights());
         let tag_of = |stamp: &_, rollout| followed.version(stamp, rollout, self.cluster_key()) + &suffix;
+        let give = |rollout: Option<LogId>| {
+            rollout.filter(|rollout| !is_cut_off && self.table().reports().give(&poll.key(), *rollout))
+        };
         let now = self.host().clock.now();
         let mut awaits_place = poll.awaits_place && !is_cut_off && self.level() >= Level::REPAIRS;
         let deadline = if awaits_place { poll.deadline.min(now.after(FIRST_POLL_MAX.get())) } else { poll.deadline };
         loop {
-            if position.stamp.canaries.is_some() || Some(tag_of(&position.stamp, None)) != poll.seen {
+            let audience = Box::pin(self.audience(followed, &mut position)).await?;
+            if Some(tag_of(&position.stamp, give(audience.rollout_for(&poll.id)))) != poll.seen {
                 let offer = Box::pin(self.offer(followed, &mut position)).await?;
-                let rollout = if is_cut_off { None } else { offer.rollout_for(&poll.id) };
-                let rollout = rollout.filter(|rollout| self.table().reports().give(&poll.key(), *rollout));
+                let rollout = give(offer.rollout_for(&poll.id));
                 let tag = tag_of(&position.stamp, rollout);
                 awaits_place &= rollout.is_none() && position.stamp.canaries.is_some();
                 if Some(&tag) != poll.seen.as_ref() && !awaits_place {
@@ -125,8 +129,25 @@ impl Rollouts {
         }
     }
 
+    /// The audience of [`Rollouts::offer`].
+    pub(super) async fn audience(
+        &self,
+        followed: &Followed,
+        position: &mut Position,
+    ) -> Result<Arc<Audience>, ReadError> {
+        if position.stamp.canaries.is_none() {
+            return Ok(Arc::default());
+        }
+        let now = self.host().clock.now();
+        if let Some(known) = self.table().audiences.touch(&(followed, position.stamp), now) {
+            return Ok(known);
+        }
+        let offer = self.offer(followed, position).await?;
+        self.table().audiences.get(&(followed, position.stamp), now, || async { Ok(offer.audience()) }).await
+    }
+
     /// The offer at a position that this node has read, or at a later one. `position` becomes the one that it is for.
-    pub(super) async fn offer(&self, followed: &Followed, position: &mut Position) -> Result<Arc<Offer>, ReadError> {
+    async fn offer(&self, followed: &Followed, position: &mut Position) -> Result<Arc<Offer>, ReadError> {
         let now = self.host().clock.now();
         let mut offer =
             self.table().offers.get(&(followed, position.stamp), now, || self.fetch_offer(followed)).await?;
@@ -170,7 +191,9 @@ impl Rollouts {
                 };
                 Ok::<_, PollError>((Body::new(values, offer.position.revision), digests))
             };
+            let turn = if bytes > COMPUTE_HERE_BYTES.get() { Some(table.encoding.lock().await) } else { None };
             let (body, digests) = self.host().compute(bytes, encode).await?;
+            drop(turn);
             if let Some(digests) = digests {
                 table.digests.get(&(&delivery.tag, scope), now, || async { Ok::<_, PollError>(digests) }).await?;
             }

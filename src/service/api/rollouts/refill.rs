@@ -7,6 +7,7 @@ use super::canaries::Candidate;
 use super::cohort::Cohort;
 use super::collected::Processes;
 use super::health::{Examined, Examiner};
+use super::losses::Loss;
 use super::report::{InstanceKey, Report};
 use super::succession::{Places, Succession, has_made_way};
 use crate::base::limits::limits;
@@ -44,6 +45,8 @@ pub(super) struct Refill<'a> {
     pub candidates: &'a [Candidate<'a>],
     pub examiner: &'a Examiner<'a>,
     pub stage: &'a Stage,
+    /// Whether many other namespaces have their canaries.
+    pub is_one_of_many: bool,
 }
 
 /// The instances with the labels of the stage that could take a place.
@@ -62,8 +65,7 @@ impl<'a> Refill<'a> {
         let number = self.examiner.attempt.progress.stage.number;
         let placed = self.canaries().filter(|examined| examined.has_place()).count();
         let left = self.canaries().filter(|it| self.departure(it).is_some() && self.may_have_fled(it)).count();
-        let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
-        let at_first = self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count();
+        let at_first = self.at_first();
         let mut reserve = self.reserve();
         // A dead canary and its successor are one instance of the fleet.
         let has_died = |it: &&Examined<'_>| it.has_place() && it.processes.gone_for().is_some();
@@ -84,7 +86,7 @@ impl<'a> Refill<'a> {
             }
         }
         let has_majority = 2 * placed > share;
-        if has_majority {
+        if has_majority || self.is_one_of_many {
             // Each new canary bakes in full. In a fleet that always changes, the stage must still end.
             reserve.ready.retain(|candidate| self.is_in_time(candidate.processes));
         }
@@ -108,6 +110,27 @@ impl<'a> Refill<'a> {
         } else {
             Share::Filled
         }
+    }
+
+    /// Describes the namespace after [`Share::Depleted`] or [`Share::Exhausted`].
+    pub fn loss(&self, is_exhausted: bool) -> Loss {
+        let has_stayed =
+            |it: &Candidate<'_>| it.processes.running().any(|report| report.started_ago() >= self.stage_age());
+        let placed = self.canaries().filter(|examined| examined.has_place()).count();
+        Loss {
+            places: self.at_first(),
+            placed,
+            is_exhausted,
+            is_deserted: placed == 0 && !self.candidates.iter().any(has_stayed),
+            has_jobs: self.cohort.other_processes().any(Processes::have_left),
+        }
+    }
+
+    /// The number of canaries with which the stage has begun.
+    fn at_first(&self) -> usize {
+        let number = self.examiner.attempt.progress.stage.number;
+        let was_counted = |it: &&Examined<'_>| it.has_place() || self.departure(it).is_some();
+        self.canaries().filter(was_counted).filter(|it| it.record.added_in != Some(number)).count()
     }
 
     /// Whether instances leave although they never had the overlay: at least one for two canaries.
@@ -180,7 +203,10 @@ impl<'a> Refill<'a> {
         for candidate in self.candidates {
             let processes = candidate.processes;
             let has_returned = |it: Retirement| {
-                it.fate.is_departure() && processes.running().any(|report| report.age < self.examiner.ago(it.at))
+                let ago = self.examiner.ago(it.at);
+                // A deployment ends the old instance some time after its successor has started.
+                let is_ending = it.fate == Fate::Replaced && ago < RETURN_MAX.get().min(processes.youngest_age());
+                it.fate.is_departure() && !is_ending && processes.running().any(|report| report.age < ago)
             };
             let is_free =
                 self.cohort.canary(candidate.key).is_none_or(|it| it.record.retirement.is_some_and(has_returned));
@@ -205,6 +231,13 @@ impl<'a> Refill<'a> {
             reserve.absent = self.unplaced().filter(may_return).count();
         }
         reserve
+    }
+
+    /// The instances with a new name that have started during the stage, on published values.
+    pub fn successors(&self) -> impl Iterator<Item = &'a InstanceKey> {
+        let is_new =
+            |it: &&Candidate<'_>| self.cohort.canary(it.key).is_none() && it.processes.started_ago() < self.stage_age();
+        self.reserve().ready.into_iter().filter(is_new).map(|candidate| candidate.key)
     }
 
     /// An instance must outlive the jobs that have come and gone during the rollout.

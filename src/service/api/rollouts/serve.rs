@@ -6,13 +6,15 @@ use super::canaries::{Binding, OnlyNamespace, RolloutView};
 use super::offer::{CanaryStamp, Effects, Followed, Layer, Offer, Overlay, Position, Proposal, Replacements, Stamp};
 use crate::api::groups::references::refer_to;
 use crate::api::replica::read::effective::{lineage, page};
+use crate::api::replica::rolling::RollingChanges;
 use crate::api::{ApiHandle, ReadError, Selection};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
 use crate::base::{Level, LogId, WallTime};
 use crate::keys::StateView;
 use crate::model::{
-    CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, RequiredPlan, Resource, RolloutPlan, View,
+    CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Policies, RequiredPlan, Resource, RolloutPlan,
+    View,
 };
 
 limits! {
@@ -21,19 +23,21 @@ limits! {
 }
 
 pub(in crate::api) async fn position(api: &ApiHandle, namespace: Namespace) -> Result<Position, ReadError> {
-    api.look(&api.view()?, move |view| read_position(view, &namespace)).await
+    let rolling = api.shared.rolling.clone();
+    api.look_for_poll(move |view| read_position(view, &rolling, &namespace)).await
 }
 
 pub(in crate::api) async fn offer(api: &ApiHandle, followed: Followed) -> Result<Offer, ReadError> {
+    let rolling = api.shared.rolling.clone();
     let read = move |view: &StateView| {
         Ok(Offer {
-            position: read_position(view, &followed.namespace)?,
+            position: read_position(view, &rolling, &followed.namespace)?,
             published: read_layer(view, &followed)?,
-            overlay: read_overlay(view, &followed)?,
+            overlay: read_overlay(view, &rolling, &followed)?,
             lineage: Vec::new(),
         })
     };
-    api.look(&api.view()?, read).await
+    api.look_for_poll(read).await
 }
 
 pub(in crate::api) async fn rollout(api: &ApiHandle, id: String) -> Result<Option<RolloutView>, ReadError> {
@@ -61,7 +65,7 @@ pub(in crate::api) async fn affected(
     api.look(&api.view()?, read).await
 }
 
-fn read_position(view: &StateView, namespace: &Namespace) -> Result<Position, ReadError> {
+fn read_position(view: &StateView, rolling: &RollingChanges, namespace: &Namespace) -> Result<Position, ReadError> {
     let mut stamp = Stamp {
         exists: view.namespace(namespace)?.is_some(),
         own: view.list_changed(Some(namespace))?,
@@ -69,10 +73,7 @@ fn read_position(view: &StateView, namespace: &Namespace) -> Result<Position, Re
         canaries: None,
     };
     if let Some(mark) = CanaryMark::of(&model_view(view), namespace)? {
-        let mut last_write = None;
-        for changed in &mark.namespaces {
-            last_write = last_write.max(view.list_changed(Some(changed))?);
-        }
+        let last_write = rolling.last_write(view, &mark.body::<CanaryMark>().change)?;
         stamp.canaries = Some(CanaryStamp { picked: mark.revision, last_write });
     }
     Ok(Position { revision: view.applied().unwrap_or_default(), stamp })
@@ -140,21 +141,21 @@ fn read_effects(view: &StateView, followed: &Followed, proposal: &Proposal<'_>) 
     Ok(is_affected.then_some(Effects { selected, sources }))
 }
 
-fn read_overlay(view: &StateView, followed: &Followed) -> Result<Option<Overlay>, ReadError> {
+fn read_overlay(view: &StateView, rolling: &RollingChanges, followed: &Followed) -> Result<Option<Overlay>, ReadError> {
     let state = model_view(view);
-    let Some(mark) = CanaryMark::of(&state, &followed.namespace)? else { return Ok(None) };
-    let record = state.resource(ChangeRequest::KIND.byte, &mark.body::<CanaryMark>().change)?;
-    let Some(mut change) = record.map(|record| record.body::<ChangeRequest>()) else { return Ok(None) };
-    let Some(mut attempt) = change.rollout.attempt.take() else { return Ok(None) };
+    let namespace = &followed.namespace;
+    let Some(mark) = CanaryMark::of(&state, namespace)? else { return Ok(None) };
     // A concurrent write wins: from its revision on, nobody gets any part of the overlay.
-    if change.is_stale(&state)? {
-        return Ok(None);
-    }
-    let records = change.canary_records.remove(&followed.namespace).unwrap_or_default();
-    let picked = attempt.canaries.remove(&followed.namespace).unwrap_or_default().into_keys();
-    let canaries = picked.filter(|id| records.get(id).is_none_or(|record| record.retirement.is_none())).collect();
+    let Some(change) = rolling.get(view, &mark.body::<CanaryMark>().change)? else { return Ok(None) };
+    let Some(attempt) = &change.rollout.attempt else { return Ok(None) };
+    let record_of = |id| change.canary_records.get(namespace)?.get(id);
+    let picked = attempt.canaries.get(namespace).into_iter().flat_map(BTreeMap::keys);
+    let canaries =
+        picked.filter(|id| record_of(*id).is_none_or(|record| record.retirement.is_none())).cloned().collect();
     let rollout = attempt.progress.stage.rollout;
-    let ops = change.ops_to_publish(&state)?;
+    let sources = lineage(view, namespace, None)?.namespaces;
+    let ops = Vec::from_iter(change.draft.txn.ops().iter().filter(|op| sources.contains(op.name().0)).cloned());
+    let ops = change.with_labels(&state, &ops)?;
     let proposal = Proposal { ops: &ops, ..proposal_of(&change, rollout, attempt.started_at) };
     let effects = read_effects(view, followed, &proposal)?;
     Ok(effects.map(|effects| Overlay { rollout, canaries, effects }))
@@ -165,14 +166,20 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
     let Some(record) = state.resource(ChangeRequest::KIND.byte, id)? else { return Ok(None) };
     let mut change = ChangeRequest::of(&record, state.restored());
     let is_pending = change.state.is_pending();
+    let namespaces = if is_pending { change.draft.reached(&state)? } else { BTreeSet::new() };
+    let mut all_policies = Policies::above(&state, &namespaces)?;
+    all_policies.0.values_mut().for_each(|(_, policy)| policy.schemas.clear());
+    let changed = change.draft.changed();
     let mut reached = BTreeMap::new();
-    if is_pending {
-        for namespace in change.draft.reached(&state)? {
-            let principals = RolloutPlan::of_policies(&state, &namespace)?.principals;
-            reached.insert(namespace, principals);
+    let mut bound = BTreeMap::new();
+    for namespace in namespaces {
+        let above = namespace.with_parents().filter_map(|prefix| all_policies.0.get_key_value(&prefix));
+        let policies = Policies(above.map(|(prefix, policy)| (prefix.clone(), policy.clone())).collect());
+        if view.level() >= Level::REPAIRS {
+            bound.extend(binding(&policies, &changed).map(|binding| (namespace.clone(), binding)));
         }
+        reached.insert(namespace, RolloutPlan::of(&policies).principals);
     }
-    let bound = read_bindings(view, &change, reached.keys())?;
     let only = match record.namespaces.first() {
         Some(namespace) if record.namespaces.len() == 1 => {
             let names = change.draft.txn.ops().iter().map(|op| op.name());
@@ -191,25 +198,13 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
         only,
         records: change.canary_records,
         bound,
+        is_widened: change.is_widened,
     }))
 }
 
-fn read_bindings<'a>(
-    view: &StateView,
-    change: &ChangeRequest,
-    reached: impl Iterator<Item = &'a Namespace>,
-) -> Result<BTreeMap<Namespace, Binding>, ReadError> {
-    let mut bound = BTreeMap::new();
-    if view.level() < Level::REPAIRS {
-        return Ok(bound);
-    }
-    let state = model_view(view);
-    let changed = change.draft.changed();
-    for namespace in reached {
-        if let Some(RequiredPlan { prefixes, plan }) = RolloutPlan::required_in(&state, namespace)? {
-            let has_own_policy = prefixes.iter().any(|prefix| !changed.iter().any(|it| it.is_within(prefix)));
-            bound.insert(namespace.clone(), Binding { has_own_policy, min_outcomes: plan.min_outcomes });
-        }
-    }
-    Ok(bound)
+/// What the policies above one namespace ask of a change of these namespaces.
+fn binding(policies: &Policies, changed: &BTreeSet<Namespace>) -> Option<Binding> {
+    let RequiredPlan { prefixes, plan } = RolloutPlan::required_by(policies)?;
+    let has_own_policy = prefixes.iter().any(|prefix| !changed.iter().any(|it| it.is_within(prefix)));
+    Some(Binding { has_own_policy, min_outcomes: plan.min_outcomes })
 }

@@ -6,18 +6,20 @@ use std::time::Duration;
 use super::canaries::{Binding, Candidate, RolloutView};
 use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
-use super::health::{Examined, Examiner, Health};
-use super::pick::PUNCTUAL_WITHIN;
+use super::health::{Examined, Examiner};
+use super::losses::Churn;
+use super::pick::{PUNCTUAL_WITHIN, pick};
 use super::refill::{Refill, Share};
 use super::report::InstanceKey;
 use super::succession::{Succession, has_made_way, making_way};
 use super::tally::{Tally, describe_rejection, describe_requests, last_fate};
 use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
+use super::wave::{Turn, UNTIMED_WAVE, Wave};
 use super::windows::{Finding, Sample};
 use crate::base::limits::limits;
 use crate::base::{Monotonic, WallTime};
-use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt};
+use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt, StageId};
 
 limits! {
     /// Records that change neither values nor times are written together, at most at this interval.
@@ -36,6 +38,7 @@ pub(super) enum Decision {
     Revise { deadline: Option<WallTime>, records: CanaryRecords },
     Pick { at: WallTime, is_patient: bool },
     Pass { at: WallTime, may_pick: bool },
+    Widen { at: WallTime, canaries: Canaries },
 }
 
 /// What a leader knows about a rollout in one round.
@@ -50,6 +53,35 @@ pub(super) struct Round<'a> {
     pub has_records: bool,
     /// Whether the format level lets single deaths of many canaries count.
     pub judges_single_deaths: bool,
+    /// Whether the format level lets a stage do without some of its namespaces.
+    pub has_waves: bool,
+}
+
+impl Round<'_> {
+    /// The first canaries of a stage.
+    pub fn pick(&self, id: StageId, is_patient: bool) -> Option<Canaries> {
+        pick(self.rollout, id, self.candidates?, self.collected, &self.wave(id, Turn::Beginning), is_patient)
+    }
+
+    fn wave(&self, id: StageId, turn: Turn) -> Wave {
+        let candidates = self.candidates.filter(|_| self.has_waves);
+        candidates.map(|candidates| Wave::new(self.rollout, id, turn, candidates, self.collected)).unwrap_or_default()
+    }
+
+    /// The canaries that a healthy stage must get before it can pass.
+    fn second_wave(&self, first: &Wave, stage_age: Duration) -> Option<Canaries> {
+        let id = self.attempt.progress.stage;
+        // In a first stage without a time, a person decides when more services get the change.
+        let awaits_person = id.number == 1 && self.attempt.plan.stage(id.next()).is_some();
+        let is_due = self.attempt.bake().is_some() || (!awaits_person && stage_age >= UNTIMED_WAVE.get());
+        if self.rollout.is_widened || !is_due || !first.holds_any_back() {
+            return None;
+        }
+        let second = self.wave(id, Turn::Second);
+        let mut canaries = pick(self.rollout, id, self.candidates?, self.collected, &second, false)?;
+        canaries.retain(|namespace, _| first.holds_back(namespace));
+        (!canaries.is_empty()).then_some(canaries)
+    }
 }
 
 /// What a leader has seen of an attempt.
@@ -59,11 +91,12 @@ pub(super) struct Tracker {
     phase: Phase,
 }
 
-/// What it has seen of a stage, either before or after the stage got its canaries.
+/// What it has seen of a stage, either before it got its canaries or in one of its waves.
 #[derive(Default)]
 struct Phase {
     number: u32,
     is_picked: bool,
+    is_widened: bool,
     since: Monotonic,
     deadline: Deadline,
     /// The requests that the canaries of each namespace have recorded.
@@ -101,9 +134,10 @@ impl Tracker {
     pub fn decide(&mut self, round: &Round<'_>) -> Decision {
         let Round { rollout, attempt, timing, .. } = *round;
         let progress = &attempt.progress;
-        if self.phase.number != progress.stage.number || self.phase.is_picked != progress.is_picked {
-            let number = progress.stage.number;
-            self.phase = Phase { number, is_picked: progress.is_picked, since: timing.now, ..Phase::default() };
+        let current = (progress.stage.number, progress.is_picked, rollout.is_widened);
+        if (self.phase.number, self.phase.is_picked, self.phase.is_widened) != current {
+            let (number, is_picked, is_widened) = current;
+            self.phase = Phase { number, is_picked, is_widened, since: timing.now, ..Phase::default() };
         }
         // Clocks that were set back must not hold the stage.
         let now = progress.since.after(timing.now.since(self.phase.since)).max(timing.agreed.unwrap_or_default());
@@ -150,7 +184,8 @@ impl Tracker {
         let phase = &mut self.phase;
         phase.deadline.add_waits(&attempt.progress, examiner.now, timing);
         let may_pick = timing.now >= phase.deadline.held_until;
-        let vacancies = phase.refill(round, examiner, cohorts, &tally, may_pick);
+        let wave = round.wave(attempt.progress.stage, if rollout.is_widened { Turn::Second } else { Turn::First });
+        let vacancies = phase.refill(round, examiner, cohorts, &tally, &wave, may_pick);
         if vacancies.is_exhausted {
             return Err(tally.with_fates("the canaries left, and so did their replacements".to_owned()));
         }
@@ -173,7 +208,10 @@ impl Tracker {
             if phase.deadline.has_passed(examiner.now) {
                 return Err(tally.with_fates(why));
             }
-        } else if attempt.bake().is_some() && timing.leader_wait.is_zero() {
+        } else if timing.leader_wait.is_zero()
+            && let second_wave = round.second_wave(&wave, examiner.ago(attempt.progress.since))
+            && (attempt.bake().is_some() || second_wave.is_some())
+        {
             if round.judges_single_deaths && retire_if_all_died(cohorts, examiner) {
                 let tally = Tally::of(cohorts, rollout, attempt.plan.tolerate_percent);
                 return Err(tally.with_fates("nearly all canaries have died once, without a report".to_owned()));
@@ -181,7 +219,11 @@ impl Tracker {
             // A canary that is away may be restarting because of the change. In a large fleet, one always is.
             let is_calm = revision.is_none() && goodbyes.is_empty() && !is_undecided;
             if is_calm || timing.now.since(*phase.proven_since.get_or_insert(timing.now)) > CALM_WAIT.get() {
-                return Ok(Decision::Pass { at, may_pick });
+                match second_wave {
+                    None => return Ok(Decision::Pass { at, may_pick }),
+                    Some(canaries) if may_pick => return Ok(Decision::Widen { at, canaries }),
+                    Some(_) => {}
+                }
             }
         }
         let deadline = phase.deadline.at;
@@ -241,6 +283,7 @@ impl Phase {
         examiner: &Examiner<'_>,
         cohorts: &Cohorts<'_>,
         tally: &Tally,
+        wave: &Wave,
         may_pick: bool,
     ) -> Vacancies {
         let mut vacancies = Vacancies::default();
@@ -249,13 +292,21 @@ impl Phase {
         }
         let Some(all) = round.candidates else { return Vacancies { is_awaited: true, ..vacancies } };
         let mut room = CANARIES_MAX.saturating_sub(tally.placed).min(NAMES_MAX.get().saturating_sub(tally.all));
+        let churn = Churn::of(cohorts, examiner);
+        let mut losses = Vec::new();
         for (&namespace, cohort) in cohorts {
-            let Some(stage) = &round.rollout.stage_in(namespace, round.attempt.progress.stage, round.collected) else {
+            let Some(mut stage) = round.rollout.stage_in(namespace, round.attempt.progress.stage, round.collected)
+            else {
                 continue;
             };
+            stage.percent = wave.percent(namespace, stage.percent);
+            if stage.percent == 0 {
+                continue;
+            }
             let first = all.partition_point(|candidate| candidate.key.namespace < *namespace);
             let end = all.partition_point(|candidate| candidate.key.namespace <= *namespace);
-            let refill = Refill { cohort, candidates: &all[first..end], examiner, stage };
+            let is_one_of_many = wave.is_wide && churn.is_slight();
+            let refill = Refill { cohort, candidates: &all[first..end], examiner, stage: &stage, is_one_of_many };
             if refill.others_leave() {
                 self.shrinking.insert(namespace.clone());
             }
@@ -283,10 +334,15 @@ impl Phase {
                     }
                 }
                 Share::Add(_) | Share::Awaited => vacancies.is_awaited = true,
-                Share::Depleted => vacancies.is_depleted = true,
-                Share::Exhausted => vacancies.is_exhausted = true,
+                Share::Depleted => losses.push(refill.loss(false)),
+                Share::Exhausted => losses.push(refill.loss(true)),
             }
         }
+        if round.has_waves {
+            losses = churn.unexplained(losses, round.attempt.plan.tolerate_percent);
+        }
+        vacancies.is_depleted = losses.iter().any(|loss| !loss.is_exhausted);
+        vacancies.is_exhausted = losses.iter().any(|loss| loss.is_exhausted);
         vacancies
     }
 
@@ -388,7 +444,7 @@ fn changed_records(cohorts: &Cohorts<'_>) -> CanaryRecords {
 fn changed_goodbyes(cohorts: &Cohorts<'_>, now: WallTime) -> Canaries {
     let mut goodbyes = Canaries::new();
     for examined in cohorts.values().flat_map(|cohort| &cohort.canaries) {
-        let is_away = examined.health == Health::Away;
+        let is_away = examined.is_away();
         if examined.record.retirement.is_none() && is_away != examined.canary.left_at.is_some() {
             let key = &examined.canary.key;
             goodbyes.entry(key.namespace.clone()).or_default().insert(key.id.clone(), is_away.then_some(now));

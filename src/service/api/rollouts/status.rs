@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::collected::{CollectedReports, Processes};
-use super::offer::{Followed, Offer};
+use super::offer::{Audience, Followed};
 use super::report::{End, Rejected, Report};
 use crate::model::InstanceId;
 use crate::wire::InstanceStatus;
@@ -21,9 +21,9 @@ pub(super) struct Target {
     pub for_canaries: Option<CanaryTarget>,
 }
 
-/// An offer that has an overlay, and the version of its entries with that overlay.
+/// The instances that get an overlay, and the version of their entries.
 pub(super) struct CanaryTarget {
-    pub offer: Arc<Offer>,
+    pub audience: Arc<Audience>,
     pub version: String,
 }
 
@@ -68,7 +68,7 @@ impl Targets {
 
 impl Target {
     fn judge<'p>(&self, id: &InstanceId, report: &'p Report) -> Verdict<'p> {
-        let rollout = self.for_canaries.as_ref().and_then(|target| target.offer.rollout_for(id));
+        let rollout = self.for_canaries.as_ref().and_then(|target| target.audience.rollout_for(id));
         let version = match &self.for_canaries {
             Some(target) if rollout.is_some() => &target.version,
             _ => &self.published_version,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::canaries::Candidate;
 use super::health::{Examined, Health};
-use super::refill::{JOB_MAX, Refill};
+use super::refill::{JOB_MAX, Refill, SETTLED_AFTER};
 use super::report::{InstanceKey, Report};
 use super::turnover::Turnover;
 use crate::base::WallTime;
@@ -30,7 +30,7 @@ pub(super) struct Places {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Succession<'a> {
-    /// They become canaries before they get their first values.
+    /// They become canaries, mostly before they get their first values.
     pub starting: Vec<&'a InstanceKey>,
     /// These canaries need a restart or have ended for one, and others have their places now.
     pub replaced: Vec<&'a InstanceKey>,
@@ -42,12 +42,16 @@ impl<'a> Succession<'a> {
         let mut replaceable = Vec::from_iter(placed.iter().filter(|it| it.health == Health::Restarting));
         let mut starting = starting(refill);
         // A job is told from a successor only by its end. With jobs around, a deployment must show itself first.
-        if replaceable.is_empty() && has_jobs(refill) {
+        let has_replaced = refill.canaries().any(|examined| has_made_way(&examined.record));
+        if replaceable.is_empty() && !has_replaced && has_jobs(refill) {
             starting.clear();
         }
         if refill.stage.percent == 100 {
             starting.truncate(if is_deployment_due(refill) { places.room } else { 0 });
         } else {
+            let is_overdue = |it: &&&&Examined<'_>| it.processes.gone_for() > Some(SETTLED_AFTER.get());
+            let overdue = replaceable.iter().filter(is_overdue).count().saturating_sub(starting.len());
+            starting.extend(refill.successors().take(overdue));
             replaceable.extend(placed.iter().filter(|examined| only_waits(examined)));
             let vacant = places.count.saturating_sub(placed.len()).min(places.room);
             starting.truncate(vacant + replaceable.len());

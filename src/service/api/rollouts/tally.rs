@@ -52,8 +52,7 @@ impl Tally {
         self.healthy += healthy;
         self.lacks_namespace |= placed > 0 && healthy == 0;
         for examined in &cohort.canaries {
-            let has_left_to_restart = examined.health == Health::Restarting && examined.processes.have_left();
-            self.away += usize::from(examined.health == Health::Away || has_left_to_restart);
+            self.away += usize::from(examined.is_away());
             self.needing_restart += usize::from(examined.health == Health::NeedsRestart);
             self.restarting += usize::from(examined.health == Health::Restarting);
             self.failed += usize::from(examined.record.fate().is_some_and(Fate::is_failure));

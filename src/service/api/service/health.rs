@@ -22,6 +22,7 @@ impl Services {
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(CHECK_INTERVAL.get())).await;
             self.rollouts.table().expire(host.clock.now());
+            self.groups.replicas().iter().for_each(|replica| replica.shared.rolling.forget_unused());
             // A node that waits to be added has no data.
             if !self.groups.main().is_initialized() {
                 continue;

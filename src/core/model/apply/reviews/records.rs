@@ -7,7 +7,7 @@ use crate::base::LogId;
 use crate::model::apply::{ChangeDetails, Transition};
 use crate::model::resource::encode;
 use crate::model::{
-    Change, ChangeRequest, ChangeView, ClosedChange, Draft, FailedChange, Key, Namespace, OpenChange, Outcome,
+    Change, ChangeRequest, ChangeView, ClosedChange, Draft, FailedChange, Key, Namespace, Op, OpenChange, Outcome,
     Resource, ResourceId, View,
 };
 
@@ -93,7 +93,12 @@ impl<V: View> Transition<'_, V> {
         };
         let record = self.new_record(id.clone(), change.draft.namespaces(), body);
         let index = if change.state.is_open() {
-            let mut row = OpenChange { author: change.author.clone(), timer: change.timer, approving_keys: Vec::new() };
+            let mut row = OpenChange {
+                author: change.author.clone(),
+                timer: change.timer,
+                approving_keys: Vec::new(),
+                waits_for: change.waits_for.clone(),
+            };
             if change.state.is_pending() {
                 row.approving_keys.extend(change.terms.0.values().filter_map(|terms| terms.key.clone()));
             }
@@ -102,7 +107,10 @@ impl<V: View> Transition<'_, V> {
             let bytes = if self.has_teams() { record.body.len() as u64 } else { 0 };
             self.new_record(closed(self.at), BTreeSet::new(), encode(&ClosedChange { id: id.name.clone(), bytes }))
         };
-        let shown = Box::new(ChangeView::during(self.view, &record, Some(self.at))?);
+        let shown = ChangeView::during(self.view, &record, Some(self.at))?;
+        // No client gets the outcome of a leader's step.
+        let is_of_leader = matches!(&self.command.write.op, Op::Rollout { step, .. } if step.is_of_leader());
+        let shown = Box::new(if is_of_leader { shown } else { shown.with_reach(self.view)? });
         self.effects.changes.extend(earlier.map(Change::DeleteResource));
         self.effects.changes.extend([index, record].map(Change::Resource));
         Ok(Outcome::Reviewed { change: shown, created })

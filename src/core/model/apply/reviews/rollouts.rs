@@ -1,5 +1,8 @@
 //! Starts a rollout, takes it from stage to stage, and ends it.
 
+use std::collections::BTreeSet;
+use std::slice::from_ref;
+
 use super::{Stepped, Stop, Subject, refuse, unless};
 use crate::base::WallTime;
 use crate::model::apply::Transition;
@@ -7,7 +10,7 @@ use crate::model::resource::encode;
 use crate::model::rollout::{NEVER, Progress, RolloutAttempt};
 use crate::model::{
     Canaries, CanaryMark, Change, ChangeRequest, ChangeState, Denial, Namespace, OpenChange, Outcome, Qualifier,
-    Resource, Role, RolloutStep, StageId, Timer, View,
+    Resource, Role, RolloutStep, StageId, Timer, View, lineage_in,
 };
 
 impl Subject {
@@ -74,7 +77,7 @@ impl<V: View> Transition<'_, V> {
 
     /// A canary gets one overlay at most, so that its report is evidence for that one.
     fn must_roll_alone(&self, subject: &Subject) -> Stepped<(), V> {
-        let reached = subject.change.draft.reached(self.view)?;
+        let reached = || subject.change.draft.reached(self.view);
         for open in self.view.resources(OpenChange::KIND.byte, usize::MAX)? {
             if open.id.name != subject.id.name
                 && open.body::<OpenChange>().timer.is_some_and(Timer::is_of_rollout)
@@ -82,7 +85,7 @@ impl<V: View> Transition<'_, V> {
                 && let Some(record) = self.view.resource(ChangeRequest::KIND.byte, &open.id.name)?
                 && let other = self.subject(record)
                 && other.change.is_rolling()
-                && !(&other.change.draft.reached(self.view)? | &other.marked).is_disjoint(&reached)
+                && !(&other.change.draft.reached(self.view)? | &other.marked).is_disjoint(&reached()?)
             {
                 return refuse(match self.has_repairs() {
                     true => Denial::RollingOut { change: open.id.name },
@@ -107,7 +110,12 @@ impl<V: View> Transition<'_, V> {
         self.must_meet_condition(&subject)?;
         unless((!subject.change.is_rolling()).then(|| Denial::change_conflict("the change is not rolling out")))?;
         let Progress { stage, is_picked, .. } = subject.attempt().progress;
-        if step.stage().is_some_and(|named| named != stage) || (is_picked && matches!(step, RolloutStep::Pick(..))) {
+        let is_repeated = match step {
+            RolloutStep::Pick(..) => is_picked,
+            RolloutStep::Widen(..) => subject.change.is_widened,
+            _ => false,
+        };
+        if step.stage().is_some_and(|named| named != stage) || is_repeated {
             let why = format!("the change is at stage {} of the rollout {}", stage.number, stage.rollout);
             return refuse(Denial::change_conflict(why));
         }
@@ -117,9 +125,14 @@ impl<V: View> Transition<'_, V> {
         if self.has_repairs() && step.has_failed_canary() {
             self.mark_as_failed(&subject.change.ops_to_publish(self.view)?)?;
         }
+        if step.spreads() {
+            subject.change.is_widened = matches!(step, RolloutStep::Widen(..));
+        }
         let (action, detail) = match step {
             RolloutStep::Advance(_) => self.spread(&mut subject, stage.next(), self.effects.log_time, None)?,
-            RolloutStep::Pick(_, at, canaries) => self.spread(&mut subject, stage, at, Some(canaries))?,
+            RolloutStep::Pick(_, at, canaries) | RolloutStep::Widen(_, at, canaries) => {
+                self.spread(&mut subject, stage, at, Some(canaries))?
+            }
             RolloutStep::Pass(_, at, canaries) => self.spread(&mut subject, stage.next(), at, canaries)?,
             RolloutStep::Fail(_, why) => subject.abort(&why),
             RolloutStep::FailWith(_, why, records) => {
@@ -180,16 +193,16 @@ impl<V: View> Transition<'_, V> {
     }
 
     pub(super) fn add_canaries(&mut self, subject: &mut Subject, added: Canaries) -> Result<(), V::Error> {
-        // Parents may have changed since the leader has picked them.
-        let reached = subject.change.draft.reached(self.view)?;
+        let changed = subject.change.draft.changed();
+        let namespaces = if self.has_repairs() { BTreeSet::new() } else { subject.change.draft.namespaces() };
         let mark = encode(&CanaryMark { change: subject.id.name.clone() });
-        for (namespace, mut canaries) in added.into_iter().filter(|(namespace, _)| reached.contains(namespace)) {
+        for (namespace, mut canaries) in added {
+            // Parents may have changed since the leader has picked them.
+            if !lineage_in(self.view, from_ref(&namespace))?.iter().any(|source| changed.contains(source)) {
+                continue;
+            }
             let id = CanaryMark::id(&namespace, &subject.id);
-            self.effects.changes.push(Change::Resource(self.new_record(
-                id,
-                subject.change.draft.namespaces(),
-                mark.clone(),
-            )));
+            self.effects.changes.push(Change::Resource(self.new_record(id, namespaces.clone(), mark.clone())));
             subject.attempt().canaries.entry(namespace).or_default().append(&mut canaries);
         }
         Ok(())

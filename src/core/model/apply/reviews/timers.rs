@@ -1,4 +1,4 @@
-//! Fires the timer of a change request, or ends it with a notice that names the cause.
+//! Fires the timer of a change request, lets it wait for another rollout, or ends it with a notice that names the cause.
 
 use super::{LATE_MAX, Stepped, Stop, Subject, refuse, unless};
 use crate::base::limits::SECRET_BYTES_MAX;
@@ -13,18 +13,26 @@ impl<V: View> Transition<'_, V> {
     pub(super) fn fire(&mut self, subject: &mut Subject, agreed: WallTime) -> Stepped<&'static str, V> {
         let timer = subject.change.timer.filter(|timer| timer.due <= agreed.min(self.effects.log_time));
         let Some(Timer { due, .. }) = timer else { return refuse(Outcome::None) };
+        let waited_for = subject.change.waits_for.take();
         let done = if subject.change.state != ChangeState::Scheduled {
             self.revert(subject)
-        } else if agreed > due.after(LATE_MAX) {
+        } else if waited_for.is_none() && agreed > due.after(LATE_MAX) {
             return Ok(subject.fail("it was more than 15 minutes late"));
         } else {
             self.may_publish(subject).and_then(|()| self.roll_or_publish(subject))
         };
-        match done {
-            Err(Stop::Refused(outcome)) if *outcome != Outcome::Unchecked => {
-                Ok(subject.fail(&self.why_refused(&outcome)))
+        let Err(Stop::Refused(outcome)) = &done else { return done };
+        match &**outcome {
+            Outcome::Unchecked => done,
+            Outcome::Denied(denial) if let Denial::RollingOut { change: other } = &**denial => {
+                if waited_for.as_ref() == Some(other) {
+                    return refuse(Outcome::None);
+                }
+                subject.change.notice = Some(format!("it waits until the rollout of the change {other} has ended"));
+                subject.change.waits_for = Some(other.clone());
+                Ok("change.schedule")
             }
-            other => other,
+            outcome => Ok(subject.fail(&self.why_refused(outcome))),
         }
     }
 

@@ -255,6 +255,22 @@ impl ApiHandle {
         host.until(self.read_deadline(), read).await.unwrap_or(Err(ReadError::Overloaded))
     }
 
+    /// Like [`ApiHandle::look`]. Polls take turns for a thread, so that no number of them delays another read.
+    pub(in crate::api) async fn look_for_poll<T: Send + 'static>(
+        &self,
+        read: impl Fn(&StateView) -> Result<T, ReadError> + Send + 'static,
+    ) -> Result<T, ReadError> {
+        if let Some(found) = self.view()?.read_in_memory(&read) {
+            return found;
+        }
+        let in_turn = async {
+            let _turn = self.shared.poll_reads.acquire().await;
+            let view = self.view()?;
+            self.shared.host.offload(Work::Read, move || read(&view)).await
+        };
+        self.shared.host.until(self.read_deadline(), in_turn).await.unwrap_or(Err(ReadError::Overloaded))
+    }
+
     pub(in crate::api) fn readable(&self) -> Result<(), ReadError> {
         self.recovered()?;
         match self.shared.backend.state.status().alarm {

@@ -355,7 +355,7 @@ impl Routing {
         let LeaderRequest { actor, request_id, .. } = request.clone();
         match self.dry_run(Command { stamp: WallTime(0), actor, request_id, write: write.clone() }).await {
             Ok(Done::Written(Applied { outcome: Outcome::Reviewed { change: shown, .. }, .. })) => {
-                shown.change.notice.is_some()
+                shown.change.notice.is_some() && shown.change.timer.is_none()
             }
             _ => false,
         }

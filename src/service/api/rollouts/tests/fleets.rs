@@ -295,3 +295,23 @@ fn a_stage_waits_for_restarts_and_passes_after_slow_ones() {
         }
     }
 }
+
+#[test]
+fn a_canary_that_has_left_for_its_restart_is_replaced_if_it_stays_away() {
+    // Its successor has missed the place, or the node has lost its goodbye.
+    for has_successor in [true, false] {
+        let mut world = World::new(2, 50);
+        world.reads_once = true;
+        let end = world.run(|world| {
+            world.end(GOODBYE, None, |it| it.host == 0 && it.exposure == Some(10));
+            world.end(GOODBYE, Some(1), |it| it.waits && it.host > 0 && it.exposure == Some(10));
+            match world.time - START.min(world.time) {
+                5 if has_successor => world.start(2),
+                15 if !has_successor => world.forget_reports(),
+                _ => {}
+            }
+        });
+        assert_eq!((&*end, world.fate(0)), ("pass", Some(if has_successor { Fate::Replaced } else { Fate::Left })));
+        assert!(world.time < START + 70 + BAKE, "{has_successor}: {}", world.time);
+    }
+}

@@ -2,11 +2,13 @@
 
 mod canaries;
 mod fleets;
+mod losses;
 mod offer;
 mod pick;
 mod reports;
 mod stage;
 mod status;
+mod wave;
 mod windows;
 mod world;
 
@@ -148,6 +150,7 @@ fn rolling(canaries: usize, percent: u8) -> RolloutView {
         only: Some(OnlyNamespace { namespace: shop(), keys: [key("pool")].into() }),
         records: [].into(),
         bound: [].into(),
+        is_widened: false,
     }
 }
 
@@ -168,7 +171,7 @@ fn offer_of(published: Option<Layer>, effects: Effects) -> Offer {
 /// Instance 0 should run the version `overlay`, and all others `published`.
 fn targets(followed: &Followed) -> Targets {
     let offer = offer_of(None, Effects { selected: [].into(), sources: [].into() });
-    let for_canaries = Some(CanaryTarget { offer: offer.into(), version: "overlay".into() });
+    let for_canaries = Some(CanaryTarget { audience: offer.audience().into(), version: "overlay".into() });
     Targets {
         by_selection: [(followed.clone(), Target { published_version: "published".into(), for_canaries })].into(),
     }

@@ -2,13 +2,14 @@
 
 use super::*;
 use crate::api::rollouts::pick::pick;
+use crate::api::rollouts::wave::Wave;
 use crate::model::CANARIES_MAX;
 
 fn picked(rollout: &RolloutView, stage: StageId, fleet: &CollectedReports, is_patient: bool) -> Option<Vec<String>> {
     let followed = followed();
     let mut targets = Targets::default();
     targets.by_selection.insert(followed, Target { published_version: "published".into(), for_canaries: None });
-    let canaries = pick(rollout, stage, &rollout.candidates(fleet, &targets), fleet, is_patient)?;
+    let canaries = pick(rollout, stage, &rollout.candidates(fleet, &targets), fleet, &Wave::default(), is_patient)?;
     Some(canaries.into_values().flatten().map(|(id, _)| id.name).collect())
 }
 

@@ -34,10 +34,11 @@ impl Scene {
             candidates: None,
             timing: &timing,
             has_records: false,
+            has_waves: false,
             judges_single_deaths: false,
         };
         match self.tracker.decide(&round) {
-            Decision::Revise { .. } => panic!("older nodes cannot read a revision"),
+            Decision::Revise { .. } | Decision::Widen { .. } => panic!("older nodes cannot read that step"),
             Decision::Amend { deadline, goodbyes } => {
                 self.attempt().progress.deadline = deadline;
                 self.attempt().canaries.entry(shop()).or_default().extend(goodbyes.into_values().flatten());

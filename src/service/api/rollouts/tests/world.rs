@@ -108,6 +108,11 @@ impl World {
         }
     }
 
+    /// The node restarts, and loses its reports.
+    pub fn forget_reports(&mut self) {
+        self.store = ReportStore::default();
+    }
+
     /// Each process serves 20 requests, of which this many fail.
     pub fn serve(&mut self, failed: impl Fn(&Process) -> u64) {
         for process in &mut self.processes {
@@ -175,10 +180,11 @@ impl World {
             timing,
             has_records: true,
             judges_single_deaths: true,
+            has_waves: true,
         };
         self.attempt().progress.deadline = match self.tracker.decide(&round) {
             Decision::Wait => return None,
-            Decision::Pick { .. } => panic!("the stage has its canaries"),
+            Decision::Pick { .. } | Decision::Widen { .. } => panic!("the stage has its canaries"),
             Decision::Pass { .. } => return Some("pass".to_owned()),
             Decision::Abort { why, .. } => return Some(why),
             Decision::Amend { deadline, goodbyes } => {

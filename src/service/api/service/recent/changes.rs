@@ -61,7 +61,7 @@ pub(super) fn problems(scope: &Scope<'_>, grants: &Grants, now: WallTime) -> Res
             && change.rollout.attempt.is_some()
             && !is_overtaken(scope.view, &change, &record)?;
         let (kind, message) = match (change.timer, change.notice) {
-            (Some(timer), _) if timer.due < now.before(OVERDUE_AFTER.get()) => {
+            (Some(timer), None) if timer.due < now.before(OVERDUE_AFTER.get()) => {
                 let action = if change.state == ChangeState::Scheduled { "published" } else { "reverted" };
                 ("timer-overdue", format!("it should have been {action} at {}", timer.due))
             }

@@ -21,6 +21,27 @@ fn a_rollout_comes_after_the_schedule_and_before_the_time_to_confirm() {
 }
 
 #[test]
+fn a_stage_is_widened_once_and_its_time_begins_again() {
+    check(
+        "level 6; create a=1 stages 2; publish; pick x; clock 80; widen y -> baking 1; canaries -> x y; deadline -> 440
+         widen z -> the change is at stage 1 of the rollout 1:2
+         pass x; widen z -> baking 2; abort; publish; pick x; widen y -> baking 1",
+    );
+}
+
+#[test]
+fn a_schedule_waits_for_the_rollouts_in_its_way_however_long_they_take() {
+    check(
+        "level 6; create a=1 stages 1; publish; create b=1 stages 1; create c=1 at 50 stages 1; publish
+         clock 50; fire -> scheduled; audit -> change.schedule; alarms -> none; fire -> None
+         notice -> it waits until the rollout of the change #1 has ended
+         change 1; abort; change 2; publish; change 3; fire -> scheduled
+         notice -> it waits until the rollout of the change #2 has ended
+         clock 5000; change 2; advance; change 3; fire -> picking 1; notice -> none",
+    );
+}
+
+#[test]
 fn the_plan_is_that_of_the_draft_or_else_of_the_policy_at_the_start() {
     check("policy n 0 stages 2; create a=1 stages 1; publish; advance -> published");
     check("policy n 0 stages 2; create a=1; publish; policy n 0 stages 1; advance -> picking 2");

@@ -181,6 +181,7 @@ impl Scene {
         };
         match words.verb {
             "pick" => RolloutStep::Pick(stage, self.clock, words.canaries(None)),
+            "widen" => RolloutStep::Widen(stage, self.clock, words.canaries(None)),
             "pass" if words.arguments.is_empty() => RolloutStep::Pass(stage, self.clock, None),
             "pass" => RolloutStep::Pass(stage, self.clock, Some(words.canaries(None))),
             "advance" => RolloutStep::Advance(stage),
