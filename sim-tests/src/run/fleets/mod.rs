@@ -118,7 +118,7 @@ impl<'a> Publisher<'a> {
         if let Some(plan) = draft.as_object_mut().filter(|_| self.fleet.is_required).and_then(|it| it.remove("rollout"))
         {
             let policy = json!({ "approvals": 0, "rollout": plan, "rolloutRequired": true });
-            self.write(Plain::put(format!("/api/v1/policies/{}", self.site.namespace), policy)).await?;
+            self.send(&Plain::put(format!("/api/v1/policies/{}", self.site.namespace), policy)).await?;
         }
         self.site.open();
         sleep(WARM_UP).await;

@@ -80,7 +80,7 @@ impl<'a> Refill<'a> {
         let room = (2 * (at_first + unaffected).max(share)).saturating_sub(placed + left);
 
         if self.cohort.expects_restarts {
-            let places = Places { count: at_first.max(share), room };
+            let places = Places { count: at_first.max(share).max(1), room };
             if let Some(succession) = Succession::find(self, places) {
                 return Share::Succeed(succession);
             }
