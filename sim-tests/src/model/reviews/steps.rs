@@ -446,7 +446,8 @@ impl Writing<'_> {
         }
         self.state.note(first, "change", change["id"].clone());
         // The readers of one namespace must not see the texts of a change request with several.
-        if action.ends_with("-failed") || (action == "change.abort" && comment.is_none()) {
+        let begins_to_wait = action == "change.schedule" && change["waitsFor"].is_string();
+        if action.ends_with("-failed") || begins_to_wait || (action == "change.abort" && comment.is_none()) {
             self.state.note(first, "detail", change["notice"].clone());
         } else if ["change.approval-void", "change.stage", "change.progress"].contains(&action) {
             self.state.note(first, "detail", some_text());
