@@ -88,9 +88,9 @@ fn levels<'a>(from: &'a str, next: &dyn Fn(&'a str) -> Vec<&'a str>) -> usize {
 }
 
 impl Writing<'_> {
-    /// Checks new parents. Returns the further members of the audit event.
-    pub(super) fn reparent(&self, path: &str, parents: &[String]) -> Result<Vec<(&'static str, Value)>, Expected> {
-        let (state, now) = (&*self.state, &self.now());
+    /// Checks new parents, or `None` for a namespace that is deleted. Returns the further members of the audit event.
+    pub(super) fn reparent(&self, path: &str, new: Option<&[String]>) -> Result<Vec<(&'static str, Value)>, Expected> {
+        let (state, now, parents) = (&*self.state, &self.now(), new.unwrap_or_default());
         if state.parents(path, now) == parents {
             return Ok(Vec::new());
         }
@@ -112,7 +112,7 @@ impl Writing<'_> {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
         let overridden = self.obeys_approvals([path])?.or(self.obeys_stages([path])?);
-        self.keeps_required_keys(path, &[], Some(parents))?;
+        self.keeps_required_keys(path, &[], if state.has_repairs { new } else { Some(parents) })?;
         let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };
         Ok(vec![("detail", format!("parents: {names}").into()), ("override", overridden.into())])
     }

@@ -135,7 +135,7 @@ impl Writing<'_> {
             }
             Write::SetNamespace { path, description, owner, parents, condition } => {
                 self.meets(&Id::Namespace(path.clone()), condition)?;
-                let notes = parents.as_ref().map_or(Ok(Vec::new()), |parents| self.reparent(path, parents))?;
+                let notes = parents.as_ref().map_or(Ok(Vec::new()), |parents| self.reparent(path, Some(parents)))?;
                 let (first, members) = (
                     self.state.changes.len(),
                     json!({ "description": description, "owner": owner, "parents": parents }),
@@ -155,7 +155,7 @@ impl Writing<'_> {
                     return Err(Expected::problem(409, "namespace-not-empty"));
                 }
                 self.meets(&id, condition)?;
-                let notes = self.reparent(path, &[])?;
+                let notes = self.reparent(path, None)?;
                 let expected = self.remove("namespace.delete", path, id)?;
                 notes.into_iter().for_each(|(member, value)| self.state.note(first, member, value));
                 expected

@@ -143,6 +143,7 @@ impl Writing<'_> {
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,
+            Write::Txn { ops, .. } if self.retires_namespace(ops) => overridden = self.override_reason.map(Into::into),
             Write::Txn { ops, .. } => self.obeys_rules(ops, None)?,
             Write::RollBack(name, to, _) if !self.binding_policies(&name.0).is_empty() => {
                 if let Ok(content) = self.content_at(&Id::Entry(name.clone()), *to)
@@ -154,6 +155,17 @@ impl Writing<'_> {
             _ => {}
         }
         Ok(overridden)
+    }
+
+    /// Whether an admin's override deletes required keys with all other entries of a namespace that has no children.
+    fn retires_namespace(&self, ops: &[(Name, Option<Content>)]) -> bool {
+        let (state, now, path) = (&*self.state, &self.now(), ops[0].0.0.as_str());
+        let may = |(of, it): (&String, &&Value)| it["required"].is_null() || self.caller.has(Role::Admin, Some(of));
+        (state.has_repairs && self.override_reason.is_some() && self.has_no_children(path).is_ok())
+            && ops.iter().all(|(name, content)| name.0 == path && content.is_none())
+            && state.entries(path, now).all(|(name, _)| name.0 != path || ops.iter().any(|op| op.0 == *name))
+            && Policies::above(state, now, [path]).0.iter().all(may)
+            && self.obeys_rules(ops, None).is_err()
     }
 
     /// Required keys, and then [`Self::obeys_schemas`].

@@ -8,8 +8,8 @@ use super::inheritance::Refusal;
 use crate::base::LogId;
 use crate::model::inheritance::{descendants_of, lineage, parents_of};
 use crate::model::{
-    Connections, Denial, HeirRules, Key, KeyState, Missing, Namespace, NewChecks, Op, Outcome, Policies, Policy,
-    Resource, Role, Rule, SchemaPolicies, TxnOp, View, Violation, lineage_in,
+    Connections, Denial, HeirRules, Inheritance, Key, KeyState, Missing, Namespace, NamespaceRecord, NewChecks, Op,
+    Outcome, Policies, Policy, Resource, Role, Rule, SchemaPolicies, TxnOp, View, Violation, lineage_in,
 };
 
 /// With more changes between the leader's check of a policy or of parents and their command, the check begins again.
@@ -38,7 +38,14 @@ impl<V: View> Transition<'_, V> {
         match &write.op {
             Op::Set { namespace, key, .. } => self.refused_by_schemas(policies, &[(namespace, key)], None),
             Op::Delete { namespace, key } => self.refused_deletes(&[((namespace, key), false)].into()),
-            Op::Txn(txn) => self.refused_ops(txn.ops(), None),
+            Op::Txn(txn) => {
+                let refusal = self.refused_ops(txn.ops(), None)?;
+                if refusal.is_some() && self.retires_namespace(txn.ops(), &policies)? {
+                    self.notes.override_reason = write.override_reason().cloned();
+                    return Ok(None);
+                }
+                Ok(refusal)
+            }
             Op::Rollback { namespace, key, revision } => match self.view.key_at(namespace, key, *revision)? {
                 Some(KeyState::Live(old)) if !old.content.is_erased() => {
                     self.refused_by_schemas(policies, &[(namespace, key)], Some(*revision))
@@ -48,6 +55,26 @@ impl<V: View> Transition<'_, V> {
             },
             _ => Ok(None),
         }
+    }
+
+    /// Whether a transaction may delete required keys, so that their namespace can be deleted. It must delete all entries
+    /// of one namespace without children, with the override of an admin of each policy that requires keys there.
+    fn retires_namespace(&self, ops: &[TxnOp], policies: &Policies) -> Result<bool, V::Error> {
+        if !self.has_repairs() || self.command.write.override_reason().is_none() {
+            return Ok(false);
+        }
+        let (namespace, _) = ops[0].name();
+        let only_deletes = ops.iter().all(|op| !matches!(op, TxnOp::Set { .. }) && op.name().0 == namespace);
+        let mut requiring = policies.0.iter().filter(|(_, (_, policy))| policy.required.is_some());
+        let is_admin = requiring.all(|(prefix, _)| self.grants.allow(Role::Admin, prefix));
+        if !only_deletes || !is_admin || !Inheritance::children_of(self.view, namespace, 1)?.is_empty() {
+            return Ok(false);
+        }
+        let mut deleted = 0;
+        for key in BTreeSet::from_iter(ops.iter().map(|op| op.name().1)) {
+            deleted += u64::from(matches!(self.view.key(namespace, key)?, Some(KeyState::Live(_))));
+        }
+        Ok(self.view.namespace(namespace)?.and_then(NamespaceRecord::live).is_some_and(|it| it.entries == deleted))
     }
 
     /// The outcome of a direct write, if these policies want approvals and it does not override them.
@@ -136,7 +163,9 @@ impl<V: View> Transition<'_, V> {
     }
 
     pub(super) fn refused_loss_of_parents(&self, namespace: &Namespace, parents: &[Namespace]) -> Refusal<V> {
-        if self.has_teams() {
+        // A namespace that no longer exists lacks nothing, and it had no descendants.
+        let is_deleted = self.has_repairs() && matches!(self.command.write.op, Op::DeleteNamespace { .. });
+        if self.has_teams() && !is_deleted {
             self.refused_loss(namespace, &|_| true, &Written::new(), Some(parents))
         } else {
             Ok(None)
