@@ -1,6 +1,7 @@
 //! Inheritance, secrets, and the commands that compare and copy namespaces.
 
 mod commands;
+mod company;
 mod consul;
 mod consul_tokens;
 mod edits;

@@ -178,7 +178,7 @@ impl Library {
             Read::Audit(namespace, filters) if filters.is_empty() => {
                 self.turn(id, client.audit(namespace.as_deref()).ok()?, limit).await
             }
-            Read::Namespaces { prefix } => self.turn(id, client.namespaces(prefix), limit).await,
+            Read::Namespaces(prefix, _) => self.turn(id, client.namespaces(prefix), limit).await,
             _ => return None,
         })
     }

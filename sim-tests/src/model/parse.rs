@@ -269,7 +269,7 @@ impl Http<'_> {
                 Read::Audit(parts.first().map(|namespace| (*namespace).to_owned()), filters.collect())
             }
             ("namespaces", [path]) => Read::Namespace((*path).to_owned()),
-            ("namespaces", []) => Read::Namespaces { prefix },
+            ("namespaces", []) => Read::Namespaces(prefix, string("related")),
             ("quotas", [path]) => Read::Quota((*path).to_owned()),
             ("quotas", []) => Read::Quotas,
             ("keys", [name]) => Read::Key((*name).to_owned()),

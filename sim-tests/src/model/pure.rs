@@ -41,16 +41,10 @@ pub fn new_value(content: &Content) -> NewValue {
 }
 
 pub fn namespace(path: &str, parents: &[impl ToString]) -> Namespace {
-    let parents = parents.iter().map(ToString::to_string).collect();
-    let path = path.to_owned();
-    Namespace {
-        path,
-        parents,
-        description: String::new(),
-        owner: String::new(),
-        created_at: String::new(),
-        revision: String::new(),
-    }
+    let parents = Vec::from_iter(parents.iter().map(ToString::to_string));
+    let row =
+        json!({ "path": path, "parents": parents, "description": "", "owner": "", "createdAt": "", "revision": "" });
+    from_value(row).expect("these are all members of a namespace")
 }
 
 fn value_type(name: &str) -> ValueType {

@@ -63,7 +63,7 @@ impl Reading<'_> {
         }
         match read {
             Read::Audit(namespace, _) => self.check_audit(read, namespace.as_deref(), version),
-            Read::Namespaces { .. } | Read::Quotas => self.check_over_groups(read, version),
+            Read::Namespaces(..) | Read::Quotas => self.check_over_groups(read, version),
             Read::Comparison(sides) => self.check_comparison(read, sides),
             Read::Recent { top, since } => self.check_recent(read, top, *since),
             Read::Search(wanted) => self.check_search(read, wanted),
@@ -212,7 +212,7 @@ impl Reading<'_> {
         let named = versions(text(&self.told.body["revision"]));
         status?;
         let is_listed = |id: &Id| match (read, id) {
-            (Read::Namespaces { prefix }, Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),
+            (Read::Namespaces(prefix, _), Id::Namespace(path)) => path.starts_with(prefix) && caller.reads(path),
             (Read::Quotas, Id::Quota(path)) => caller.reads(path),
             _ => false,
         };
@@ -238,6 +238,8 @@ impl Reading<'_> {
             let items = Value::from_iter(rows.filter_map(|(_, row)| state.quota(text(&row["path"]), cut)));
             return self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })));
         }
+        let omitted = self.omitted_namespaces(read, cut);
+        let rows = rows.filter(|(_, row)| !omitted.contains(text(&row["path"])));
         self.check_page(position, rows.map(|(number, row)| Item::new(number, Cow::Borrowed(row))))
     }
 

@@ -209,9 +209,8 @@ pub enum Read {
     /// With the names and values of its filters.
     Audit(Option<String>, Vec<(&'static str, String)>),
     Namespace(String),
-    Namespaces {
-        prefix: String,
-    },
+    /// With a prefix, and the related namespaces.
+    Namespaces(String, Option<String>),
     Quota(String),
     Quotas,
     Key(String),

@@ -83,7 +83,7 @@ impl Op {
             R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
             R::Recent { .. } => true,
             _ => {
-                matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces { .. } | R::Quotas | R::Violations(_))
+                matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces(..) | R::Quotas | R::Violations(_))
                     || matches!(read, R::Search(_) | R::Comparison(_) | R::Leftovers(_) | R::Canaries(_) | R::Plan(_))
             }
         }

@@ -1,6 +1,5 @@
 //! Entries on the command line: `confman get`, `delete` and `list`.
 
-mod enclosing;
 pub(super) mod erase;
 pub(super) mod history;
 mod nesting;

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-use super::enclosing::Enclosing;
 use super::warnings::Warnings;
 use super::{nesting, not_found, warn_of_old_values};
 use crate::base::literal;
@@ -15,8 +14,10 @@ use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::{Failure, input, output};
 use crate::client::{Client, Error};
-use crate::plan::{Typing, kind};
-use crate::wire::{ChangeRequest, DraftRequest, FullEntry, FullNewValue, Labels, Slug, TxnOp, TxnRequest, ValueType};
+use crate::plan::{Overridden, Typing, enclosing_keys, kind};
+use crate::wire::{
+    ChangeRequest, DraftRequest, Entry, FullEntry, FullNewValue, Labels, Slug, TxnOp, TxnRequest, ValueType,
+};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -128,7 +129,6 @@ struct Prepared<'a> {
     lost_type: Option<ValueType>,
     /// Whether the newest value in the history of the entry is plain.
     was_plain: bool,
-    enclosing: Option<Enclosing>,
     warnings: Warnings,
 }
 
@@ -139,11 +139,12 @@ impl<'a> Prepared<'a> {
         let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_', '[']);
         let effective = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
         let own = effective.as_ref().filter(|entry| entry.from.is_none());
-        let enclosing = if effective.is_none() { Enclosing::read(client, namespace, key).await? } else { None };
-        let replaced = effective.as_ref().or_else(|| enclosing.as_ref()?.member.as_ref());
         let typing = match *value_type {
             Some(value_type) => Typing { value_type, lost: None },
-            None => Typing::over(replaced, *secret, |old| input.text_as(old)),
+            None => {
+                let old = overridden(client, arguments, effective.as_ref()).await?;
+                Typing::over(old, *secret, |old| input.text_as(old))
+            }
         };
         let labels = nesting::labels_to_send(client, key, input.labels.clone(), effective.as_ref()).await;
         let value_as = |value_type| {
@@ -165,7 +166,7 @@ impl<'a> Prepared<'a> {
         if typing.lost.is_some() {
             warnings = warnings.without(kind::TYPE_CHANGE);
         }
-        Ok(Prepared { arguments, new, untyped, lost_type: typing.lost, was_plain, enclosing, warnings })
+        Ok(Prepared { arguments, new, untyped, lost_type: typing.lost, was_plain, warnings })
     }
 
     /// Sends the value. Versions before 0.5.0 took no type from an ancestor, so if the idempotency key was used for
@@ -179,9 +180,6 @@ impl<'a> Prepared<'a> {
 
     fn print_warnings(&self) {
         self.warnings.print();
-        if let Some(enclosing) = &self.enclosing {
-            enclosing.print_notes(self.arguments.secret);
-        }
         if self.warnings.has_credential() {
             output::note("use --secret to store a value encrypted");
         }
@@ -267,6 +265,20 @@ async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) 
 
 fn operation(arguments: &Set, new: &FullNewValue) -> TxnOp {
     TxnOp::set(arguments.namespace.clone(), arguments.key.clone(), new.clone().into())
+}
+
+/// What the value takes the place of. `effective` is the entry with its key.
+async fn overridden(client: &Client, arguments: &Set, effective: Option<&Entry>) -> Result<Option<Overridden>, Error> {
+    let Set { namespace, key, .. } = arguments;
+    if let Some(entry) = effective {
+        return Ok(Overridden::by(key, entry));
+    }
+    for outer in enclosing_keys(key) {
+        if let Some(entry) = client.effective().masked().get(namespace, outer).await? {
+            return Ok(Overridden::by(key, &entry));
+        }
+    }
+    Ok(None)
 }
 
 async fn was_deleted_as_plain(client: &Client, namespace: &str, key: &str) -> Option<bool> {

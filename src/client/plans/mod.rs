@@ -14,6 +14,7 @@ mod execution;
 mod past;
 mod rehearsal;
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ pub use self::execution::{Event, Execution};
 pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
 use super::operations::json;
-use super::{Client, Error, path};
+use super::{Client, Error, Pages, path};
 use crate::base::LogId;
 use crate::plan::{Events, Listed, Source};
 use crate::wire::{
@@ -48,8 +49,14 @@ pub enum Refused {
 impl Source for Client {
     type Error = Error;
 
-    async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Error> {
-        self.across_groups(Client::namespaces(self, "").all()).await
+    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Error> {
+        let related = Vec::from_iter(related.iter().map(String::as_str)).join(",");
+        let pages = Pages::new(self.clone(), "/api/v1/namespaces".to_owned(), &[("related", &related)]);
+        match self.across_groups(pages.all()).await {
+            // Nodes before version 0.6.0 lack the parameter.
+            Err(error) if error.is_unknown_parameter() => self.across_groups(Client::namespaces(self, "").all()).await,
+            listed => listed,
+        }
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {

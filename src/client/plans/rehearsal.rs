@@ -27,6 +27,8 @@ pub struct Rehearsal<'a> {
     is_check: bool,
     /// The namespaces of the plan that the caller may only read.
     read_only: BTreeSet<&'a str>,
+    /// Whether the caller proposes [several change requests](Plan::drafts) if one cannot hold the steps.
+    pub may_divide: bool,
     /// What could not be checked, and why.
     pub unchecked: BTreeSet<String>,
     /// Whether a policy requires stages for one of the transactions. It remains among the writes of the route.
@@ -53,6 +55,7 @@ impl<'a> Rehearsal<'a> {
             plan,
             is_check,
             read_only: BTreeSet::new(),
+            may_divide: false,
             unchecked: BTreeSet::new(),
             needs_stages: false,
         }
@@ -84,8 +87,11 @@ impl<'a> Rehearsal<'a> {
                 self.settings(namespace, new).await.map_err(|error| Refused::Settings(namespace.clone(), error))?;
             }
         }
-        if self.is_check {
-            self.draft(&route.draft).await.map_err(Refused::Entries)?;
+        let drafts = if self.may_divide { plan.drafts(&route.draft).changes } else { vec![route.draft.clone()] };
+        if self.is_check || drafts.len() > 1 || plan.notes.empties_namespace {
+            for steps in drafts {
+                self.draft(&steps).await.map_err(Refused::Entries)?;
+            }
         }
         let mut tops = plan.namespaces().into_iter().filter_map(|namespace| namespace.split('/').next());
         if route.batches().count() > 1
@@ -124,6 +130,9 @@ impl<'a> Rehearsal<'a> {
                 plan.route(&reviewed, is_apart)
             }
         };
+        if self.may_divide {
+            return Ok(route);
+        }
         let alone = Route { writes: vec![Write::Entries(route.draft.clone())], ..Route::default() };
         if !plan.fit_one_draft(&route.draft) || (is_apart && self.transactions(&alone, review).await? == Verdict::Apart)
         {

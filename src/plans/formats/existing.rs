@@ -58,6 +58,11 @@ pub(crate) fn fit_section(line: &mut Line, entry: &Entry, separator: &str) {
     }
 }
 
+/// Whether a format cannot express the type of a value.
+pub(crate) fn lacks_types(source: Source) -> bool {
+    !matches!(source, Source::Entries | Source::Pulled | Source::Yaml | Source::Json | Source::Toml)
+}
+
 /// Gives a line what its format cannot express: the type of the entry, the notation of its value, and its labels.
 pub fn fit(line: &mut Line, entry: &Entry, source: Source) {
     if matches!(source, Source::Entries | Source::Pulled) {
@@ -68,7 +73,7 @@ pub fn fit(line: &mut Line, entry: &Entry, source: Source) {
     }
     let Line { value_type, value, .. } = line;
     let is_text = *value_type == ValueType::String;
-    let has_types = matches!(source, Source::Yaml | Source::Json | Source::Toml);
+    let has_types = !lacks_types(source);
     let is_same = match (has_types, entry.value_type) {
         _ if entry.masked => false,
         _ if *value_type == entry.value_type && *value == entry.value => true,

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::state::State;
-use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, kind, note};
-use crate::base::literal;
+use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, general_note, kind, note};
 use crate::formats::shell_word;
 use crate::model::references::has_references;
 use crate::wire::{PlanNote, TxnOp, ValueType};
@@ -68,8 +67,7 @@ pub fn check_steps(steps: Vec<Step>, excerpt: Excerpt) -> Vec<PlanNote> {
 
 /// Says why warnings may be missing.
 pub fn unchecked(why: &str) -> PlanNote {
-    let message = format!("could not check for all mistakes: {why}");
-    literal!(PlanNote { kind: kind::UNCHECKED.to_owned(), message, ..PlanNote::default() })
+    general_note(kind::UNCHECKED, format!("could not check for all mistakes: {why}"))
 }
 
 fn reference_in_secret(step: &Step) -> Option<PlanNote> {

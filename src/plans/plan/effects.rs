@@ -151,18 +151,19 @@ impl Plan {
         stored.chain(self.steps_of(namespace).map(|step| step.key.as_str()))
     }
 
-    /// The heirs in which an effect shows, in byte order. Of many, only the first ones.
-    pub fn reaches(&self, effect: &Effect<'_>) -> Vec<&str> {
-        let Effect { namespace, key, .. } = *effect;
-        let shows = |heir: &&str| match effect.step {
+    /// The heirs in which an effect shows, in byte order.
+    pub fn reached<'a>(&'a self, effect: Effect<'a>) -> impl Iterator<Item = &'a str> {
+        let Effect { namespace, key, .. } = effect;
+        self.heirs[namespace].iter().map(String::as_str).filter(move |heir| match effect.step {
             Some(Step { new: Some(_), .. }) => self.after(heir, key) == effect.after,
             Some(_) => self.before(heir, key) == effect.before,
             None => self.after(heir, key) == effect.after && self.before(heir, key) != effect.after,
-        };
-        let (heirs, max) = (&self.heirs[namespace], (REACHED_NAMED_MAX / (self.steps.len() + 1)).max(10));
-        // That also limits the search for overrides.
-        let reached = heirs.iter().map(String::as_str).enumerate().filter(|(n, heir)| *n >= max || shows(heir));
-        reached.map(|(_, heir)| heir).take(max).collect()
+        })
+    }
+
+    /// The first of [`Plan::reached`]. A plan with many steps names fewer for each.
+    pub fn reaches<'a>(&'a self, effect: &Effect<'a>) -> Vec<&'a str> {
+        self.reached(*effect).take((REACHED_NAMED_MAX / (self.steps.len() + 1)).max(10)).collect()
     }
 
     /// The namespaces whose effective entries may change.
@@ -173,7 +174,8 @@ impl Plan {
     }
 
     pub(super) fn unread_heirs(&self) -> Vec<String> {
-        self.affected().into_iter().filter(|it| !self.state.stored.contains_key(*it)).map(str::to_owned).collect()
+        let is_unread = |namespace: &&str| !self.changes(namespace) && !self.state.stored.contains_key(*namespace);
+        self.affected().into_iter().filter(is_unread).map(str::to_owned).collect()
     }
 
     /// Whether a value of it may be a secret, although it is stored as a plain one.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::enclosing_keys;
 use super::family::Family;
 use super::state::State;
 use crate::model::Key;
@@ -30,13 +31,16 @@ impl Excerpt {
         Excerpt { namespaces, ..Excerpt::default() }
     }
 
-    /// A key that is written or referred to, and that was not read yet. It is never a part of a secret.
+    /// A key that is written, is referred to, or may enclose the only written one, and that was not read yet. It is never a part of a secret.
     pub fn next_key(&self, ops: &[&TxnOp], read: &BTreeSet<String>) -> Option<String> {
         let plain = ops.iter().filter(|op| !self.sets_secret(op));
         let new = plain.filter_map(|op| op.value()).map(|(value, _)| value);
         let texts = new.chain(self.entries.iter().map(|entry| entry.value.as_str()));
         // The written keys come first, because their entries tell which values are secrets.
-        let mut keys = ops.iter().map(|op| op.name().1).chain(texts.flat_map(mentioned_keys));
+        let written = ops.iter().map(|op| op.name().1);
+        let inherits = self.namespaces.iter().any(|namespace| !namespace.parents.is_empty());
+        let enclosing = written.clone().filter(|_| inherits && ops.len() == 1).flat_map(enclosing_keys);
+        let mut keys = written.chain(texts.flat_map(mentioned_keys)).chain(enclosing);
         keys.find(|key| !read.contains(*key) && Key::parse(key).is_ok()).map(str::to_owned)
     }
 

@@ -21,7 +21,8 @@ fn linked<'a>(links: &'a BTreeMap<String, Vec<String>>, namespace: &str) -> impl
     links.get(namespace).into_iter().flatten().map(String::as_str)
 }
 
-fn walk<'a>(first: &'a str, next: impl Fn(&str) -> Vec<&'a str>) -> Vec<&'a str> {
+/// A namespace, and all to which `next` leads from it.
+pub(super) fn walk<'a>(first: &'a str, next: impl Fn(&str) -> Vec<&'a str>) -> Vec<&'a str> {
     let Ok(all) = depth_first(&[first], |namespace| Ok::<_, Infallible>(next(namespace)));
     all
 }

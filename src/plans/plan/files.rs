@@ -1,17 +1,18 @@
 //! What files want. Their meaning depends on the entries that exist: see [`formats::existing`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::nesting::Nesting;
 use super::state::State;
+use super::types::{Overridden, Typing, is_null};
 use super::way_back::Check;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
 use crate::base::literal;
 use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
-use crate::wire::{Entry, PlanNote};
+use crate::wire::{Entry, PlanNote, ValueType};
 
 /// How to read a file, and what it may change.
 #[derive(Clone, Default)]
@@ -253,7 +254,11 @@ impl File {
             wanted.nesting.insert(namespace.clone(), Nesting { separator, prefix: self.options.prefix.clone() });
         }
         wanted.steps.reserve(lines.len());
-        for (mut line, number) in lines.into_iter().zip(numbers) {
+        let lacks_types = self.options.whole_key.is_none() && existing::lacks_types(source);
+        let names = lines.iter().map(|line| (line.namespace.as_str(), line.key.as_str()));
+        let enclosed = if lacks_types { state.enclosed(names) } else { BTreeMap::new() };
+        for (n, (mut line, number)) in lines.into_iter().zip(numbers).enumerate() {
+            let is_untyped = lacks_types && line.value_type == ValueType::String;
             let old = state.own(&line.namespace, &line.key);
             let effective = state.effective(&line.namespace, &line.key);
             if let Some(entry) = effective
@@ -271,6 +276,17 @@ impl File {
                 // An override does not take the labels of what it overrides.
                 (_, Some(inherited)) => self.fit(&mut line, &Entry { labels: None, ..inherited.clone() }, source),
                 _ => {}
+            }
+            let overridden = match effective {
+                None => enclosed.get(&n).and_then(|enclosed| enclosed.member),
+                Some(entry) if old.is_none() && is_null(entry.value_type, &entry.value) => {
+                    Some(Overridden { value_type: ValueType::Json, is_null: true, is_inherited: true })
+                }
+                Some(_) => None,
+            };
+            if is_untyped && overridden.is_some() {
+                let is_secret = self.options.makes_secret(&line.key);
+                line.value_type = Typing::over(overridden, is_secret, |_| &line.value).value_type;
             }
             let (namespace, key, mut new) = line.into_parts();
             if self.options.makes_secret(&key) {

@@ -1,6 +1,8 @@
 //! The checks that a dry run cannot make: it needs the right to write, sees one transaction only, and knows neither new
 //! parents nor the quotas of a draft.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::{Plan, Route, is_within};
 use crate::wire::Quota;
 
@@ -42,6 +44,19 @@ impl Plan {
         })
     }
 
+    /// The prefixes whose policies apply to its steps, each with the written namespaces that it has or inherits from.
+    pub fn policy_prefixes(&self) -> BTreeMap<&str, BTreeSet<&str>> {
+        let mut prefixes = BTreeMap::<&str, BTreeSet<&str>>::new();
+        for written in self.by_key.keys() {
+            for namespace in self.heirs[written].iter().chain([written]) {
+                for end in namespace.match_indices('/').map(|(at, _)| at).chain([namespace.len()]) {
+                    prefixes.entry(&namespace[..end]).or_default().insert(written);
+                }
+            }
+        }
+        prefixes
+    }
+
     /// The values that a schema refuses, also the schema of a namespace that inherits them.
     #[cfg(feature = "node")]
     pub fn violations(&self, policies: &[crate::wire::Policy]) -> Vec<crate::wire::PlanNote> {
@@ -51,20 +66,13 @@ impl Plan {
         const VIOLATIONS_MAX: usize = 10_000;
 
         let mut problems = Vec::new();
+        let prefixes = self.policy_prefixes();
         for policy in policies.iter().filter(|it| !it.schemas.is_empty()) {
+            let Some(namespaces) = prefixes.get(policy.prefix.as_str()) else { continue };
             let texts = policy.schemas.iter().map(|(pattern, schema)| (pattern.clone(), schema.to_string())).collect();
             // A newer cluster may know more of JSON Schema. Its dry run decides then.
             let Ok(schemas) = Schemas::compile(&texts) else { continue };
-            for namespace in self.by_key.keys() {
-                if !self
-                    .family
-                    .heirs(namespace)
-                    .into_iter()
-                    .chain([&**namespace])
-                    .any(|it| is_within(it, &policy.prefix))
-                {
-                    continue;
-                }
+            for namespace in namespaces {
                 for step in self.steps_of(namespace).filter(|step| schemas.applies_to(&step.key)) {
                     let Some(new) = step.new.as_ref().filter(|new| new.secret != Some(true)) else { continue };
                     let content = crate::model::Content::new(new.value.as_str(), new.value_type.into());

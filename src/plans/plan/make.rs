@@ -7,20 +7,25 @@ use futures_util::future::try_join_all;
 use super::state::{State, Stored};
 use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
 use crate::base::LogId;
+use crate::model;
 use crate::wire::{AuditEvent, Entry, Namespace, PlanEdit, PlanPromotion, PlanRollback};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
-/// The number of heirs whose entries are read. Further ones count as overriding nothing.
-const HEIRS_READ_MAX: usize = 100;
+/// A plan that names more namespaces lists all, and not only their relatives.
+const NAMED_MAX: usize = 32;
 
 /// A cluster, with the rights of one caller. All reads of the current state must be linearizable: an entry that seems to
 /// have its value already gets no step.
 pub trait Source: Sync {
     type Error: Send;
 
-    /// All namespaces that the caller may read. `None` if a Raft group does not respond.
-    fn namespaces(&self) -> impl Future<Output = Result<Option<Vec<Namespace>>, Self::Error>> + Send;
+    /// The namespaces that the caller may read. `None` if a Raft group does not respond. Unless `related` is empty, it
+    /// may omit all but those, their descendants, and the ancestors of both.
+    fn namespaces(
+        &self,
+        related: &BTreeSet<String>,
+    ) -> impl Future<Output = Result<Option<Vec<Namespace>>, Self::Error>> + Send;
 
     fn namespace(&self, path: &str) -> impl Future<Output = Result<Option<Namespace>, Self::Error>> + Send;
 
@@ -50,6 +55,14 @@ pub trait Source: Sync {
 
     /// The revision that published a change request. `None` unless it is live.
     fn live_since(&self, change: &str) -> impl Future<Output = Result<Option<LogId>, Self::Error>> + Send;
+
+    /// Says that all further reads are of descendants. The plan can do without those, and then has a warning.
+    fn begin_descendants(&self) {}
+
+    /// Whether a read exceeds what the source allows one plan.
+    fn is_over_budget(_error: &Self::Error) -> bool {
+        false
+    }
 
     fn is_forbidden(error: &Self::Error) -> bool;
 
@@ -100,17 +113,51 @@ impl<E> From<E> for Unplanned<E> {
 
 /// Makes the plan of a wish.
 pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
-    let (mut state, listed) = (State::default(), source.namespaces().await?);
-    state.is_listed = listed.is_some();
-    listed.into_iter().flatten().for_each(|namespace| state.add_namespace(namespace));
-    let (state, wanted) = want(source, state, wish).await?;
+    let (state, wanted) = want(source, wish).await?;
     let mut plan = source.compute(move || Plan::new(state, wanted, pace)).await;
-    let heirs = Vec::from_iter(plan.unread_heirs().into_iter().take(HEIRS_READ_MAX));
-    load(source, &mut plan.state, heirs).await?;
+    source.begin_descendants();
+    for part in plan.unread_heirs().chunks(READS_MAX) {
+        match load(source, &mut plan.state, part.to_vec()).await {
+            Err(error) if S::is_over_budget(&error) => break,
+            loaded => loaded?,
+        }
+    }
     Ok(source.compute(move || plan.with_warnings()).await)
 }
 
-async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(State, Wanted), Unplanned<S::Error>> {
+impl Wish {
+    /// The namespaces that it may change or copies from. Only its events tell those of a revert.
+    fn namespaces(&self) -> BTreeSet<String> {
+        match self {
+            #[cfg(feature = "node")]
+            Wish::Files(files) => files.iter().flat_map(super::File::namespaces).map(str::to_owned).collect(),
+            Wish::Promotion(to, promotion) => [to.clone(), promotion.from.clone()].into(),
+            Wish::Edits(of, _) | Wish::Rollback(of, _) | Wish::Emptiness(of) | Wish::Removal(of) => [of.clone()].into(),
+            Wish::Revert(_) => BTreeSet::new(),
+        }
+    }
+}
+
+/// Lists these namespaces, their descendants, and the ancestors of both.
+pub(super) async fn list<S: Source>(source: &S, mut named: BTreeSet<String>) -> Result<State, S::Error> {
+    if named.is_empty() {
+        return Ok(State { is_listed: true, covered: Some(named), ..State::default() });
+    }
+    if named.len() > NAMED_MAX || named.iter().any(|path| model::Namespace::parse(path).is_err()) {
+        named.clear();
+    }
+    let Some(listed) = source.namespaces(&named).await? else { return Ok(State::default()) };
+    let mut state = State { is_listed: true, ..State::default() };
+    if !named.is_empty() {
+        named.extend(listed.iter().flat_map(|namespace| namespace.parents.clone()));
+        state.covered = Some(named);
+    }
+    listed.into_iter().for_each(|namespace| state.add_namespace(namespace));
+    Ok(state)
+}
+
+async fn want<S: Source>(source: &S, wish: Wish) -> Result<(State, Wanted), Unplanned<S::Error>> {
+    let mut state = list(source, wish.namespaces()).await?;
     let must_exist = |state: &State, namespace: &String| match state.namespaces.contains_key(namespace) {
         true => Ok(()),
         false => Err(Unplanned::NoNamespace(namespace.clone())),
@@ -145,7 +192,7 @@ async fn want<S: Source>(source: &S, mut state: State, wish: Wish) -> Result<(St
             (state, wanted)
         }
         Wish::Revert(revert) => {
-            let wanted = revert::wanted(source, &mut state, &revert).await?;
+            let (state, wanted) = revert::wanted(source, &revert).await?;
             if wanted.notes.change.is_some() {
                 return Ok((state, wanted));
             }
@@ -203,7 +250,7 @@ async fn with<S: Source, T: Send + 'static>(
 
 /// Whether a namespace exists, and the caller may read it.
 pub(super) async fn find<S: Source>(source: &S, state: &mut State, path: &str) -> Result<bool, S::Error> {
-    if !state.is_listed && !state.namespaces.contains_key(path) {
+    if !state.covers(path) && !state.namespaces.contains_key(path) {
         match source.namespace(path).await {
             Err(error) if S::is_forbidden(&error) => {}
             found => found?.into_iter().for_each(|namespace| state.add_namespace(namespace)),
@@ -212,7 +259,7 @@ pub(super) async fn find<S: Source>(source: &S, state: &mut State, path: &str) -
     Ok(state.namespaces.contains_key(path))
 }
 
-/// Reads the entries of these namespaces and of their ancestors.
+/// Reads the entries of these namespaces and of their ancestors: all of them, or none.
 pub(super) async fn load<S: Source>(source: &S, state: &mut State, mut open: Vec<String>) -> Result<(), S::Error> {
     let mut unread = BTreeSet::new();
     while let Some(namespace) = open.pop() {
@@ -228,13 +275,21 @@ pub(super) async fn load<S: Source>(source: &S, state: &mut State, mut open: Vec
         unread.insert(namespace);
     }
     let unread = Vec::from_iter(unread);
+    let read = read_entries(source, state, &unread).await;
+    if read.is_err() {
+        unread.iter().for_each(|namespace| _ = state.stored.remove(namespace));
+    }
+    read
+}
+
+async fn read_entries<S: Source>(source: &S, state: &mut State, unread: &[String]) -> Result<(), S::Error> {
     for part in unread.chunks(READS_MAX) {
         let reads = Vec::from_iter(part.iter().map(|namespace| source.entries(namespace, "", false)));
         let lists = try_join_all(reads).await?;
         let stored = source.compute(move || Vec::from_iter(lists.into_iter().map(Stored::from))).await;
         state.stored.extend(part.iter().cloned().zip(stored));
     }
-    for namespace in &unread {
+    for namespace in unread {
         if state.hidden_parents(namespace).next().is_some() {
             let effective = source.entries(namespace, "", true).await?;
             state.add_hidden(namespace, effective.entries);

@@ -15,15 +15,18 @@
 //! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
 //! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
-//! | `check.rs`, `excerpt.rs`, `types.rs` | the warnings and the type of single writes, from few entries |
+//! | `types.rs`, `enclosing.rs` | the type of a value without one; keys within an inherited `json` entry |
+//! | `check.rs`, `excerpt.rs` | the warnings of single writes, from few entries |
 //! | `way_back.rs` | what an imported file loses on its way back |
-//! | `route.rs` | the order of writes, and their transactions |
+//! | `route.rs`, `drafts.rs` | the order of writes, their transactions, and their change requests |
 //! | `limits.rs` | the checks of quotas and schemas that a dry run cannot make |
 
 #[cfg(feature = "node")]
 mod check;
 mod credentials;
+mod drafts;
 mod effects;
+mod enclosing;
 #[cfg(feature = "node")]
 mod excerpt;
 mod family;
@@ -49,7 +52,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[cfg(feature = "node")]
 pub use self::check::{Secrets, check, check_steps, unchecked};
+pub use self::drafts::Drafts;
 pub use self::effects::{Effect, Seen};
+pub use self::enclosing::enclosing_keys;
 #[cfg(feature = "node")]
 pub use self::excerpt::Excerpt;
 use self::family::Family;
@@ -60,7 +65,7 @@ pub use self::make::{Listed, Source, Unplanned, Wish, make};
 pub use self::revert::{Events, Revert, writes_entry};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
-pub use self::types::Typing;
+pub use self::types::{Overridden, Typing};
 pub use self::warnings::overrides_own_secret;
 use crate::base::literal;
 use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
@@ -100,7 +105,7 @@ pub mod kind {
     pub const IRREVERSIBLE: &str = "irreversible";
     pub const OUTSIDE: &str = "outside";
 
-    /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value would be wrong.
+    /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value may be wrong.
     pub const DENIABLE: &[&str] = &[
         FILE,
         TYPE_CHANGE,
@@ -113,10 +118,11 @@ pub mod kind {
         CREDENTIAL,
         ROUND_TRIP,
         NO_ENTRIES,
+        UNKNOWN_HEIRS,
     ];
     /// The warnings that refuse nothing.
     const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE, DISARMS_REVERT];
-    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, UNKNOWN_HEIRS, LAYOUT, REPLACED_KEYS, UNCHECKED];
+    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, LAYOUT, REPLACED_KEYS, UNCHECKED];
 
     /// All kinds of warnings.
     pub fn warnings() -> Vec<&'static str> {
@@ -179,6 +185,8 @@ pub struct Notes {
     pub change: Option<String>,
     /// Whether the caller has asked for secrets by their revisions.
     pub is_by_revision: bool,
+    /// Whether it deletes all entries of a namespace, so that the namespace can be deleted.
+    pub empties_namespace: bool,
     /// The format of the last file.
     pub format: Option<&'static str>,
     /// The options that would help with the files.
@@ -220,6 +228,10 @@ impl Step {
 fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
     let (namespace, key) = (Some(namespace.to_owned()), key.map(str::to_owned));
     literal!(PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None })
+}
+
+fn general_note(kind: &str, message: String) -> PlanNote {
+    literal!(PlanNote { kind: kind.to_owned(), message, ..PlanNote::default() })
 }
 
 /// Whether it is known that a write would not change the entry. A masked secret equals nothing.
@@ -344,11 +356,6 @@ impl Plan {
     /// Whether a namespace inherits from another one before the plan.
     pub fn inherits_now(&self, namespace: &str, ancestor: &str) -> bool {
         self.state.family.lineage(namespace).contains(&ancestor)
-    }
-
-    /// The namespaces that exist before the plan, and that the caller may read.
-    pub fn existing(&self) -> impl Iterator<Item = &str> {
-        self.state.namespaces.keys().map(String::as_str)
     }
 
     /// The revision at which the entries of a namespace were read.

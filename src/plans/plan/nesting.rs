@@ -31,13 +31,13 @@ struct JoinedNames(BTreeSet<String>);
 
 impl JoinedNames {
     /// Those that a namespace can have or inherit while the plan is written.
-    fn around(namespace: &str, state: &State, family: &Family, wanted: &Wanted) -> JoinedNames {
+    fn around(namespace: &str, state: &State, family: &Family, steps: &BTreeMap<&str, Vec<&Step>>) -> JoinedNames {
         let lineage = family.lineage(namespace);
         let mut names = JoinedNames::default();
         for entry in lineage.iter().flat_map(|source| state.entries(source)) {
             names.add(&entry.key, label_in(entry.labels.as_ref()));
         }
-        for step in wanted.steps.iter().filter(|step| lineage.contains(&step.namespace.as_str())) {
+        for step in lineage.iter().filter_map(|source| steps.get(source)).flatten() {
             names.add(&step.key, step.new.as_ref().and_then(|new| label_in(new.labels.as_ref())));
         }
         names
@@ -57,25 +57,32 @@ impl JoinedNames {
 
 /// Gives the steps their labels.
 pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
+    let mut prefixes = BTreeMap::new();
     for (namespace, nesting) in &wanted.nesting {
         if let Nesting { separator: Some(separator), prefix } = nesting
             && let Some(of_prefix) = label_of_prefix(state, namespace, prefix, separator)
         {
-            for step in wanted.steps.iter_mut().filter(|step| step.namespace == *namespace) {
-                let Some(new) = &mut step.new else { continue };
-                let label = combined_label(&step.key, separator, prefix, of_prefix, label_in(new.labels.as_ref()));
-                new.labels = Some(with_label(None, &label));
-            }
+            prefixes.insert(namespace, (separator, prefix, of_prefix));
+        }
+    }
+    for step in &mut wanted.steps {
+        if let (Some(new), Some((separator, prefix, of_prefix))) = (&mut step.new, prefixes.get(&step.namespace)) {
+            let label = combined_label(&step.key, separator, prefix, of_prefix, label_in(new.labels.as_ref()));
+            new.labels = Some(with_label(None, &label));
         }
     }
     // While a plan writes entries, a namespace has its new and its old parents.
     let mut family = state.family.clone();
-    for (child, settings) in &wanted.settings {
+    for (child, settings) in wanted.settings.iter().filter(|(child, new)| new.parents != state.family.parents(child)) {
         family.set(child, [&settings.parents[..], state.family.parents(child)].concat());
+    }
+    let mut labelled_steps = BTreeMap::<&str, Vec<&Step>>::new();
+    for step in wanted.steps.iter().filter(|step| step.new.as_ref().is_some_and(|new| new.labels.is_some())) {
+        labelled_steps.entry(&step.namespace).or_default().push(step);
     }
     let mut joined = BTreeMap::new();
     for namespace in wanted.nesting.keys() {
-        joined.insert(namespace, JoinedNames::around(namespace, state, &family, &wanted));
+        joined.insert(namespace, JoinedNames::around(namespace, state, &family, &labelled_steps));
     }
     for step in &mut wanted.steps {
         match wanted.nesting.get(&step.namespace) {

@@ -65,6 +65,34 @@ pub(super) fn size(step: &Step) -> usize {
     STEP_BYTES + 2 * (step.namespace.len() + escaped(&step.key)) + content.sum::<usize>()
 }
 
+/// Packs units of steps into transactions of at most `max` bytes. A unit is divided only if it exceeds one. With `apart`,
+/// no two units share one.
+pub(super) fn pack(
+    units: Vec<Vec<usize>>,
+    size_of: impl Fn(usize) -> usize,
+    max: usize,
+    apart: bool,
+) -> Vec<Vec<usize>> {
+    let (mut all, mut used) = (Vec::<Vec<usize>>::new(), 0);
+    for unit in units {
+        let sizes = Vec::from_iter(unit.iter().map(|n| size_of(*n)));
+        // The first step needs room for the whole unit.
+        let mut whole = Some((if apart { TXN_OPS_MAX } else { unit.len() }, sizes.iter().sum()));
+        for (n, bytes) in unit.into_iter().zip(sizes) {
+            let (ops, needed) = whole.take().unwrap_or((1, bytes));
+            match all.last_mut().filter(|last| last.len() + ops <= TXN_OPS_MAX && used + needed <= max) {
+                Some(last) => last.push(n),
+                None => {
+                    all.push(vec![n]);
+                    used = 0;
+                }
+            }
+            used += bytes;
+        }
+    }
+    all
+}
+
 impl Plan {
     pub fn pace(&self) -> Pace {
         self.pace
@@ -160,28 +188,14 @@ impl Plan {
             Pace::Stream => (self.by_family(steps), STREAM_BYTES_MAX),
             Pace::Atomic => (self.by_family(steps), ATOMIC_BYTES_MAX),
         };
-        let (mut all, mut used) = (Vec::<Vec<usize>>::new(), 0);
-        for unit in units {
-            let sizes = Vec::from_iter(unit.iter().map(|n| size(&self.steps[*n])));
-            // The first step needs room for the whole unit.
-            let mut whole = Some((if apart { TXN_OPS_MAX } else { unit.len() }, sizes.iter().sum()));
-            for (n, bytes) in unit.into_iter().zip(sizes) {
-                let (ops, needed) = whole.take().unwrap_or((1, bytes));
-                match all.last_mut().filter(|last| last.len() + ops <= TXN_OPS_MAX && used + needed <= max) {
-                    Some(last) => last.push(n),
-                    None => {
-                        all.push(vec![n]);
-                        used = 0;
-                    }
-                }
-                used += bytes;
-            }
-        }
-        all
+        pack(units, |n| size(&self.steps[n]), max, apart)
     }
 
     /// Divides steps by the namespaces that inheritance connects. Those are in one Raft group.
     fn by_family(&self, steps: Vec<usize>) -> Vec<Vec<usize>> {
+        if steps.iter().all(|n| self.steps[*n].namespace == self.steps[steps[0]].namespace) {
+            return vec![steps];
+        }
         let (mut heads, mut units) = (BTreeMap::<&str, &str>::new(), BTreeMap::<&str, Vec<usize>>::new());
         for n in steps {
             let namespace = self.steps[n].namespace.as_str();

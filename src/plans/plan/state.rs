@@ -8,10 +8,12 @@ use crate::wire::{Entry, Namespace};
 
 #[derive(Default)]
 pub(super) struct State {
-    /// The namespaces that the caller may read.
+    /// The namespaces that matter to the plan, if the caller may read them.
     pub namespaces: BTreeMap<String, Namespace>,
-    /// Whether those are all. Otherwise they are the ones that were asked for, and heirs are unknown.
+    /// Whether they come from a list. Otherwise they are the ones that were asked for, and heirs are unknown.
     pub is_listed: bool,
+    /// The namespaces that the list would have if they existed. `None` if that holds for all.
+    pub covered: Option<BTreeSet<String>>,
     pub family: Family,
     pub stored: BTreeMap<String, Stored>,
     /// The keys that were read, if others may be missing from `stored`.
@@ -38,6 +40,11 @@ impl State {
     pub fn add_namespace(&mut self, namespace: Namespace) {
         self.family.set(&namespace.path, namespace.parents.clone());
         self.namespaces.insert(namespace.path.clone(), namespace);
+    }
+
+    /// Whether a namespace that `namespaces` lacks does not exist, or may not be read.
+    pub fn covers(&self, namespace: &str) -> bool {
+        self.is_listed && self.covered.as_ref().is_none_or(|covered| covered.contains(namespace))
     }
 
     /// Whether a key that `stored` lacks does not exist.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Effect, Plan, Step, credentials, kind, note, types};
+use super::{Effect, Plan, Step, credentials, general_note, kind, note, types};
 use crate::base::literal;
 use crate::wire::{PlanNote, Variables};
 
@@ -19,9 +19,10 @@ impl Plan {
         let mut affected = Vec::from_iter(self.affected().into_iter().filter(|it| self.state.stored.contains_key(*it)));
         // A warning names the first namespace that has its cause, so an heir comes last.
         affected.sort_by_key(|namespace| !self.changes(namespace));
-        let overrides = self.overridden_secrets(&affected);
+        let overrides = [self.overridden_secrets(&affected), self.overridden_members()].concat();
         // One warning says enough.
-        let named = BTreeSet::from_iter(overrides.iter().map(|it| (&it.namespace, &it.key)));
+        let of_secrets = overrides.iter().filter(|it| it.kind == kind::OVERRIDES_SECRET);
+        let named = BTreeSet::from_iter(of_secrets.map(|it| (&it.namespace, &it.key)));
         found.retain(|it| it.kind != kind::CREDENTIAL || !named.contains(&(&it.namespace, &it.key)));
         found.extend(overrides);
         found.extend(self.types_of_heirs(&affected));
@@ -39,15 +40,27 @@ impl Plan {
         found.extend(self.broken_references(&affected));
         found.extend(self.by_key.keys().flat_map(|namespace| self.replaced_keys(namespace)));
         found.extend(self.unknown_parents());
-        if !self.state.is_listed {
-            let message =
-                "a Raft group does not respond, so the plan cannot show which namespaces it reaches".to_owned();
-            found.push(literal!(PlanNote { kind: kind::UNKNOWN_HEIRS.to_owned(), message, ..PlanNote::default() }));
-        }
+        found.extend(self.unknown_heirs());
         self.notes.warnings.append(&mut found);
         // Most files have this note, so it comes after what needs attention.
         self.notes.warnings.sort_by_key(|note| note.kind == kind::LAYOUT);
         self
+    }
+
+    /// Says that warnings may be missing, because the plan has not read all descendants.
+    fn unknown_heirs(&self) -> Option<PlanNote> {
+        let why = if !self.state.is_listed && !self.is_empty() {
+            "a Raft group does not respond, so the plan cannot check the namespaces that it reaches".to_owned()
+        } else if let unread @ 1.. = self.unread_heirs().len() {
+            let all = self.affected().len() - self.namespaces().len();
+            format!(
+                "the plan reaches {all} descendants, of which {} were checked. The commands check all",
+                all - unread
+            )
+        } else {
+            return None;
+        };
+        Some(general_note(kind::UNKNOWN_HEIRS, why))
     }
 
     fn of_value(&self, step: &Step) -> Vec<PlanNote> {
@@ -80,12 +93,14 @@ impl Plan {
     /// The types that change only for an heir, because it has the key from another parent before or afterwards.
     fn types_of_heirs(&self, affected: &[&str]) -> Vec<PlanNote> {
         let mut found = BTreeMap::new();
+        let mut contested = None;
         for heir in affected {
             let lineage = self.family.lineage(heir);
             if lineage.iter().all(|namespace| self.family.parents(namespace).len() < 2) {
                 continue;
             }
-            for step in lineage[1..].iter().flat_map(|source| self.steps_of(source)) {
+            let contested = contested.get_or_insert_with(|| self.contested_steps());
+            for step in lineage[1..].iter().filter_map(|source| contested.get(source)).flatten() {
                 let (key, own) = (&step.key, self.effect(step));
                 let effect =
                     Effect { namespace: heir, before: self.before(heir, key), after: self.after(heir, key), ..own };
@@ -100,6 +115,21 @@ impl Plan {
             }
         }
         found.into_values().collect()
+    }
+
+    /// The steps whose key is also in another namespace, by their namespaces.
+    fn contested_steps(&self) -> BTreeMap<&str, Vec<&Step>> {
+        let mut holders = BTreeMap::from_iter(self.steps.iter().map(|step| (step.key.as_str(), BTreeSet::new())));
+        for namespace in self.state.stored.keys() {
+            for key in self.keys(namespace) {
+                holders.entry(key).and_modify(|namespaces| _ = namespaces.insert(namespace));
+            }
+        }
+        let mut contested = BTreeMap::<&str, Vec<&Step>>::new();
+        for step in self.steps.iter().filter(|step| holders[step.key.as_str()].len() > 1) {
+            contested.entry(&step.namespace).or_default().push(step);
+        }
+        contested
     }
 
     /// The plain entries that take the place of a secret which a namespace inherits.
@@ -138,7 +168,12 @@ impl Plan {
         all.sort_unstable();
         all.dedup();
         let mut found = BTreeMap::new();
+        let written = BTreeSet::from_iter(self.steps.iter().map(|step| step.key.as_str()));
         for rivals in all.chunk_by(|one, other| one.0 == other.0).filter(|rivals| rivals.len() > 1) {
+            // A namespace gains a key only by a step or by a parent.
+            if self.settings.is_empty() && !rivals.iter().any(|(_, key)| written.contains(key)) {
+                continue;
+            }
             for namespace in affected {
                 let keys =
                     Vec::from_iter(rivals.iter().map(|it| it.1).filter(|key| self.after(namespace, key).is_some()));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::nesting::Nesting;
 use super::state::{State, Stored};
-use super::{Step, Wanted, kind, note};
+use super::{Notes, Step, Wanted, kind, note};
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::{Entry, NewValue, PlanEdit, PlanPromotion, PlanRollback, check_names};
 
@@ -103,7 +103,7 @@ pub(super) fn rollback(state: &State, namespace: &str, then: &Stored, rollback: 
 
 pub(super) fn emptiness(state: &State, namespace: &str) -> Wanted {
     let steps = state.entries(namespace).map(|entry| Step::new(namespace, &entry.key, None)).collect();
-    Wanted { steps, ..Wanted::default() }
+    Wanted { steps, notes: Notes { empties_namespace: true, ..Notes::default() }, ..Wanted::default() }
 }
 
 /// Makes an entry equal to `origin`, or deletes it. A secret remains one, also an inherited one.

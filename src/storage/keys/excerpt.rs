@@ -28,7 +28,7 @@ pub struct ExcerptKeys {
     written: BTreeSet<Key>,
     /// The written keys whose referrers may break.
     endangered: BTreeSet<Key>,
-    /// The keys that the new values may refer to.
+    /// The keys that the new values may refer to, or that may enclose the written ones.
     mentioned: BTreeSet<Key>,
     /// Whether they have too many references to list.
     mentions_more: bool,
@@ -56,6 +56,15 @@ impl ExcerptKeys {
         let room = KEYS_MAX.get().saturating_sub(self.mentioned.len());
         self.mentioned.extend(names.by_ref().take(room).filter_map(|name| Key::parse(name).ok()));
         self.mentions_more |= names.next().is_some();
+    }
+
+    /// Adds a key that is read, although it is not written.
+    pub fn mention(&mut self, name: &str) {
+        if self.mentioned.len() < KEYS_MAX.get() {
+            self.mentioned.extend(Key::parse(name).ok());
+        } else {
+            self.mentions_more = true;
+        }
     }
 
     pub fn needs_referrers(&self) -> bool {

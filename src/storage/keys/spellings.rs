@@ -3,14 +3,8 @@
 //! This is a skip scan: after each row, it seeks to the least key that can still match.
 
 use super::{StateView, config};
-use crate::base::limits::limits;
 use crate::host::{Direction, StoreError};
 use crate::model::{Key, Namespace};
-
-limits! {
-    /// The number of rows that one search reads. It needs a few for each place at which similar keys branch.
-    SEEKS_MAX: usize = 128;
-}
 
 impl StateView {
     /// The spellings of a key that a namespace stores, also as tombstones. Each row reduces `reads_left`.
@@ -23,7 +17,7 @@ impl StateView {
         let pattern = Vec::from_iter(key.as_str().chars().map(fold));
         let mut range = config::range(self.group, namespace, "", None);
         let mut found = Vec::new();
-        for _ in 0..SEEKS_MAX.get().min(*reads_left) {
+        while *reads_left > 0 {
             *reads_left -= 1;
             let Some((row_key, _)) = self.raw().scan(&range, 1, Direction::Forward)?.pop() else { break };
             let other = config::decode_key_in(self.group, namespace, &row_key).map_err(|e| self.unreadable(e))?;

@@ -124,6 +124,7 @@ fn a_group_without_a_majority_does_not_hold_up_plans_for_the_others() {
     cluster.node(5).kill();
     folder.write("near.yaml", "a: 1\n");
     let admin = User::admin(&cluster);
+    admin.says(&folder.with("apply --deny-warnings"), 3, "--allow-warning unknown-heirs");
     admin.says(&folder.with("apply"), 0, "a Raft group does not respond");
     admin.says("export near", 0, r#""key":"a""#);
 }

@@ -84,7 +84,7 @@ pub(super) fn all_groups(failure: &Failure, samples: &Samples) -> BTreeSet<Group
 /// of the history can pass.
 fn can_be_overtaken(op: &Op) -> bool {
     matches!(op, Op::Write(Write::SetPolicy { .. } | Write::SetNamespace { parents: Some(_), .. }))
-        || matches!(op, Op::Read(Read::Namespaces { .. } | Read::Plan(_)))
+        || matches!(op, Op::Read(Read::Namespaces(..) | Read::Plan(_)))
 }
 
 fn rivals(all: &[Exchange], at: Duration) -> usize {

@@ -11,7 +11,7 @@ use super::{items, warnings_of};
 use crate::model::pattern::Variables;
 use crate::model::pure;
 use crate::model::reads::Reading;
-use crate::model::request::Ops;
+use crate::model::request::{Ops, Read};
 use crate::model::state::{Cut, Id, text};
 
 /// A node waits a second for the warnings of a draft, by a clock that may run fast.
@@ -36,25 +36,34 @@ impl Reading<'_> {
             None => TxnOp::Delete { namespace, key },
         }));
         let secrets = if is_draft { Secrets::Masked } else { Secrets::Given };
+        let written = BTreeSet::from_iter(ops.iter().map(|((namespace, _), _)| namespace.as_str()));
         let checks = cuts.iter().map(|cut| {
-            let expected = plan::check(operations.clone(), self.family_of(ops, cut), secrets);
+            let expected = plan::check(operations.clone(), self.family_of(&written, cut), secrets);
             Variables::default().check("its warnings", &json!(expected), &found)
         });
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
 
     /// All that the caller may read of the written namespaces and their relatives. A node reads only some of the keys.
-    fn family_of(&self, ops: &Ops, cut: &Cut) -> Excerpt {
+    fn family_of(&self, written: &BTreeSet<&str>, cut: &Cut) -> Excerpt {
         let Reading { state, caller, .. } = self;
         let is_known = |path: &&str| caller.reads(path) && state.row(&Id::Namespace(path.to_string()), cut).is_some();
         let known = state.namespaces().filter(is_known).map(|path| pure::namespace(path, &state.parents(path, cut)));
-        let written = BTreeSet::from_iter(ops.iter().map(|((namespace, _), _)| namespace.as_str()));
-        let mut excerpt = Excerpt::of_family(known.collect(), &written);
+        let mut excerpt = Excerpt::of_family(known.collect(), written);
         for namespace in &excerpt.namespaces {
             let entries = state.effective(&namespace.path, cut).into_values();
             excerpt.entries.extend(entries.map(|row| pure::masked(row, &namespace.path)));
         }
         excerpt
+    }
+
+    /// The namespaces that the only page of a list with `related` lacks, and may lack.
+    pub(in crate::model) fn omitted_namespaces(&self, read: &Read, cut: &Cut) -> BTreeSet<String> {
+        let (body, Read::Namespaces(_, Some(related))) = (&self.told.body, read) else { return BTreeSet::new() };
+        let family = self.family_of(&related.split(',').collect(), cut).namespaces;
+        let is_needed = |path: &str| body["pagination"]["hasMore"] == true || family.iter().any(|it| it.path == path);
+        let is_shown = |path: &str| items(&body["items"]).iter().any(|it| it["path"] == path);
+        self.state.namespaces().filter(|path| !is_needed(path) && !is_shown(path)).map(str::to_owned).collect()
     }
 
     /// Checks the reason why a node has no warnings. Clients do not reach the limits of a check.

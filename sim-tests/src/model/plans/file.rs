@@ -5,15 +5,17 @@
 use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use confman_plans::plan::{Overridden, Typing};
 use serde_json::Value;
 
 use super::items::{Item, parse};
-use super::reads::Snapshots;
+use super::reads::{KeyState, Snapshots};
 use super::warnings_of;
 use super::wishes::Decision;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::layouts::{has_duplicate_keys, unquoted};
+use crate::model::pure;
 use crate::model::request::Content;
 use crate::model::state::text;
 use crate::model::writes::content_of;
@@ -136,7 +138,8 @@ impl File {
     }
 
     /// What a reading asks for, before that is compared with the entry.
-    pub fn wanted(&self, key: &str, own: Option<&Value>, effective: Option<&Value>, caller: &Caller) -> Decision {
+    pub fn wanted(&self, key: &str, state: &KeyState<'_>, namespace: &str, caller: &Caller) -> Decision {
+        let (own, effective) = (state.own(namespace), state.effective(namespace));
         let item = match self.items.get(key) {
             Some(item) => item,
             None if !self.prunes || own.is_none() || !key.starts_with(&self.prefix) => return Decision::Nothing,
@@ -154,7 +157,11 @@ impl File {
             _ => self.content(&item.value, effective),
         };
         let secret = self.secrets.iter().any(|it| it == key).then_some(true);
-        let content = Content { labels: None, secret, ..content };
+        let mut content = Content { labels: None, secret, ..content };
+        if let Some(inherited) = effective.or(state.enclosing).filter(|_| own.is_none() && !self.has_types()) {
+            let old = Overridden::by(key, &pure::masked(inherited, namespace));
+            content.value_type = Typing::over(old, secret.is_some(), |_| &content.value).value_type.as_str().to_owned();
+        }
         match self.joined(item) {
             Some(label) if self.is_nested() => Decision::Set(with_label(&content, own, Some(&label))),
             _ => Decision::Set(content),

@@ -30,14 +30,15 @@ use self::steps::Outcome;
 pub use self::wishes::Wish;
 use self::wishes::{Decision, Goal};
 use super::reads::Reading;
+use super::reviews::items;
 use super::state::{Cut, Id, text};
 
 /// A plan has one transaction, unless it has more steps or a larger response than these.
 const TRANSACTION_STEPS_MAX: usize = 512;
 const TRANSACTION_BYTES_MAX: usize = 5 << 20;
 
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
+fn in_transactions<'a>(plan: &'a Value, member: &'a str) -> impl Iterator<Item = &'a Value> {
+    items(&plan["transactions"]).iter().flat_map(move |txn| items(&txn[member]))
 }
 
 fn warnings_of<'a>(plan: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {
@@ -169,8 +170,7 @@ impl Reading<'_> {
 fn check_transactions(plan: &Value) -> Result<(), String> {
     let steps = items(&plan["steps"]);
     let transactions = items(&plan["transactions"]);
-    let ops = transactions.iter().flat_map(|txn| items(&txn["ops"]));
-    let keys = ops.map(|op| &op.get("set").unwrap_or(&op["delete"])["key"]);
+    let keys = in_transactions(plan, "ops").map(|op| &op.get("set").unwrap_or(&op["delete"])["key"]);
     if !keys.eq(steps.iter().map(|step| &step["key"])) || !steps.is_sorted_by_key(|step| step["deletes"] == true) {
         return Err("its steps and its operations must have one order, with the deletes last".to_owned());
     }

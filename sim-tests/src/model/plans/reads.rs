@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_plans::plan::enclosing_keys;
 use serde_json::Value;
 
 use super::wishes::{Goal, Wish};
@@ -29,6 +30,8 @@ pub struct KeyState<'a> {
     pub entries: BTreeMap<&'a str, &'a Value>,
     /// The entry at the moment of a rollback.
     pub then: Option<&'a Value>,
+    /// The inherited entry with the nearest enclosing key that exists.
+    pub enclosing: Option<&'a Value>,
     /// Whether a write of the key might get the label of joined names from another entry.
     pub has_joined_sibling: bool,
 }
@@ -41,6 +44,7 @@ pub struct KeyChoices<'a> {
     family: &'a Family,
     entries: BTreeMap<&'a str, Choices<'a>>,
     then: Choices<'a>,
+    enclosing: Vec<Option<Value>>,
     may_have_joined_sibling: bool,
 }
 
@@ -74,12 +78,7 @@ impl Reading<'_> {
     }
 
     /// The descendants that a plan finds. It follows only the namespaces that it knows.
-    pub(super) fn known_descendants(
-        &self,
-        ancestor: &str,
-        cut: &Cut,
-        knows: &dyn Fn(&str) -> bool,
-    ) -> BTreeSet<String> {
+    fn known_descendants(&self, ancestor: &str, cut: &Cut, knows: &dyn Fn(&str) -> bool) -> BTreeSet<String> {
         let mut all = BTreeSet::new();
         for child in self.state.namespaces().filter(|it| knows(it) && self.state.parents(it, cut).contains(&ancestor)) {
             all.insert(child.to_owned());
@@ -141,11 +140,6 @@ impl<'a> Snapshots<'a> {
         stems
     }
 
-    /// Whether the caller may read all of the namespaces.
-    fn are_readable(&self) -> bool {
-        self.cuts.keys().all(|namespace| self.reading.caller.reads(namespace))
-    }
-
     /// The keys that the namespaces ever had, and those that the wish names.
     pub fn keys(&self) -> BTreeSet<&'a str> {
         static NOTHING: Cut = Cut(BTreeMap::new());
@@ -182,7 +176,7 @@ impl<'a> Snapshots<'a> {
 
         // Of an ancestor that the caller may not read, a plan has only what shows in a descendant.
         let holders = entries.values().filter(|choices| choices.iter().any(Option::is_some)).count();
-        if holders > 1 && !self.are_readable() {
+        if holders > 1 && !self.cuts.keys().all(|namespace| self.reading.caller.reads(namespace)) {
             let named = self.wish.namespaces();
             entries.iter_mut().filter(|(of, _)| !named.contains(of)).for_each(|(_, choices)| choices.push(None));
         }
@@ -201,7 +195,13 @@ impl<'a> Snapshots<'a> {
         }
         then.dedup();
         entries.values_mut().for_each(Vec::dedup);
-        KeyChoices { family: self.family, entries, then, may_have_joined_sibling: self.joined.contains(&stem(key)) }
+        let ns = &self.wish.namespace;
+        let inherited = |it: KeyState<'_>| it.effective(ns).or(it.enclosing).filter(|_| it.own(ns).is_none()).cloned();
+        let outer = enclosing_keys(key).next().map(|outer| self.choices(outer));
+        let mut enclosing = outer.map_or(vec![None], |it| it.states().map(inherited).collect());
+        enclosing.dedup();
+        let may_have_joined_sibling = self.joined.contains(&stem(key));
+        KeyChoices { family: self.family, entries, then, enclosing, may_have_joined_sibling }
     }
 }
 
@@ -209,7 +209,8 @@ impl KeyChoices<'_> {
     /// Each combination of the choices.
     pub fn states(&self) -> impl Iterator<Item = KeyState<'_>> {
         let siblings = 1 + usize::from(self.may_have_joined_sibling);
-        let count = siblings * self.entries.values().map(Vec::len).product::<usize>() * self.then.len();
+        let count = siblings * self.then.len() * self.enclosing.len();
+        let count = self.entries.values().fold(count, |count, choices| count * choices.len());
         (0..count).map(move |mut number| {
             let mut next = |length: usize| {
                 let index = number % length;
@@ -217,11 +218,12 @@ impl KeyChoices<'_> {
                 index
             };
             let then = self.then[next(self.then.len())].as_deref();
+            let enclosing = self.enclosing[next(self.enclosing.len())].as_ref();
             let mut entries = BTreeMap::new();
             for (namespace, choices) in &self.entries {
                 entries.extend(choices[next(choices.len())].as_deref().map(|entry| (*namespace, entry)));
             }
-            KeyState { family: self.family, entries, then, has_joined_sibling: next(siblings) == 1 }
+            KeyState { family: self.family, entries, then, enclosing, has_joined_sibling: next(siblings) == 1 }
         })
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use confman_core::base::LogId;
 use serde_json::{Value, json};
 
-use super::{items, warnings_of};
+use super::{in_transactions, items, warnings_of};
 use crate::model::audit::Audit;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
@@ -72,10 +72,6 @@ fn is_about(item: &Value, write: &Change) -> bool {
 
 fn is_latest(write: &Change, now: Option<&Value>) -> bool {
     now.and_then(revision) == write.after.as_deref().and_then(revision)
-}
-
-fn in_transactions<'a>(plan: &'a Value, member: &'a str) -> impl Iterator<Item = &'a Value> {
-    items(&plan["transactions"]).iter().flat_map(move |txn| items(&txn[member]))
 }
 
 impl Reading<'_> {

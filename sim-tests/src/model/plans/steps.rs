@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::reads::KeyState;
 use super::wishes::{Decision, Goal, Wish};
-use super::{items, warnings};
+use super::{in_transactions, items, warnings};
 use crate::model::environments::shown;
 use crate::model::parse::content;
 use crate::model::pattern::Variables;
@@ -58,11 +58,10 @@ impl<'a> Outcome<'a> {
             "problems": if let Decision::Problem(kind) = self.decision { vec![kind] } else { Vec::new() },
             "skipped": if let Decision::Skipped(kind) = self.decision { vec![kind] } else { Vec::new() },
         });
-        let in_transactions = |member| items(&plan["transactions"]).iter().flat_map(move |txn| items(&txn[member]));
         let found = json!({
             "steps": Vec::from_iter(self.own(items(&plan["steps"]))),
-            "operations": Vec::from_iter(in_transactions("ops").filter_map(|op| self.performed(op))),
-            "comparisons": Vec::from_iter(self.own(in_transactions("compare"))),
+            "operations": Vec::from_iter(in_transactions(plan, "ops").filter_map(|op| self.performed(op))),
+            "comparisons": Vec::from_iter(self.own(in_transactions(plan, "compare"))),
             "problems": self.kinds(&plan["problems"]),
             "skipped": self.kinds(&plan["skipped"]),
         });

@@ -35,15 +35,13 @@ pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &
         }
         chosen
     };
-    if (0..count).any(|number| check_combination(&combination(number), plan).is_ok()) {
-        return Ok(());
-    }
-    check_combination(&combination(0), plan)
+    let check = |number| check_combination(&combination(number), plan);
+    check(0).or_else(|first| (1..count).map(check).find(Result::is_ok).unwrap_or(Err(first)))
 }
 
 /// Each note must be about a new key that lies within an inherited one, or around it.
 fn check_replaced_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
-    let is_within = |key: &str, outer: &str| key.starts_with(&format!("{outer}."));
+    let is_within = |key: &str, outer: &str| plan::enclosing_keys(key).any(|it| it == outer);
     let is_inherited =
         |it: &Outcome<'_>| it.after(&wish.namespace).is_some_and(|it| it["namespace"] != *wish.namespace);
     for key in warnings_of(plan, "replaced-keys").map(|note| text(&note["key"])) {
@@ -118,6 +116,8 @@ pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
         let is_affected = path == target || descendants.contains(path);
         excerpt.namespaces.push(pure::namespace(path, if is_affected { &sources[path][1..] } else { &[] }));
     }
+    let enclosing = first.before.enclosing.filter(|_| outcomes.len() == 1);
+    excerpt.entries.extend(enclosing.map(|row| pure::masked(row, text(&row["namespace"]))));
     let mut steps = Vec::new();
     for Outcome { wish, key, before, decision, .. } in outcomes {
         excerpt.entries.extend(before.entries.iter().map(|(namespace, row)| pure::masked(row, namespace)));
@@ -129,14 +129,8 @@ pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
             Decision::Delete => None,
             _ => continue,
         };
-        steps.push(Step {
-            namespace: target.clone(),
-            key: key.to_string(),
-            new,
-            line: None,
-            origin: origin.map(Box::new),
-            is_unread: false,
-        });
+        let (namespace, origin) = (target.clone(), origin.map(Box::new));
+        steps.push(Step { namespace, key: key.to_string(), new, line: None, origin, is_unread: false });
     }
     json!(plan::check_steps(steps, excerpt))
 }

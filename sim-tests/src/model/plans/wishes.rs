@@ -201,7 +201,7 @@ impl Wish {
                 Some(Some(new)) => Decision::Set(new.clone()),
             },
             Goal::Check(_) | Goal::Revert(_) => Decision::Nothing,
-            Goal::File(file) => file.wanted(key, own, effective, caller),
+            Goal::File(file) => file.wanted(key, state, &self.namespace, caller),
             Goal::Promotion { from, keys, secrets, prunes } => {
                 let origin = state.own(from);
                 let has_subject = origin.is_some() || *prunes && own.is_some();

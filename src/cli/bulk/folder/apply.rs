@@ -16,7 +16,7 @@ use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, output};
 use crate::client::Client;
 use crate::client::plans::Review;
-use crate::plan::{File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
+use crate::plan::{Drafts, File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
 
 /// Exit code of `--check`: the cluster differs from the files.
 const DIFFERS: u8 = 7;
@@ -59,8 +59,8 @@ const EXAMPLES: &str = "\
 FOLDER/shop/prod.yaml is the namespace shop/prod. A file is one that `confman pull` has written, or a plain YAML, JSON,
 .env or .properties file. All files are checked against types, schemas and quotas first. Then the command prints its
 plan, asks on a terminal, and writes one transaction if that is possible. It never overwrites what has changed since
-the plan. Where a policy wants approvals, it proposes one change instead. Where it requires only stages, the command
-rolls the entries out, and ends when they are published. --output also takes markdown.
+the plan. Where a policy wants approvals, it proposes a change instead, or several for more than 512 entries. Where it
+requires only stages, the command rolls the entries out, and ends when they are published. --output also takes markdown.
 
 Examples:
   confman apply config --prune --check --output markdown
@@ -82,7 +82,8 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
         let told = arguments.warnings.tell(&plan, &names);
         let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
         let route = write::rehearse(&writer, &plan, how, *check, Some(&names)).await?;
-        out.plan(&route, &without_file(&plan, &names, arguments));
+        let drafts = plan.drafts(&route.draft);
+        out.plan(&route, &drafts, &without_file(&client, &names, arguments).await?);
         let summary = show::summary(&plan);
         let outcome = if told.is_err() || (*check && plan.is_empty()) {
             told
@@ -97,7 +98,7 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
                 output::confirm(&format!("Make {summary}?"))?;
             }
             let proposal = Proposal { name: arguments.change.as_deref(), review, files: &names };
-            execute((&client, &writer), &plan, route, proposal, &mut out).await
+            execute((&client, &writer), &plan, route, &drafts, proposal, &mut out).await
         };
         let printed = out.finish();
         outcome.and(printed)
@@ -152,30 +153,30 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
 }
 
 /// The selected namespaces that have no file, perhaps because it was removed. Those beside others that have one are first.
-fn without_file<'a>(plan: &'a Plan, names: &Files, arguments: &Apply) -> Vec<&'a str> {
+async fn without_file(client: &Client, names: &Files, arguments: &Apply) -> Result<Vec<String>, Failure> {
+    if !arguments.check && !arguments.prune {
+        return Ok(Vec::new());
+    }
+    let prefix = if let [only] = &arguments.namespaces[..] { only.as_str() } else { "" };
+    let existing = client.across_groups(client.namespaces(prefix).all()).await?.unwrap_or_default();
+    let mut all = Vec::from_iter(existing.into_iter().map(|namespace| namespace.path));
+    all.retain(|namespace| arguments.selects(namespace) && !names.contains_key(namespace));
     let folder = |namespace: &str| namespace.rsplit_once('/').map_or("", |(folder, _)| folder).to_owned();
     let folders = BTreeSet::from_iter(names.keys().map(|namespace| folder(namespace)));
-    let is_wanted = arguments.check || arguments.prune;
-    let mut all =
-        Vec::from_iter(plan.existing().filter(|it| is_wanted && arguments.selects(it) && !names.contains_key(*it)));
     all.sort_by_cached_key(|namespace| !folders.contains(&folder(namespace)));
-    all
+    Ok(all)
 }
 
 async fn execute(
     (client, writer): (&Client, &Client),
     plan: &Plan,
     route: Route,
+    drafts: &Drafts,
     proposal: Proposal<'_>,
     out: &mut Report<'_>,
 ) -> Result<(), Failure> {
-    if route.draft.is_empty() {
-        proposal.withdraw(client).await?;
-    } else {
-        let (did, change) = proposal.submit(client, plan.transaction(&route.draft)).await?;
-        let change = change::summary(change);
-        out.result(&change::result_line(did, &change), "change", json!(change));
-    }
+    let txns = drafts.changes.iter().map(|steps| plan.transaction(steps)).collect();
+    proposal.submit(client, txns, |did, change| out.change(did, &change::summary(change))).await?;
     if proposal.review.propose.is_some() && !plan.settings.is_empty() {
         output::note("a change cannot hold descriptions and parents: write them with --settings-only");
     }

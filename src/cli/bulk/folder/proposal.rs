@@ -1,4 +1,6 @@
-//! The change that holds a plan for review. Its reason begins with its name, by which the next run finds it.
+//! The changes that hold a plan for review. Their reasons begin with their name, by which the next run finds them.
+
+use std::collections::BTreeSet;
 
 use crate::base::literal;
 use crate::cli::bulk::plan::notes::Files;
@@ -46,26 +48,66 @@ impl Proposal<'_> {
         Ok(own)
     }
 
-    /// Makes the change hold this transaction. Returns what was done to it, and the change.
-    pub async fn submit(&self, client: &Client, txn: TxnRequest) -> Result<(&'static str, ChangeRequest), Failure> {
-        let open = self.open(client).await?;
-        for same in open.iter().filter(|change| holds(change, &txn)) {
-            if self.has_stages(client, &same.id).await? {
-                return Ok(("kept", same.clone()));
+    /// Makes one change hold each of these transactions, and rejects the others of this name. Tells what it does to each.
+    pub async fn submit(
+        &self,
+        client: &Client,
+        txns: Vec<TxnRequest>,
+        mut tell: impl FnMut(&str, ChangeRequest),
+    ) -> Result<(), Failure> {
+        if txns.is_empty() && self.name.is_none() {
+            return Ok(());
+        }
+        let mut open = self.open(client).await?;
+        // All changes that keep their approvals are set aside before one is edited.
+        let mut kept = Vec::new();
+        for txn in &txns {
+            kept.push(self.take_holder(client, &mut open, txn).await?);
+        }
+        if self.name.is_none() {
+            open.clear();
+        }
+        let parts = txns.len();
+        for (n, (txn, kept)) in txns.into_iter().zip(kept).enumerate() {
+            if let Some(change) = kept {
+                tell("kept", change);
+                continue;
+            }
+            let old = take_predecessor(&mut open, &txn, parts);
+            let draft = self.draft(txn, n + 1, parts)?;
+            let Some(old) = old else {
+                tell("created", client.create_change(draft).await.map_err(refusal)?);
+                continue;
+            };
+            let draft =
+                literal!(DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft });
+            tell("edited", client.update_change(&old.id, draft.into(), None).await.map_err(refusal)?);
+        }
+        withdraw(client, open).await;
+        Ok(())
+    }
+
+    /// Removes the open change that already is what a transaction needs.
+    async fn take_holder(
+        &self,
+        client: &Client,
+        open: &mut Vec<ChangeRequest>,
+        txn: &TxnRequest,
+    ) -> Result<Option<ChangeRequest>, Failure> {
+        for at in 0..open.len() {
+            if holds(&open[at], txn) && self.has_stages(client, &open[at].id).await? {
+                return Ok(Some(open.remove(at)));
             }
         }
-        let reason = format!(
-            "{} {}",
-            self.title(),
-            self.review.propose.as_deref().unwrap_or("Make the cluster match the files")
-        );
+        Ok(None)
+    }
+
+    fn draft(&self, txn: TxnRequest, part: usize, parts: usize) -> Result<DraftRequest, Failure> {
+        let why = self.review.propose.as_deref().unwrap_or("Make the cluster match the files");
+        let number = if parts > 1 { format!(" (part {part} of {parts})") } else { String::new() };
+        let reason = format!("{} {why}{number}", self.title());
         let draft = literal!(DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() });
-        let draft = self.review.stages.add_to(draft, None)?;
-        let Some(old) = open.into_iter().next().filter(|_| self.name.is_some()) else {
-            return Ok(("created", client.create_change(draft).await.map_err(refusal)?));
-        };
-        let draft = literal!(DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft });
-        Ok(("edited", client.update_change(&old.id, draft.into(), None).await.map_err(refusal)?))
+        self.review.stages.add_to(draft, None)
     }
 
     /// Whether a change has all that the options say about stages.
@@ -78,21 +120,26 @@ impl Proposal<'_> {
         let has_minimum = stages.min_outcomes().is_none_or(|count| count == old.rollout_min_outcomes.unwrap_or(0));
         Ok(has_minimum && stages.over(plan.clone()) == plan)
     }
+}
 
-    /// Rejects the change of this name: publishing it would write what the files do not say.
-    pub async fn withdraw(&self, client: &Client) -> Result<(), Failure> {
-        if self.name.is_none() {
-            return Ok(());
+/// Removes the open change that is edited to hold a transaction. One with a namespace in common is in its Raft group.
+fn take_predecessor(open: &mut Vec<ChangeRequest>, txn: &TxnRequest, parts: usize) -> Option<ChangeRequest> {
+    let namespaces = BTreeSet::from_iter(txn.ops.iter().map(|op| op.name().0));
+    let overlaps = |change: &ChangeRequest| change.diff.iter().any(|item| namespaces.contains(item.namespace.as_str()));
+    match open.iter().position(overlaps) {
+        Some(at) => Some(open.remove(at)),
+        None if parts == 1 && !open.is_empty() => Some(open.remove(0)),
+        None => None,
+    }
+}
+
+/// Rejects changes whose publishing would write what the files do not say.
+async fn withdraw(client: &Client, changes: Vec<ChangeRequest>) {
+    for ChangeRequest { id, .. } in changes {
+        match client.act_on_change(&id, ChangeAction::Reject).await {
+            Ok(_) => output::note(&format!("rejected change {id}, which the files do not need any more")),
+            Err(error) => output::note(&format!("the files do not need change {id} any more, but it is open: {error}")),
         }
-        for ChangeRequest { id, .. } in self.open(client).await? {
-            match client.act_on_change(&id, ChangeAction::Reject).await {
-                Ok(_) => output::note(&format!("rejected change {id}, which the files do not need any more")),
-                Err(error) => {
-                    output::note(&format!("the files do not need change {id} any more, but it is open: {error}"))
-                }
-            }
-        }
-        Ok(())
     }
 }
 

@@ -7,8 +7,9 @@ use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::show;
 use crate::cli::connection::Output;
 use crate::cli::output::{self, ProgressLines, Screen, count};
-use crate::plan::{Effect, Plan, Route};
-use crate::wire::Settings;
+use crate::cli::review::change;
+use crate::plan::{Drafts, Effect, Plan, Route};
+use crate::wire::{ChangeRequest, Settings};
 
 pub(super) struct Report<'a> {
     format: Output,
@@ -24,7 +25,7 @@ impl<'a> Report<'a> {
         Report { format, plan, files, lines: ProgressLines::new(), json: Value::Null }
     }
 
-    pub fn plan(&mut self, route: &Route, without_file: &[&str]) {
+    pub fn plan(&mut self, route: &Route, drafts: &Drafts, without_file: &[String]) {
         let (plan, txns, mut notes) = (self.plan, route.batches().count(), Vec::new());
         if plan.is_empty() {
             let scope =
@@ -40,13 +41,25 @@ impl<'a> Report<'a> {
             let entries = count(plan.notes.unlisted, "entry", "entries");
             notes.push(format!("the cluster has {entries} that the files do not have. --prune deletes such entries"));
         }
-        if !route.draft.is_empty() {
-            notes.push(format!("one change for review holds {}", count(route.draft.len(), "entry", "entries")));
+        let entries = count(route.draft.len() - drafts.waiting_deletes, "entry", "entries");
+        let changes = drafts.changes.len();
+        match changes {
+            0 => {}
+            1 => notes.push(format!("one change for review holds {entries}")),
+            _ => notes.push(format!("{changes} changes for review hold {entries}: publish them in their order")),
         }
-        if txns + usize::from(!route.draft.is_empty()) > 1 {
-            let txns =
-                count(txns, "transaction", "transactions") + if route.draft.is_empty() { "" } else { " and a change" };
-            notes.push(format!("the plan is not atomic: it takes {txns}, and readers see the states in between"));
+        if drafts.waiting_deletes > 0 {
+            let deletes = count(drafts.waiting_deletes, "delete", "deletes");
+            notes.push(format!("{deletes} must wait for the new entries: run this again when those are published"));
+        }
+        if txns + changes > 1 {
+            let parts = match (count(txns, "transaction", "transactions"), changes) {
+                (txns, 0) => txns,
+                (txns, 1) => format!("{txns} and a change"),
+                _ if txns == 0 => format!("{changes} changes"),
+                (txns, _) => format!("{txns} and {changes} changes"),
+            };
+            notes.push(format!("the plan is not atomic: it takes {parts}, and readers see the states in between"));
         }
         if !plan.settings.is_empty() {
             notes.push("descriptions and parents are written in steps of their own".to_owned());
@@ -96,6 +109,14 @@ impl<'a> Report<'a> {
             "settings": Vec::from_iter(settings),
             "warnings": plan.notes.warnings,
         })
+    }
+
+    /// Tells what was done to a change. In JSON, `change` is the first one, and `changes` has all.
+    pub fn change(&mut self, did: &str, change: &ChangeRequest) {
+        let mut all = self.json["changes"].as_array().cloned().unwrap_or_default();
+        all.push(json!(change));
+        self.result(&change::result_line(did, change), "change", all[0].clone());
+        self.json["changes"] = all.into();
     }
 
     pub fn result(&mut self, line: &str, member: &str, value: Value) {

@@ -148,7 +148,7 @@ fn of_effect(plan: &Plan, effect: &Effect<'_>) -> Vec<Line> {
 }
 
 fn reached(plan: &Plan, effect: &Effect<'_>) -> Option<String> {
-    let names = plan.reaches(effect);
+    let names = Vec::from_iter(plan.reached(*effect).take(REACHED_SHOWN + 1));
     let more = if names.len() > REACHED_SHOWN { " and others" } else { "" };
     (!names.is_empty()).then(|| names[..names.len().min(REACHED_SHOWN)].join(", ") + more)
 }

@@ -2,7 +2,7 @@
 
 use std::pin::pin;
 
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, select, try_join_all};
 
 use super::notes::{self, Files};
 use crate::cli::progress::Progress;
@@ -14,8 +14,11 @@ use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write};
 use crate::wire::{Policy, Slug};
 
+/// A plan under more prefixes lists all policies, instead of reading each.
+const POLICY_READS_MAX: usize = 32;
+
 /// Decides what is written and what is proposed, and fails if the cluster would refuse that. With the names of its
-/// `files`, a plan is also checked against the schemas and quotas that a reader can see.
+/// `files`, a plan is also checked against the schemas and quotas that a reader can see, and may take several changes.
 pub(in crate::cli) async fn rehearse(
     client: &Client,
     plan: &Plan,
@@ -27,12 +30,11 @@ pub(in crate::cli) async fn rehearse(
         return Ok(Route::default());
     }
     if let Some(files) = files {
-        notes::refuse_problems(
-            &plan.violations(&rules(client, "schemas", client.resources::<Policy>().all()).await?),
-            files,
-        )?;
+        let policies = rules(client, "schemas", policies_of(client, plan)).await?;
+        notes::refuse_problems(&plan.violations(&policies), files)?;
     }
     let mut rehearsal = Rehearsal::new(client, plan, is_check);
+    rehearsal.may_divide = files.is_some();
     let route = rehearsal.route(review).await.map_err(|refused| failure(plan, refused).nothing_written())?;
     if files.is_some() || (route.batches().count() > 1 && !rehearsal.is_of_reader()) {
         notes::refuse_any(plan.exceeded(&rules(client, "quotas", client.quotas()).await?, &route), Failure::refused)?;
@@ -44,6 +46,19 @@ pub(in crate::cli) async fn rehearse(
         output::note("a policy requires stages for these entries, unless the write is a repair");
     }
     Ok(route)
+}
+
+/// At least those policies that apply to a plan, as far as the key may read them.
+async fn policies_of(client: &Client, plan: &Plan) -> Result<Vec<Policy>, Error> {
+    let prefixes = plan.policy_prefixes();
+    if prefixes.len() > POLICY_READS_MAX {
+        return client.resources().all().await;
+    }
+    let reads = prefixes.into_keys().map(async |prefix| match client.resource::<Policy>(prefix).await {
+        Err(error) if error.slug() == Some(Slug::Forbidden) => Ok(None),
+        found => found,
+    });
+    Ok(try_join_all(reads).await?.into_iter().flatten().collect())
 }
 
 /// Policies or quotas. A cluster of an earlier release has none.
@@ -185,6 +200,13 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
             if error.slug() == Some(Slug::QuotaExceeded) && plan.steps.iter().any(|it| it.new.is_none()) =>
         {
             refusal(error).advise("New entries need room before old ones are deleted: raise the quota, or delete first")
+        }
+        // Deletes can only violate required keys.
+        Refused::Entries(error) if error.slug() == Some(Slug::SchemaViolation) && plan.notes.empties_namespace => {
+            refusal(error).advise(match plan.direct(false).batches().count() {
+                1 => "To delete the namespace all the same, an admin of the policy can add --override REASON",
+                _ => "Delete the other entries first. Then an admin of the policy can add --override REASON",
+            })
         }
         Refused::Entries(error) => refusal(error),
     }

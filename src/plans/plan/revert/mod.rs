@@ -14,11 +14,11 @@ mod settings;
 use std::collections::BTreeSet;
 
 use self::entries::Writes;
-use super::make::{Source, Unplanned, load};
+use super::make::{Source, Unplanned, list, load};
 use super::state::State;
-use super::{Wanted, is_within, kind};
-use crate::base::{LogId, literal};
-use crate::wire::{AuditEvent, PlanNote};
+use super::{Wanted, general_note, is_within, kind};
+use crate::base::LogId;
+use crate::wire::AuditEvent;
 
 /// The revisions to take back.
 #[derive(Clone, Debug, Default)]
@@ -48,21 +48,21 @@ pub fn writes_entry(event: &AuditEvent) -> bool {
     matches!(event.action.as_str(), "config.set" | "config.delete")
 }
 
-fn general_note(kind: &str, message: String) -> PlanNote {
-    literal!(PlanNote { kind: kind.to_owned(), message, ..PlanNote::default() })
-}
-
-pub(super) async fn wanted<S: Source>(
-    source: &S,
-    state: &mut State,
-    revert: &Revert,
-) -> Result<Wanted, Unplanned<S::Error>> {
+pub(super) async fn wanted<S: Source>(source: &S, revert: &Revert) -> Result<(State, Wanted), Unplanned<S::Error>> {
     let mut wanted = Wanted::default();
     wanted.notes.is_by_revision = revert.by_revision;
+    let mut revisions = Vec::new();
+    for &revision in &revert.revisions {
+        revisions.push((revision, selected_events(source, revert, revision, &mut wanted).await?));
+    }
+    let events = revisions.iter().flat_map(|(_, events)| events);
+    let of_namespaces = events.filter(|event| writes_entry(event) || event.action.starts_with("namespace."));
+    let named = of_namespaces.map(|event| event.namespace.clone()).collect();
+    let mut state = list(source, named).await?;
+
     let mut writes = Writes::default();
     let mut change = None;
-    for &revision in &revert.revisions {
-        let events = selected_events(source, revert, revision, &mut wanted).await?;
+    for (revision, events) in revisions {
         match events.iter().find(|event| writes_entry(event)) {
             Some(event) => {
                 writes.add(revision, &events);
@@ -70,29 +70,29 @@ pub(super) async fn wanted<S: Source>(
             }
             // The events that it sees are only notes on entries that it does not.
             None if wanted.notes.problems.iter().any(|problem| problem.kind == kind::FORBIDDEN) => {}
-            None => settings::take_back(source, state, revert, &events[0], &mut wanted).await?,
+            None => settings::take_back(source, &mut state, revert, &events[0], &mut wanted).await?,
         }
     }
-    load(source, state, writes.namespaces()).await?;
+    load(source, &mut state, writes.namespaces()).await?;
 
     // The revert of a change request takes back all of its entries, and only if nobody has written them since.
     let is_whole = revert.revisions.len() == 1 && wanted.notes.skipped.is_empty();
     if let Some(id) = change
         && is_whole
         && !revert.avoids_change
-        && writes.are_latest(state)
+        && writes.are_latest(&state)
         && source.live_since(&id).await? == revert.revisions.first().copied()
     {
         wanted.notes.change = Some(id);
     }
-    writes.take_back(source, state, revert, &mut wanted).await?;
+    writes.take_back(source, &state, revert, &mut wanted).await?;
 
     if !wanted.notes.problems.is_empty() {
         wanted.steps.clear();
         wanted.settings.clear();
         wanted.notes.change = None;
     }
-    Ok(wanted)
+    Ok((state, wanted))
 }
 
 /// The events to take back: at least one. Adds a note if those are not all.

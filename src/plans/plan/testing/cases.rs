@@ -58,6 +58,39 @@ fn a_file_that_hides_inherited_keys_gets_a_note() {
 }
 
 #[test]
+fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
+    let mut model = Model::default();
+    model.inherit("prod", &["base"]).put("staging:net.on", "false");
+    let object = r#"{"on":true,"list":[{"port":1},{"port":2}],"size":null}"#;
+    for (key, value, secret) in [("net", object, None), ("tag", "null", None), ("login", "{}", Some(true))] {
+        let new = NewValue { value: value.to_owned(), value_type: ValueType::Json, labels: None, secret };
+        model.apply(TxnOp::set("base".to_owned(), key.to_owned(), new));
+    }
+    let outcome = |wish| {
+        let plan = model.plan(wish);
+        let warnings = Vec::from_iter(plan.notes.warnings.iter().filter(|it| it.key.is_some()).map(|it| &*it.kind));
+        let value_type = plan.steps[0].new.as_ref().expect("a set").value_type;
+        [&[value_type.as_str()], &warnings[..]].concat().join(" ")
+    };
+    for (text, expected) in [
+        ("net.on=false", "boolean"),
+        ("net.on=maybe", "string type-change"),
+        ("net.other=1", "string"),
+        ("net.list[1].port=3", "number"),
+        ("net.list[0].port=3", "number replaced-keys"),
+        ("net.size=1.5", "json"),
+        ("net.size=1.10", "string"),
+        ("tag=1.10", "string"),
+        ("login.user=u", "string overrides-secret"),
+    ] {
+        let options = FileOptions { format: Some(crate::formats::Source::Properties), ..FileOptions::default() };
+        assert_eq!(outcome(Wish::Files(vec![file("prod", text, options)])), expected, "{text}");
+    }
+    assert_eq!(outcome(import("prod", "net: {'on': 'false'}", &[])), "string type-change");
+    assert_eq!(outcome(promotion("staging", "prod", &[])), "string type-change");
+}
+
+#[test]
 fn a_type_can_change_for_an_heir_alone() {
     let mut model = Model::default();
     model.inherit("child", &["first", "second"]).put("second:n", "5");

@@ -5,6 +5,8 @@ mod cases;
 #[cfg(test)]
 mod properties;
 #[cfg(test)]
+mod scale;
+#[cfg(test)]
 mod warnings;
 #[cfg(test)]
 mod way_back;
@@ -27,6 +29,8 @@ pub struct Model {
     /// The namespaces that the caller may not read.
     hidden: Vec<&'static str>,
     hides_secrets: bool,
+    /// The namespaces whose entries exceed the budget of a plan.
+    over_budget: Vec<&'static str>,
 }
 
 #[derive(Debug)]
@@ -48,8 +52,10 @@ fn new_value(value: &str) -> NewValue {
 impl Source for Model {
     type Error = Forbidden;
 
-    async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Forbidden> {
-        Ok(Some(self.settings.keys().filter_map(|path| self.readable(path)).collect()))
+    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Forbidden> {
+        let all = self.settings.keys().filter_map(|path| self.readable(path)).collect();
+        let related = BTreeSet::from_iter(related.iter().map(String::as_str));
+        Ok(Some(if related.is_empty() { all } else { Excerpt::of_family(all, &related).namespaces }))
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Forbidden> {
@@ -57,7 +63,7 @@ impl Source for Model {
     }
 
     async fn entries(&self, namespace: &str, at: &str, is_effective: bool) -> Result<Listed, Forbidden> {
-        if self.hidden.contains(&namespace) {
+        if self.hidden.contains(&namespace) || self.over_budget.contains(&namespace) {
             return Err(Forbidden);
         }
         let stored = if at == "then" { &self.then } else { &self.entries };
@@ -79,6 +85,10 @@ impl Source for Model {
 
     async fn live_since(&self, _: &str) -> Result<Option<LogId>, Forbidden> {
         Ok(None)
+    }
+
+    fn is_over_budget(_: &Forbidden) -> bool {
+        true
     }
 
     fn is_compacted(_: &Forbidden) -> bool {

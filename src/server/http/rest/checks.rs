@@ -87,6 +87,9 @@ impl Subject {
             let (namespace, key) = op.name();
             namespaces.insert(Namespace::parse(namespace).map_err(|error| Problem::invalid(error.to_string()))?);
             let key = Key::parse(key).map_err(|error| Problem::invalid(error.to_string()))?;
+            if op.value().is_some() {
+                plan::enclosing_keys(op.name().1).for_each(|outer| keys.mention(outer));
+            }
             match op.value() {
                 None => keys.delete(key),
                 Some(_) if matches!(op, TxnOp::SetSecret { secret: true, .. }) => keys.set_secret(key),

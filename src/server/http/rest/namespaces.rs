@@ -8,7 +8,7 @@ use crate::api::{Caller, PageRequest, Reader};
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
-use crate::http::endpoint::{Access, Endpoint, answer, in_query, json, reads, writes};
+use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::query::{CURSOR, LIMIT};
@@ -21,12 +21,18 @@ use crate::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
 
 const NAMESPACE: &str = "/api/v1/namespaces/{namespace}";
 
+const RELATED: Parameter = in_query(
+    "related",
+    forms::text,
+    "Namespaces, separated by commas. The list may omit all but these, their descendants, and the ancestors of both.",
+);
+
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "listNamespaces",
         summary: "List the namespaces",
         description: "Those that the key may read, in byte order. All pages of one cursor show the same revision, on any node.",
-        parameters: &[in_query("prefix", forms::text, "Only namespaces that begin with this."), LIMIT, CURSOR],
+        parameters: &[in_query("prefix", forms::text, "Only namespaces that begin with this."), RELATED, LIMIT, CURSOR],
         has_etag: true,
         answers: &[answer(200, "A page.", &[json::<NamespaceList>()])],
         problems: &[Slug::InvalidCursor, Slug::CursorExpired],
@@ -84,7 +90,10 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 
 pub(crate) async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (page, prefix) = (call.query.page()?, call.query.get("prefix").unwrap_or_default());
-    let (revisions, items, next_cursor) = call.reader(&state).namespaces(prefix, page).await?;
+    // An invalid name is that of no namespace.
+    let related = call.query.get("related").unwrap_or_default().split(',');
+    let related = related.filter_map(|name| model::Namespace::parse(name).ok()).collect();
+    let (revisions, items, next_cursor) = call.reader(&state).related_namespaces(prefix, related, page).await?;
     let pagination = shape::pagination(page.limit, next_cursor);
     let list = NamespaceList { items, revision: Some(revisions.to_string()), pagination };
     let (changed, shown) = (state.services().lists.namespaces_changed(&revisions).await?, revisions.get(GroupId::MAIN));

@@ -1,6 +1,7 @@
 //! `POST /api/v1/plans`: makes a [plan] with the rights of the caller, and writes nothing.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::collections::BTreeSet;
+use std::sync::Mutex;
 
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -34,6 +35,9 @@ limits! {
     ENTRIES_MAX: usize = 100_000;
     BYTES_MAX: usize = 64 << 20;
     READS_MAX: usize = 1000;
+    /// What it reads of descendants in addition. A warning tells how many of them that covers.
+    DESCENDANT_ENTRIES_MAX: usize = 200_000;
+    DESCENDANT_READS_MAX: usize = 20_000;
     /// The items of a file, with those that are invalid, replaced, or of other Spring profiles.
     ITEMS_MAX: usize = 1 << 18;
     /// The names and values in the JSON of a request.
@@ -99,7 +103,8 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         Ok(wish) => wish,
         Err(unreadable) => return Ok(shape::json(StatusCode::OK, None, &of_unreadable(unreadable))),
     };
-    let source = Node { state: &state, reader, used: Default::default() };
+    let left = Budget { reads: READS_MAX.get(), entries: ENTRIES_MAX.get(), bytes: BYTES_MAX.get() };
+    let source = Node { state: &state, reader, left: Mutex::new(left) };
     let plan = plan::make(&source, wish, Pace::Atomic).await.map_err(|unplanned| match unplanned {
         Unplanned::Unread(problem) => problem,
         Unplanned::NoRevision(revision) => {
@@ -266,16 +271,25 @@ fn too_large() -> Problem {
 struct Node<'a> {
     state: &'a HttpState,
     reader: Reader<'a>,
-    /// Reads, entries and bytes.
-    used: [AtomicUsize; 3],
+    left: Mutex<Budget>,
+}
+
+/// What a plan may still read.
+struct Budget {
+    reads: usize,
+    entries: usize,
+    bytes: usize,
 }
 
 impl Node<'_> {
     /// Counts one read.
     fn spend(&self, entries: usize, bytes: usize) -> Result<(), Problem> {
-        let limits = [(1, READS_MAX.get()), (entries, ENTRIES_MAX.get()), (bytes, BYTES_MAX.get())];
-        let is_within = |(used, (more, max)): (&AtomicUsize, _)| used.fetch_add(more, Ordering::Relaxed) + more <= max;
-        if self.used.iter().zip(limits).all(is_within) { Ok(()) } else { Err(too_large()) }
+        let mut left = self.left.lock().expect("no holder of this lock can panic");
+        if left.reads == 0 || left.entries < entries || left.bytes < bytes {
+            return Err(too_large());
+        }
+        *left = Budget { reads: left.reads - 1, entries: left.entries - entries, bytes: left.bytes - bytes };
+        Ok(())
     }
 
     fn moment(&self, namespace: &Namespace, at: &str) -> Result<Option<Moment>, Problem> {
@@ -287,14 +301,18 @@ impl Node<'_> {
 impl Source for Node<'_> {
     type Error = Problem;
 
-    async fn namespaces(&self) -> Result<Option<Vec<wire::Namespace>>, Problem> {
+    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<wire::Namespace>>, Problem> {
+        let related = related.iter().map(|path| namespace_of(path)).collect::<Result<BTreeSet<_>, _>>()?;
         let (mut all, mut cursor) = (Vec::new(), None::<String>);
         loop {
             let page = PageRequest { limit: PAGE_ITEMS_MAX, cursor: cursor.as_deref() };
-            let (_, found, next) = match self.reader.namespaces("", page).await.map_err(Problem::from) {
-                Err(problem) if problem.slug.status() == 503 && self.state.groups().splits() > 0 => return Ok(None),
-                listed => listed?,
-            };
+            let (_, found, next) =
+                match self.reader.related_namespaces("", related.clone(), page).await.map_err(Problem::from) {
+                    Err(problem) if problem.slug.status() == 503 && self.state.groups().splits() > 0 => {
+                        return Ok(None);
+                    }
+                    listed => listed?,
+                };
             self.spend(0, found.iter().map(|it| it.path.len() + it.description.len() + it.owner.len()).sum())?;
             all.extend(found);
             cursor = next;
@@ -350,6 +368,15 @@ impl Source for Node<'_> {
             ChangeState::Published | ChangeState::Unconfirmed => view.change.published.map(|(revision, _)| revision),
             _ => None,
         })
+    }
+
+    fn begin_descendants(&self) {
+        *self.left.lock().expect("no holder of this lock can panic") =
+            Budget { reads: DESCENDANT_READS_MAX.get(), entries: DESCENDANT_ENTRIES_MAX.get(), bytes: BYTES_MAX.get() };
+    }
+
+    fn is_over_budget(problem: &Problem) -> bool {
+        problem.slug == Slug::PayloadTooLarge
     }
 
     fn is_compacted(problem: &Problem) -> bool {

@@ -1,23 +1,21 @@
 //! Requests the [`Excerpt`] of a write from a replica of its group.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::relatives::Relatives;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::ReadError;
-use crate::apply::model_view;
 use crate::base::limits::limits;
 use crate::host::{StoreError, Work};
 use crate::keys::{Excerpt, ExcerptKeys, ExcerptReader, ReferrerIndex, StateView};
-use crate::model::{Grants, Inheritance, Namespace, NamespaceState, Role};
+use crate::model::{Grants, Namespace};
 
 limits! {
-    /// The number of descendants whose entries are read.
-    DESCENDANTS_MAX: usize = 100;
-    /// The number of children that are listed, with those that the caller may not read.
-    CHILDREN_MAX: usize = 4096;
+    /// The number of children that are listed. With more, the excerpt says that it is incomplete.
+    CHILDREN_MAX: usize = 32_768;
 }
 
 /// Requests some keys in the written namespaces, their descendants, and the ancestors of both.
@@ -34,49 +32,10 @@ impl ExcerptQuery {
         if !self.written.iter().all(|namespace| view.owns(namespace)) {
             return Ok(Excerpt::default());
         }
-        let mut affected = self.written.clone();
-        let has_all_descendants = self.add_descendants(view, &mut affected)?;
-        let namespaces = self.with_ancestors(view, affected)?;
-        let mut excerpt = ExcerptReader::new(view, namespaces)?.read(&self.keys, index)?;
-        // Otherwise every write to a namespace with many descendants would have a warning.
-        if self.keys.needs_referrers() {
-            excerpt.is_complete &= has_all_descendants;
-        }
+        let relatives = Relatives::read(view, &self.written, &self.grants, CHILDREN_MAX.get())?;
+        let mut excerpt = ExcerptReader::new(view, relatives.namespaces)?.read(&self.keys, index)?;
+        excerpt.is_complete &= relatives.is_complete;
         Ok(excerpt)
-    }
-
-    /// Returns false if there are too many.
-    fn add_descendants(&self, view: &StateView, affected: &mut BTreeSet<Namespace>) -> Result<bool, StoreError> {
-        let state = model_view(view);
-        let mut open = Vec::from_iter(affected.iter().cloned());
-        let mut children_left = CHILDREN_MAX.get();
-        while let Some(parent) = open.pop() {
-            for child in Inheritance::children_of(&state, &parent, children_left + 1)? {
-                if children_left == 0 || affected.len() >= self.written.len() + DESCENDANTS_MAX.get() {
-                    return Ok(false);
-                }
-                children_left -= 1;
-                if self.grants.allow(Role::Reader, &child) && affected.insert(child.clone()) {
-                    open.push(child);
-                }
-            }
-        }
-        Ok(true)
-    }
-
-    fn with_ancestors(&self, view: &StateView, first: BTreeSet<Namespace>) -> Result<Vec<NamespaceState>, StoreError> {
-        let mut found = BTreeMap::new();
-        let mut open = Vec::from_iter(first);
-        while let Some(path) = open.pop() {
-            if !found.contains_key(&path)
-                && self.grants.allow(Role::Reader, &path)
-                && let Some(namespace) = view.namespace(&path)?
-            {
-                open.extend(namespace.parents.iter().cloned());
-                found.insert(path, namespace);
-            }
-        }
-        Ok(found.into_values().collect())
     }
 }
 

@@ -3,6 +3,7 @@
 //! A list shows each group at the same log time. A change has a later log time than its causes, in whichever group, so
 //! the list never has a change without its causes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -10,12 +11,13 @@ use serde::{Deserialize, Serialize};
 use super::Wanted;
 use super::gateway::Gateway;
 use super::locator::Locator;
+use super::relatives::Relatives;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{Moment, PageRequest, ReadAnswer, ReadError};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, VersionVector};
-use crate::keys::{NamespacePage, namespace_bytes};
+use crate::keys::{NamespacePage, StateView, namespace_bytes};
 use crate::model::{Grants, Namespace, NamespaceState, QuotaState};
 
 /// A page of the namespaces of one group.
@@ -49,6 +51,27 @@ impl Lists {
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
         self.groups.between_splits(|| self.read_namespaces(prefix, grants.clone(), page, wanted)).await
+    }
+
+    /// These namespaces, their descendants, and the ancestors of both, as far as `grants` allow to read them. `None` if
+    /// they exceed a page, or after a split.
+    pub async fn relatives(
+        &self,
+        related: BTreeSet<Namespace>,
+        grants: Arc<Grants>,
+        limit: usize,
+        wanted: &Wanted,
+    ) -> Result<Option<(VersionVector, Vec<NamespaceState>)>, ReadError> {
+        if self.groups.splits() > 0 {
+            return Ok(None);
+        }
+        self.gateway.head(GroupId::MAIN, wanted).await?;
+        let view = self.groups.main().view()?;
+        let Some(revision) = view.applied().filter(|_| view.registry().groups.is_empty()) else { return Ok(None) };
+        let read = move |view: &StateView| Ok(Relatives::read(view, &related, &grants, limit)?);
+        let Relatives { namespaces, is_complete } = self.groups.main().look(&view, read).await?;
+        let fits = fitting(namespaces.iter().map(namespace_bytes)).min(limit) == namespaces.len();
+        Ok((is_complete && fits).then(|| (VersionVector::from_iter([revision]), namespaces)))
     }
 
     /// The revision that last changed such a page, or a later one. `None` after a split: no single revision tells that.

@@ -19,18 +19,18 @@ use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
     Applied, ChangeRequest, ChangeState, Entry, Grants, HeirRules, Inheritance, Key, Namespace, Op, Outcome, Policies,
-    Policy, Role, Rule, View, Violation, key_matches,
+    Policy, Role, Rule, View, Violation, depth_first, key_matches,
 };
 
 limits! {
     /// How long the response to a write waits for its warnings.
     WARNINGS_WAIT: Duration = Duration::from_secs(1);
-    /// The number of descendants whose policies are searched for stages after a write.
-    DESCENDANTS_SEARCHED_MAX: usize = 64;
 }
 
 /// The end of the warning for a direct write under a policy with stages.
 const SKIPPED_STAGES: &str = "has stages, and this direct write has skipped them. Propose a change to use them";
+
+const UNCHECKED: &str = "the node did not find the warnings of this request in time";
 
 /// What the warnings need of a write, which is gone when its outcome is known.
 pub struct WriteSummary {
@@ -165,13 +165,8 @@ impl Written {
 
     /// The prefix of a policy with stages that it does not require, above these namespaces or their descendants.
     fn optional_stages<V: View>(&self, state: &V) -> Result<Option<Namespace>, V::Error> {
-        let mut reached = Vec::from_iter(self.keys.keys().cloned());
-        let reached_max = reached.len() + DESCENDANTS_SEARCHED_MAX.get();
-        let mut next = 0;
-        while let Some(parent) = reached.get(next) {
-            reached.extend(Inheritance::children_of(state, parent, reached_max - reached.len())?);
-            next += 1;
-        }
+        let written = Vec::from_iter(self.keys.keys().cloned());
+        let reached = depth_first(&written, |parent| Inheritance::children_of(state, parent, usize::MAX))?;
         let mut policies = Policies::above(state, &reached)?.0.into_iter();
         Ok(policies.find(|(_, (_, policy))| policy.has_stages() && !policy.requires_stages()).map(|(prefix, _)| prefix))
     }
@@ -196,13 +191,14 @@ impl Warnings {
         Arc::new(Warnings { groups: groups.clone(), gateway: gateway.clone() })
     }
 
-    /// Empty also if they cannot be read in time.
+    /// Empty also if the read fails. If it takes too long, one warning says so.
     pub async fn warnings(&self, write: WriteSummary, applied: &Applied) -> Vec<String> {
         let Some(query) = write.query(applied) else { return Vec::new() };
         let host = self.groups.host();
         let read = self.ask(applied.revision.group(), query);
         let found = host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await;
-        let mut warnings = found.and_then(Result::ok).unwrap_or_default();
+        let Some(found) = found else { return vec![UNCHECKED.to_owned()] };
+        let mut warnings = found.unwrap_or_default();
         // The request to a replica does not say whether the write was direct.
         if matches!(applied.outcome, Outcome::Reviewed { .. }) {
             warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));

@@ -159,6 +159,23 @@ impl Reader<'_> {
         )
     }
 
+    /// Like [`Reader::namespaces`]. Unless `related` is empty, it may omit all but those, their descendants, and the
+    /// ancestors of both.
+    pub async fn related_namespaces(
+        &self,
+        prefix: &str,
+        related: BTreeSet<Namespace>,
+        page: PageRequest<'_>,
+    ) -> Result<(VersionVector, Vec<wire::Namespace>, Option<String>), Refusal> {
+        if !related.is_empty() && prefix.is_empty() && page.cursor.is_none() {
+            let found = self.services.lists.relatives(related, self.grants().clone(), page.limit, &self.wanted).await;
+            if let Some((revisions, namespaces)) = self.confirmed(found)? {
+                return Ok((revisions, namespaces.into_iter().map(Into::into).collect(), None));
+            }
+        }
+        self.namespaces(prefix, page).await
+    }
+
     pub async fn quotas(&self) -> Result<(VersionVector, Vec<QuotaState>), Refusal> {
         self.confirmed(self.services.lists.quotas(self.grants().clone(), &self.wanted).await)
     }

@@ -1,0 +1,64 @@
+//! Finds the namespaces that inheritance connects with some others, as far as a caller may read them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::apply::model_view;
+use crate::host::StoreError;
+use crate::keys::StateView;
+use crate::model::{Grants, Inheritance, Namespace, NamespaceState, Role};
+
+/// Some namespaces, their descendants, and the ancestors of both.
+pub(super) struct Relatives {
+    /// Those that exist, in byte order.
+    pub namespaces: Vec<NamespaceState>,
+    /// Whether it has all descendants.
+    pub is_complete: bool,
+}
+
+impl Relatives {
+    /// Lists at most `children_max` children, with those that the caller may not read.
+    pub fn read(
+        view: &StateView,
+        first: &BTreeSet<Namespace>,
+        grants: &Grants,
+        children_max: usize,
+    ) -> Result<Relatives, StoreError> {
+        let mut affected = first.clone();
+        let is_complete = add_descendants(view, grants, &mut affected, children_max)?;
+        let mut found = BTreeMap::new();
+        let mut open = Vec::from_iter(affected);
+        while let Some(path) = open.pop() {
+            if !found.contains_key(&path)
+                && grants.allow(Role::Reader, &path)
+                && let Some(namespace) = view.namespace(&path)?
+            {
+                open.extend(namespace.parents.iter().cloned());
+                found.insert(path, namespace);
+            }
+        }
+        Ok(Relatives { namespaces: found.into_values().collect(), is_complete })
+    }
+}
+
+/// Returns false if there are too many.
+fn add_descendants(
+    view: &StateView,
+    grants: &Grants,
+    affected: &mut BTreeSet<Namespace>,
+    mut children_left: usize,
+) -> Result<bool, StoreError> {
+    let state = model_view(view);
+    let mut open = Vec::from_iter(affected.iter().cloned());
+    while let Some(parent) = open.pop() {
+        for child in Inheritance::children_of(&state, &parent, children_left + 1)? {
+            if children_left == 0 {
+                return Ok(false);
+            }
+            children_left -= 1;
+            if grants.allow(Role::Reader, &child) && affected.insert(child.clone()) {
+                open.push(child);
+            }
+        }
+    }
+    Ok(true)
+}
