@@ -1,6 +1,7 @@
 //! A host in memory for unit tests. It uses tokio's tasks and its time, which the test can pause. Its files lose data
 //! in a power loss like a real disk, and its stores lose commits like a real engine. Peers are unreachable.
 
+mod counting;
 mod files;
 mod stores;
 
@@ -9,6 +10,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+pub use counting::{CountingView, Reads};
 pub use files::{FakeFiles, SECTOR};
 use futures_util::FutureExt;
 use rand::SeedableRng;

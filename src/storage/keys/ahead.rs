@@ -130,30 +130,11 @@ impl StoreView for ReadAhead {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::atomic::{AtomicUsize, Ordering};
-
     use rand::{RngExt, SeedableRng};
 
     use super::*;
-    use crate::host::fake::FakeStores;
+    use crate::host::fake::{CountingView, FakeStores};
     use crate::host::{Batch, Rng, Stores};
-
-    /// Counts searches, and the rows that they return.
-    struct Counted(Arc<dyn StoreView>, [AtomicUsize; 2]);
-
-    impl StoreView for Counted {
-        fn get(&self, key: &[u8]) -> Result<Option<Bytes>, StoreError> {
-            self.1[0].fetch_add(1, Ordering::Relaxed);
-            self.0.get(key)
-        }
-
-        fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError> {
-            let rows = self.0.scan(range, limit, direction)?;
-            self.1[0].fetch_add(1, Ordering::Relaxed);
-            self.1[1].fetch_add(rows.len(), Ordering::Relaxed);
-            Ok(rows)
-        }
-    }
 
     fn key(number: u16) -> Bytes {
         [&Space::History.range(GroupId::MAIN).start[..], &number.to_be_bytes()].concat().into()
@@ -164,14 +145,15 @@ mod tests {
         let (store, mut batch) = (FakeStores::new().open("s").await.unwrap(), Batch::default());
         (0..3_000).filter(|number| number % 7 < 4).for_each(|number| batch.put(key(number), key(number)));
         store.commit(batch).unwrap();
-        let (view, counted) = (store.view(), Arc::new(Counted(store.view(), Default::default())));
+        let (view, counted) = (store.view(), CountingView::new(store.view()));
         let ahead = ReadAhead::new(counted.clone(), GroupId::MAIN, direction);
         for number in numbers {
             let range = KeyRange { start: key(number), end: key(number + 3) };
             assert_eq!(ahead.scan(&range, 1, Direction::Backward), view.scan(&range, 1, Direction::Backward));
             assert_eq!(ahead.get(&range.start), view.get(&range.start));
         }
-        counted.1.each_ref().map(|count| count.load(Ordering::Relaxed))
+        let reads = counted.take();
+        [reads.searches, reads.rows]
     }
 
     #[tokio::test]
