@@ -1,4 +1,5 @@
 mod api_keys;
+mod connections;
 mod erasure;
 mod groups;
 mod heirs;
@@ -23,9 +24,9 @@ use super::once::{self, StoredOutcome};
 use super::quota::Growth;
 use super::{
     Action, ApiKeyName, ApiKeyState, AuditEvent, ChainHash, Change, ChangeState, Command, Content, Counted, CursorKey,
-    Digest, Effects, Entry, EventId, FailedCompare, Grants, IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord,
-    Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Role, Settings, Tombstone, Txn,
-    TxnOp, Usage, nesting,
+    Digest, Effects, Entry, EventId, FailedCompare, Grants, IdempotencyKey, Inheritance, Key, KeyState, Namespace,
+    NamespaceRecord, Notes, Op, OpResult, Outcome, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource, Role,
+    Settings, Tombstone, Txn, TxnOp, Usage, nesting,
 };
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 
@@ -102,6 +103,12 @@ pub trait View {
     /// The same, of those whose names begin with a prefix.
     fn resources_named(&self, _kind: u8, _prefix: &str, _limit: usize) -> Result<Vec<Record>, Self::Error> {
         Ok(Vec::new())
+    }
+    /// The rows of [`Inheritance`] whose children are within a prefix, in the order of their names.
+    fn inheritances_into(&self, prefix: &Namespace) -> Result<Vec<Record>, Self::Error> {
+        let mut all = self.resources(Inheritance::KIND.byte, usize::MAX)?;
+        all.retain(|record| record.body::<Inheritance>().child.is_within(prefix));
+        Ok(all)
     }
     /// The entries that have changed after an index. `None` if there are more than `limit` changes, or history does not
     /// have them all.
@@ -308,9 +315,7 @@ impl<'a, V: View> Transition<'a, V> {
                 // Two successive leaders may both raise it.
                 if *level > self.view.level() {
                     self.effects.changes.push(Change::Level { level: *level, by: by.clone() });
-                    if !self.has_teams() && *level >= Level::TEAMS {
-                        self.bind_existing_connections()?;
-                    }
+                    self.migrate_connections(*level)?;
                 }
                 Ok(Outcome::None)
             }

@@ -1,4 +1,4 @@
-//! Namespaces that inherit the entries of others. Each has its parents. Two kinds of rows lead the other way.
+//! Namespaces that inherit the entries of others. Each has its parents. Further rows lead the other way.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,7 @@ pub struct Inheritance {
     pub child: Namespace,
 }
 
-/// The policies whose rules apply to a namespace only because of its descendants.
+/// The policies whose rules apply to a namespace only because of its descendants, up to format level 5.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct HeirPolicies {
     pub prefixes: BTreeSet<Namespace>,
@@ -65,8 +65,24 @@ impl Resource for HeirPolicies {
 
 impl Inheritance {
     pub(super) fn id(&self) -> ResourceId {
-        let name = format!("{} to {}", self.parent, self.child);
+        let name = Inheritance::name(&self.parent, &self.child);
         ResourceId { kind: Inheritance::KIND.byte, name, home: Some(self.parent.clone()) }
+    }
+
+    /// The name of a row.
+    #[doc(hidden)]
+    pub fn name(parent: &Namespace, child: &Namespace) -> String {
+        format!("{parent} to {child}")
+    }
+
+    /// Those whose parent or child is within a prefix, in the order of their names.
+    pub(super) fn around<V: View>(view: &V, prefix: &Namespace) -> Result<Vec<Inheritance>, V::Error> {
+        let mut records = view.inheritances_into(prefix)?;
+        for start in [format!("{prefix} to "), format!("{prefix}/")] {
+            records.extend(view.resources_named(Inheritance::KIND.byte, &start, usize::MAX)?);
+        }
+        let by_name = BTreeMap::from_iter(records.iter().map(|record| (&record.id.name, record)));
+        Ok(by_name.into_values().map(|record| record.body()).collect())
     }
 
     /// All of this group.
@@ -79,12 +95,6 @@ impl Inheritance {
     pub fn children_of<V: View>(view: &V, parent: &Namespace, limit: usize) -> Result<Vec<Namespace>, V::Error> {
         let records = view.resources_named(Inheritance::KIND.byte, &format!("{parent} to "), limit)?;
         Ok(records.iter().map(|record| record.body::<Inheritance>().child).collect())
-    }
-}
-
-impl HeirPolicies {
-    pub fn of<V: View>(view: &V, namespace: &Namespace) -> Result<HeirPolicies, V::Error> {
-        Ok(view.resource(HeirPolicies::KIND.byte, namespace.as_str())?.map(|record| record.body()).unwrap_or_default())
     }
 }
 

@@ -15,6 +15,7 @@ mod cluster_event;
 mod codec;
 mod command;
 mod condition;
+mod connections;
 mod content;
 mod denial;
 mod effects;

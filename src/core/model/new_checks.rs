@@ -8,8 +8,8 @@ use std::slice::from_ref;
 
 use super::resource::decode;
 use super::{
-    Connections, Entry, HeirPolicies, Inheritance, KeyState, Namespace, Op, Policy, Record, Resource, Rule, View,
-    key_matches, lineage_in,
+    Connections, Entry, Inheritance, KeyState, Namespace, Op, Policy, Record, Resource, Rule, View, key_matches,
+    lineage_in,
 };
 use crate::base::{LogId, LogIndex};
 
@@ -78,12 +78,9 @@ impl NewChecks {
         if schemas.texts.is_empty() {
             return Ok(checks);
         }
-        for record in view.resources(Inheritance::KIND.byte, usize::MAX)? {
-            let Inheritance { parent, child } = record.body();
-            if child.is_within(prefix) {
-                checks.follows_from(Some(record.revision));
-                parents.push(parent);
-            }
+        for record in view.inheritances_into(prefix)? {
+            checks.follows_from(Some(record.revision));
+            parents.push(record.body::<Inheritance>().parent);
         }
         checks.ancestors = checks.lineage(view, &parents)?;
         checks.schemas.insert(prefix.clone(), schemas);
@@ -97,7 +94,7 @@ impl NewChecks {
         if checks.ancestors.is_empty() {
             return Ok(checks);
         }
-        checks.follows_from(view.resource(HeirPolicies::KIND.byte, namespace.as_str())?.map(|it| it.revision));
+        checks.follows_from(Connections::revision(view, namespace)?);
         for (prefix, rules) in Connections::passed_on(view, namespace)?.0 {
             let Some(policy) = view.resource(Policy::KIND.byte, prefix.as_str())? else { continue };
             let mut schemas = SchemaSet::of(&policy);

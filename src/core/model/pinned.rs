@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
+use super::connections::{Connection, ConnectionCount, RuleSources};
 use super::repair::RevertMark;
 use super::resource::{declaration, decode, encode};
 use super::rollout::Rollout;
@@ -80,6 +81,9 @@ fn resources() {
         check_bodies::<RevertMark>(pins);
         check_bodies::<ClusterEvent>(pins);
         check_bodies::<super::Requester>(pins);
+        check_bodies::<Connection>(pins);
+        check_bodies::<ConnectionCount>(pins);
+        check_bodies::<RuleSources>(pins);
         for kind in ResourceKind::all() {
             pins.require(&format!("Body.{}", kind.byte));
         }

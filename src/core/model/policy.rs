@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::codec::annexes;
 use super::{
-    ChangeRequest, Content, Counted, HeirPolicies, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind,
+    ChangeRequest, Connections, Content, Counted, HeirRules, Key, KeyState, Namespace, Op, Resource, ResourceKind,
     Role, RolloutPlan, Rule, Scope, TxnOp, View,
 };
 use crate::base::{Level, LogId};
@@ -186,13 +186,13 @@ impl SchemaPolicies {
     ) -> Result<SchemaPolicies, V::Error> {
         let (mut heirs, mut of_heirs) = (None, BTreeMap::new());
         for namespace in namespaces {
-            let Some(record) = view.resource(HeirPolicies::KIND.byte, namespace.as_str())? else { continue };
-            let HeirPolicies { prefixes, .. } = record.body();
+            let Some(revision) = Connections::revision(view, namespace)? else { continue };
+            let prefixes = BTreeSet::from_iter(Connections::of(view, namespace)?.0.into_keys());
             for prefix in &prefixes {
                 let found = view.resource(Policy::KIND.byte, prefix.as_str())?;
                 policies.0.extend(found.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
             }
-            heirs = heirs.max(Some(record.revision));
+            heirs = heirs.max(Some(revision));
             of_heirs.insert(namespace.clone(), prefixes);
         }
         policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
@@ -213,17 +213,18 @@ impl SchemaPolicies {
         policies.0.retain(|_, (_, policy)| !policy.schemas.is_empty());
         let mut found = SchemaPolicies { policies, ..SchemaPolicies::default() };
         for namespace in namespaces {
-            let Some(record) = view.resource(HeirRules::KIND.byte, namespace.as_str())? else { continue };
-            for (rule, prefix) in record.body::<HeirRules>().binding {
+            let keys = || names.iter().filter(|(of, _)| *of == namespace).map(|(_, key)| *key);
+            let Some((rules, revision)) = HeirRules::for_keys(view, namespace, keys())? else { continue };
+            for (rule, prefix) in rules.binding {
                 let Rule::Schema { pattern, .. } = rule else { continue };
-                if !names.iter().any(|(of, key)| *of == namespace && key_matches(&pattern, key.as_str())) {
+                if !keys().any(|key| key_matches(&pattern, key.as_str())) {
                     continue;
                 }
                 if !found.policies.0.contains_key(&prefix) {
                     let policy = view.resource(Policy::KIND.byte, prefix.as_str())?;
                     found.policies.0.extend(policy.map(|policy| (prefix.clone(), (policy.revision, policy.body()))));
                 }
-                found.heirs = found.heirs.max(Some(record.revision));
+                found.heirs = found.heirs.max(Some(revision));
                 found.binding.entry(namespace.clone()).or_default().insert((prefix, pattern));
             }
         }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::connections::{Connection, ConnectionCount, RuleSources};
 use super::repair::RevertMark;
 use super::{
     Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, Digest, EndedHook, Erasure, FailedChange, Grants,
@@ -33,6 +34,9 @@ static KINDS: &[Declared] = &[
     declared::<RevertMark>(),
     declared::<ClusterEvent>(),
     declared::<Requester>(),
+    declared::<Connection>(),
+    declared::<ConnectionCount>(),
+    declared::<RuleSources>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

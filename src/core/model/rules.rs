@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::connections::{Connection, ConnectionCount, RuleSources, body};
 use super::{Digest, HeirPolicies, Key, Namespace, Policy, Record, Resource, ResourceKind, View};
-use crate::base::Level;
+use crate::base::{Level, LogId};
 
 /// One demand of a policy. Stored: the order is fixed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -25,7 +26,8 @@ pub enum Rule {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Connections(pub BTreeMap<Namespace, BTreeMap<Rule, bool>>);
 
-/// The distinct rules of the `Connections`, each with the first policy that has it. A write reads only this.
+/// The distinct rules of the `Connections`, each with the first policy that has it. The format levels 4
+/// and 5 store it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeirRules {
     pub binding: BTreeMap<Rule, Namespace>,
@@ -51,11 +53,21 @@ impl Rule {
 impl Connections {
     /// Below format level 4, the policies have no rules here, and bind with all of theirs.
     pub fn of<V: View>(view: &V, ancestor: &Namespace) -> Result<Connections, V::Error> {
-        let HeirPolicies { prefixes, mut connections } = HeirPolicies::of(view, ancestor)?;
+        if view.level() >= Level::REPAIRS {
+            let all = Connection::all_of(view, ancestor)?.into_iter();
+            return Ok(Connections(all.map(|Connection { prefix, rules }| (prefix, rules)).collect()));
+        }
+        let HeirPolicies { prefixes, mut connections } = body(view, ancestor.as_str())?.unwrap_or_default();
         for prefix in prefixes {
             connections.0.entry(prefix).or_default();
         }
         Ok(connections)
+    }
+
+    /// The last change of those of an ancestor. `None` if it has none.
+    pub fn revision<V: View>(view: &V, ancestor: &Namespace) -> Result<Option<LogId>, V::Error> {
+        let kind = if view.level() >= Level::REPAIRS { ConnectionCount::KIND } else { HeirPolicies::KIND };
+        Ok(view.resource(kind.byte, ancestor.as_str())?.map(|record| record.revision))
     }
 
     /// What a namespace passes on to a new parent: its connections, and the policies above it.
@@ -82,6 +94,32 @@ impl Connections {
 
 impl HeirRules {
     pub fn of<V: View>(view: &V, ancestor: &Namespace) -> Result<HeirRules, V::Error> {
-        Ok(view.resource(HeirRules::KIND.byte, ancestor.as_str())?.map(|record| record.body()).unwrap_or_default())
+        if view.level() >= Level::REPAIRS {
+            return Ok(HeirRules::from_sources(RuleSources::all_of(view, ancestor)?));
+        }
+        Ok(body(view, ancestor.as_str())?.unwrap_or_default())
+    }
+
+    /// At least the rules for these keys, and the last change of any rule. `None` if the ancestor has no rules.
+    pub fn for_keys<'a, V: View>(
+        view: &V,
+        ancestor: &Namespace,
+        keys: impl IntoIterator<Item = &'a Key>,
+    ) -> Result<Option<(HeirRules, LogId)>, V::Error> {
+        if view.level() < Level::REPAIRS {
+            let record = view.resource(HeirRules::KIND.byte, ancestor.as_str())?;
+            return Ok(record.map(|record| (record.body(), record.revision)));
+        }
+        let Some(revision) = Connections::revision(view, ancestor)? else { return Ok(None) };
+        Ok(Some((HeirRules::from_sources(RuleSources::for_keys(view, ancestor, keys)?), revision)))
+    }
+
+    fn from_sources(rows: Vec<RuleSources>) -> HeirRules {
+        let mut rules = HeirRules::default();
+        for ((rule, binds), mut prefixes) in rows.into_iter().flat_map(|row| row.0) {
+            let same = if binds { &mut rules.binding } else { &mut rules.advisory };
+            same.extend(prefixes.pop_first().map(|first| (rule, first)));
+        }
+        rules
     }
 }

@@ -17,8 +17,8 @@ use crate::keys::{
 };
 use crate::model::{
     self, ApiKeyName, ApiKeyState, Applied, ChainHash, Change, ChangeState, Counted, CursorKey, Effects, Erasure,
-    IdempotencyKey, Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace, Record,
-    Registry, Resource, Usage, View,
+    IdempotencyKey, Inheritance, Key, KeyState, Namespace, NamespaceRecord, Phase, QuotaState, Receipt, ReceiptPlace,
+    Record, Registry, Resource, Usage, View,
 };
 
 limits! {
@@ -551,6 +551,25 @@ impl View for Overlay<'_> {
             }
         }
         Ok(found)
+    }
+
+    fn inheritances_into(&self, prefix: &Namespace) -> Result<Vec<Record>, StoreError> {
+        let mut children = Vec::from_iter(self.namespace(prefix)?);
+        let mut range = namespaces::range(self.group, &format!("{prefix}/"), None);
+        loop {
+            let rows = self.scan(&range, ROWS_COUNTED_AT_ONCE.get())?;
+            let Some((last, _)) = rows.last() else { break };
+            range.start = [&last[..], &[0]].concat().into();
+            for (row_key, row) in &rows {
+                let child = namespaces::decode_key(self.group, row_key).and_then(|path| namespaces::decode(path, row));
+                children.push(child.map_err(|e| self.unreadable(e))?);
+            }
+        }
+        let mut names = BTreeSet::new();
+        for child in children.into_iter().filter_map(NamespaceRecord::live) {
+            names.extend(child.parents.iter().map(|parent| Inheritance::name(parent, &child.path)));
+        }
+        names.iter().filter_map(|name| self.resource(Inheritance::KIND.byte, name).transpose()).collect()
     }
 
     fn changed_after(&self, index: LogIndex, limit: usize) -> Result<Option<BTreeSet<(Namespace, Key)>>, StoreError> {

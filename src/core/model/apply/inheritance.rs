@@ -129,10 +129,7 @@ impl<V: View> Transition<'_, V> {
             Ok(all)
         };
         let mut outside = BTreeSet::new();
-        for Inheritance { parent, child } in Inheritance::all_in(self.view)? {
-            if !parent.is_within(prefix) && !child.is_within(prefix) {
-                continue;
-            }
+        for Inheritance { parent, child } in Inheritance::around(self.view, prefix)? {
             if let Some(why) = self.way_round((&parent, &policies(&parent)?), (&child, &policies(&child)?)) {
                 return conflict(why);
             }

@@ -117,7 +117,7 @@ impl Resource for HeirPolicies {
 
 impl HeirPolicies {
     pub fn of<V: View>(view: &V, namespace: &Namespace) -> Result<HeirPolicies, V::Error> {
-        Ok(HeirPolicies(latest::HeirPolicies::of(&AsLatest(view), namespace)?.prefixes))
+        Ok(HeirPolicies(latest::Connections::of(&AsLatest(view), namespace)?.0.into_keys().collect()))
     }
 }
 

@@ -132,7 +132,8 @@ impl Written {
         for (namespace, keys) in &self.keys {
             let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
             ancestors.namespaces.remove(0);
-            let advisory = if has_policies { HeirRules::of(&state, namespace)?.advisory } else { BTreeMap::new() };
+            let rules = if has_policies { HeirRules::for_keys(&state, namespace, keys)? } else { None };
+            let advisory = rules.map(|(rules, _)| rules.advisory).unwrap_or_default();
             for key in keys.iter().filter(|_| !ancestors.namespaces.is_empty() || !advisory.is_empty()) {
                 let inherited = view.read_effective_entry(&ancestors, key)?;
                 let Some(Entry { content, .. }) = view.read_entry(namespace, key)? else {
