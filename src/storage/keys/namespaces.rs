@@ -9,7 +9,7 @@ use super::record::{self, RowError};
 use super::space::Space;
 use crate::base::{GroupId, LogId, WallTime};
 use crate::host::KeyRange;
-use crate::model::{Namespace, NamespaceRecord, NamespaceState};
+use crate::model::{Grants, Namespace, NamespaceRecord, NamespaceState};
 
 const LIVE_FORMAT: u8 = 1;
 const DELETED_FORMAT: u8 = 2;
@@ -38,6 +38,19 @@ pub fn range(group: GroupId, prefix: &str, after: Option<&Namespace>) -> KeyRang
         range.start = range.start.max(within().after_name(after.as_str()).done());
     }
     range
+}
+
+/// The parts of a range that have all namespaces of these grants, in order and without overlap. They may have others too.
+pub(super) fn granted_ranges(group: GroupId, grants: &Grants, mut rest: KeyRange) -> Vec<KeyRange> {
+    let prefixes = grants.iter().map(|grant| grant.prefix.as_ref().map_or("", Namespace::as_str));
+    let mut ranges = Vec::from_iter(prefixes.map(|prefix| range(group, prefix, None)));
+    ranges.sort_by(|one, other| one.start.cmp(&other.start));
+    for range in &mut ranges {
+        range.start = rest.start.clone().max(range.start.clone());
+        range.end = rest.end.clone().min(range.end.clone());
+        rest.start = rest.start.max(range.end.clone());
+    }
+    ranges
 }
 
 /// The row's value.

@@ -1,6 +1,7 @@
 //! Resources of all kinds: `kind, name` to a record.
 
 use bytes::Bytes;
+use serde::Deserialize;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
@@ -43,6 +44,21 @@ pub fn decode_key(group: GroupId, row_key: &[u8]) -> Result<(u8, String), RowErr
         reader.end().map(|()| fields)
     };
     read().ok_or_else(|| RowError::key(Space::Resources))
+}
+
+/// The first fields of a [`Record`]. A list reads them to skip a row without decoding its body.
+#[derive(Deserialize)]
+pub struct Heading<'a> {
+    _kind: u8,
+    pub name: &'a str,
+    _home: Option<&'a str>,
+    pub namespaces: Vec<&'a str>,
+}
+
+/// Decodes the start of a record.
+pub fn decode_heading(value: &[u8]) -> Result<Heading<'_>, RowError> {
+    let heading = value.strip_prefix(&[FORMAT]).and_then(|fields| postcard::from_bytes(fields).ok());
+    heading.ok_or_else(|| decode(value).expect_err("a record begins with its heading"))
 }
 
 /// Decodes a record, and checks its body.

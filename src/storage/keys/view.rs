@@ -231,6 +231,24 @@ impl StateView {
         }
     }
 
+    /// The state of a key that a revision has written, if history still has it. That needs no search, so it costs less
+    /// than [`StateView::read_key_state_at`].
+    #[doc(hidden)]
+    pub fn read_key_state_of(
+        &self,
+        namespace: &Namespace,
+        key: &Key,
+        revision: LogIndex,
+    ) -> Result<Option<KeyState>, StoreError> {
+        match self.read_key_state(namespace, key)? {
+            Some(state) if state.revision().index > revision => {
+                let row = self.view.get(&history::key(self.group, namespace, key, revision))?;
+                row.map(|row| self.superseded(&state, &row)).transpose()
+            }
+            state => Ok(state.filter(|state| state.revision().index == revision)),
+        }
+    }
+
     /// The revision of the last erasure in this group.
     #[doc(hidden)]
     pub fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
@@ -302,21 +320,26 @@ impl StateView {
         Ok(self.superseded_at(&state, at)?.and_then(KeyState::live))
     }
 
-    /// The newest superseded state of a key at the revision with this index. All reads of the past but the history of a
-    /// key get their entries here.
+    /// The newest superseded state of a key at the revision with this index.
     pub(super) fn superseded_at(&self, current: &KeyState, at: LogIndex) -> Result<Option<KeyState>, StoreError> {
-        let (namespace, key, is_secret) = match current {
-            KeyState::Live(entry) => (&entry.namespace, &entry.key, entry.content.is_sealed),
-            KeyState::Deleted(tombstone) => (&tombstone.namespace, &tombstone.key, false),
-        };
+        let (namespace, key) = name_of(current);
         let mut range = history::range(self.group, namespace, key);
         if let Some(next) = at.0.checked_add(1) {
             range.end = history::key(self.group, namespace, key, LogIndex(next));
         }
         let row = self.view.scan(&range, 1, Direction::Backward)?.pop();
-        let decode = |(_, row): Row| history::decode_state(namespace.clone(), key.clone(), &row);
-        let mut state = row.map(|row| decode(row).map_err(|e| self.unreadable(e))).transpose()?;
-        if let Some(KeyState::Live(old)) = state.as_mut().filter(|_| is_secret && self.level() >= Level::TEAMS) {
+        row.map(|(_, row)| self.superseded(current, &row)).transpose()
+    }
+
+    /// Decodes an earlier state of a key. All reads of the past but the history of a key get their entries here.
+    fn superseded(&self, current: &KeyState, row: &[u8]) -> Result<KeyState, StoreError> {
+        let (namespace, key) = name_of(current);
+        let mut state = history::decode_state(namespace.clone(), key.clone(), row).map_err(|e| self.unreadable(e))?;
+        let is_secret = matches!(current, KeyState::Live(entry) if entry.content.is_sealed);
+        if let KeyState::Live(old) = &mut state
+            && is_secret
+            && self.level() >= Level::TEAMS
+        {
             old.content.veil();
         }
         Ok(state)
@@ -362,26 +385,25 @@ impl StateView {
         at: Option<LogIndex>,
     ) -> Result<NamespacePage, StoreError> {
         let at = at.unwrap_or(LogIndex(u64::MAX));
-        let mut steps = Steps::new(namespaces::range(self.group, prefix, after));
         let (mut namespaces, mut bytes, mut passed) = (Vec::new(), 0, 0);
-        loop {
-            let rows = steps.next(&*self.view, (limit + 1 - namespaces.len()).max(passed))?;
-            if rows.is_empty() {
-                return Ok(NamespacePage { namespaces, more: false });
-            }
-            for (row_key, row) in &rows {
-                let listed = self.listed_namespace(row_key, row, at)?.filter(|listed| self.owns(&listed.path));
-                let Some(namespace) = listed.filter(|listed| grants.allow(Role::Reader, &listed.path)) else {
-                    passed += 1;
-                    continue;
-                };
-                bytes += namespace_bytes(&namespace);
-                if namespaces.len() == limit || (bytes > bytes_max && !namespaces.is_empty()) {
-                    return Ok(NamespacePage { namespaces, more: true });
+        for range in namespaces::granted_ranges(self.group, grants, namespaces::range(self.group, prefix, after)) {
+            let mut steps = Steps::new(range);
+            while !steps.is_done() {
+                for (row_key, row) in &steps.next(&*self.view, (limit + 1 - namespaces.len()).max(passed))? {
+                    let listed = self.listed_namespace(row_key, row, at)?.filter(|listed| self.owns(&listed.path));
+                    let Some(namespace) = listed.filter(|listed| grants.allow(Role::Reader, &listed.path)) else {
+                        passed += 1;
+                        continue;
+                    };
+                    bytes += namespace_bytes(&namespace);
+                    if namespaces.len() == limit || (bytes > bytes_max && !namespaces.is_empty()) {
+                        return Ok(NamespacePage { namespaces, more: true });
+                    }
+                    namespaces.push(namespace);
                 }
-                namespaces.push(namespace);
             }
         }
+        Ok(NamespacePage { namespaces, more: false })
     }
 
     /// The namespace at `at` for a row of the current state.
@@ -446,7 +468,7 @@ impl StateView {
         rows.into_iter().map(|row| self.event(row)).collect()
     }
 
-    fn event(&self, (key, row): Row) -> Result<AuditEvent, StoreError> {
+    pub(super) fn event(&self, (key, row): Row) -> Result<AuditEvent, StoreError> {
         let position = audit::decode_key(self.group, &key);
         position.and_then(|at| audit::decode(at, &row)).map_err(|e| self.unreadable(e))
     }
@@ -483,6 +505,13 @@ impl StateView {
 
     pub(super) fn unreadable(&self, row: RowError) -> StoreError {
         row.in_store(self.store_name())
+    }
+}
+
+fn name_of(state: &KeyState) -> (&Namespace, &Key) {
+    match state {
+        KeyState::Live(entry) => (&entry.namespace, &entry.key),
+        KeyState::Deleted(tombstone) => (&tombstone.namespace, &tombstone.key),
     }
 }
 

@@ -73,6 +73,16 @@ impl ResourceQuery {
         ResourceKind::of(self.kind).is_some_and(|kind| kind.is_named_by_time)
     }
 
+    /// False if a resource about these namespaces is definitely not selected.
+    fn may_select(&self, namespaces: &[&str]) -> bool {
+        let has_one_within = |top: Option<&Namespace>| {
+            let Some(top) = top else { return true };
+            let mut rests = namespaces.iter().filter_map(|namespace| namespace.strip_prefix(top.as_str()));
+            rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        has_one_within(self.namespace.as_ref()) && self.grants.iter().any(|grant| has_one_within(grant.prefix.as_ref()))
+    }
+
     fn select(&self, view: &StateView, record: Record) -> Result<Option<Found>, StoreError> {
         let is_about = |top: &Namespace| record.namespaces.iter().any(|namespace| namespace.is_within(top));
         let is_own = record.id.group(&view.registry().routes) == view.group();
@@ -100,9 +110,12 @@ impl ResourceQuery {
         }
         // The rows of open change requests lead past all closed ones.
         let scanned = if self.state.is_some_and(ChangeState::is_open) { OpenChange::KIND.byte } else { self.kind };
-        let whole = |row: Bytes| match scanned == self.kind {
-            true => Ok(Some(row)),
-            false => view.raw().get(&key(&decode(&row)?.id.name)),
+        let select = |row: &Bytes, heading: &resources::Heading<'_>| {
+            if !self.may_select(&heading.namespaces) {
+                return Ok(None);
+            }
+            let whole = if scanned == self.kind { Some(row.clone()) } else { view.raw().get(&key(heading.name))? };
+            whole.map_or(Ok(None), |row| self.select(view, decode(&row)?))
         };
         let key = |name: &str| resources::key(view.group(), scanned, name);
         let mut range = resources::range(view.group(), scanned);
@@ -115,17 +128,15 @@ impl ResourceQuery {
         let (mut bytes, mut skipped, mut last) = (0, 0, None);
         while !steps.is_done() {
             for (_, row) in steps.next(view.raw(), usize::MAX)? {
-                let Some(row) = whole(row)? else { continue };
-                let record = decode(&row)?;
-                let name = record.id.name.clone();
-                let found = self.select(view, record)?;
+                let heading = resources::decode_heading(&row).map_err(|error| error.in_store(view.store_name()))?;
+                let found = select(&row, &heading)?;
                 let is_full = found.is_some() && (page.found.len() >= self.limit || bytes > PAGE_ITEMS_BYTES.get());
                 // The name of a skipped resource may only be shown if it says nothing but a time.
                 if is_full || (self.is_backward() && skipped > SKIPPED_BYTES_MAX.get()) {
                     return Ok(ResourcePage { next: last, ..page });
                 }
                 if found.is_some() || self.is_backward() {
-                    last = Some(name);
+                    last = Some(heading.name.to_owned());
                 }
                 bytes += found.as_ref().map_or(0, Found::bytes);
                 skipped += if found.is_none() { row.len() } else { 0 };

@@ -1,6 +1,7 @@
 //! Tests of the actor with stores and files in memory.
 
 mod batching;
+mod company;
 mod groups;
 mod install;
 mod nesting;
