@@ -93,9 +93,13 @@ fn new_events(view: &StateView, position: LogId, count: usize) -> Result<NewEven
     let end = events.last().map(|last| last.id.revision);
     // Group 0 delivers the event of a split.
     events.retain(|event| event.id.revision.group() == view.group());
-    let (mut parents, are_current) = (BTreeSet::new(), is_all && !events.iter().any(AuditEvent::is_of_parents));
+    // A new namespace has had no parents before, so it has left none.
+    let moved = events.iter().filter(|event| event.is_of_parents() && event.old_digest.is_some());
+    let moved = BTreeSet::from_iter(moved.filter_map(|event| event.namespace.as_ref()));
+    let mut parents = BTreeSet::new();
     for namespace in BTreeSet::from_iter(events.iter().filter_map(|event| event.namespace.as_ref())) {
-        if !are_current
+        let may_have_lost_child = !is_all || moved.iter().any(|other| *other != namespace);
+        if may_have_lost_child
             || !view.owns(namespace)
             || !Inheritance::children_of(&model_view(view), namespace, 1)?.is_empty()
         {
