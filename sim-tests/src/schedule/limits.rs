@@ -97,6 +97,9 @@ const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
     ("api::service::recent::walk::EVENTS_READ_MAX", &[5, 50]),
     ("keys::search::SEARCHED_ROWS_MAX", &[1, 5]),
     ("keys::search::SEARCHED_BYTES_MAX", &[500]),
+    ("api::service::recent::walk::FEW_NAMESPACES", &[1]),
+    ("api::service::recent::walk::STEP_EVENTS", &[1, 3]),
+    ("audit::actor::HIDDEN_BEFORE_INDEX", &[1, 5]),
 ];
 
 /// Lowers some of [`LOW_OF_FEATURES`], unless a seed has the normal limits.

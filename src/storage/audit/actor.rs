@@ -12,6 +12,9 @@ use crate::keys::{StateView, Views};
 use crate::model::{Action, ApiKeyName, AuditEvent, Digest, Entry, EventId, Grants, KeyState, Namespace, Role};
 
 limits! {
+    /// After this many events that the grants hide, a page merges the indexes of their namespaces, unless those are more.
+    HIDDEN_BEFORE_INDEX: usize = 256;
+    MERGED_NAMESPACES_MAX: usize = 64;
     /// The maximum number of waiting queries. A page takes well under a millisecond. Further clients have to retry
     /// later.
     INBOX_MAX: usize = 64;
@@ -155,10 +158,15 @@ fn page(
     let (mut records, mut bytes, mut hidden) = (Vec::new(), 0, 0);
     let view = &view.reading_ahead(Direction::Backward);
     let page = |records, next| Ok(AuditPage { records, next, applied: view.applied() });
+    let mut granted = None;
     loop {
         // One more than needed, which shows whether there are more.
-        let events =
-            view.audit_before(namespace, before, (limit + 1 - records.len()).max(hidden).min(STEP_EVENTS.get()))?;
+        let needed = limit + 1 - records.len();
+        let events = match &granted {
+            Some(namespaces) => view.audit_of_all_before(namespaces, before, needed.min(STEP_EVENTS.get()))?,
+            None => view.audit_before(namespace, before, needed.max(hidden).min(STEP_EVENTS.get()))?,
+        };
+        let was_few = hidden < HIDDEN_BEFORE_INDEX.get();
         let Some(last) = events.last() else {
             return page(records, None);
         };
@@ -181,7 +189,10 @@ fn page(
             records.push(record);
             before = Some(id);
         }
-        if hidden >= HIDDEN_EVENTS_MAX.get() {
+        if namespace.is_none() && was_few && hidden >= HIDDEN_BEFORE_INDEX.get() {
+            granted = view.audited_within(grants, MERGED_NAMESPACES_MAX.get())?;
+        }
+        if granted.is_none() && hidden >= HIDDEN_EVENTS_MAX.get() {
             return page(records, Some(last));
         }
     }
@@ -216,8 +227,7 @@ pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, S
     }
     let value_at = |revision: Option<LogId>| -> Result<Option<String>, StoreError> {
         let Some(revision) = revision else { return Ok(None) };
-        let state = view.read_key_state_at(namespace, key, revision.index)?;
-        // If this state was trimmed, an older one may be found, which does not belong to this event.
+        let state = view.read_key_state_of(namespace, key, revision.index)?;
         let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
         Ok(state.and_then(|Entry { content, .. }| match content.is_sealed {
             true => content.unveiled().map(str::to_owned),

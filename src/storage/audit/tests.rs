@@ -8,7 +8,7 @@ use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
 use crate::base::{GroupId, LogId, RequestId, WallTime};
 use crate::host::fake::{self, FakeHost};
 use crate::keys::{audit, history};
-use crate::model::{AuditEvent, Command, Content, Grants, Key, Namespace, Op, Role, ValueType};
+use crate::model::{AuditEvent, Command, Content, Grant, Grants, Key, Namespace, Op, Role, ValueType};
 
 const GROUP: GroupId = GroupId(0);
 
@@ -109,6 +109,22 @@ async fn a_page_is_limited_in_bytes_and_a_long_page_is_complete() {
     apply_script(&apply, 10, &script.join(" ")).await;
     let page = audit.events(Some(namespace("m")), everything(), None, 1000).await.unwrap();
     assert_eq!((page.records.len(), page.next), (301, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_with_few_namespaces_does_not_read_all_events_of_others() {
+    let host = fake::host();
+    let (apply, audit) = start(&host).await;
+    let others = Vec::from_iter((0..600).map(|n| format!("x/k={n}"))).join(" ");
+    apply_script(&apply, 0, &format!("n/a=1 m/a=2 x/a=3 n/a=4 {others} m/a=5")).await;
+    // A page that read this event would fail.
+    tamper(&host, audit::key(GROUP, (crate::base::LogIndex(10), 0)), Some(Bytes::new()));
+    let grants = ["m", "n"].map(|prefix| Grant { prefix: Some(namespace(prefix)), role: Role::Reader });
+    let grants = Arc::new(Grants::try_from(grants.to_vec()).unwrap());
+    let page = audit.events(None, grants, None, 4).await.unwrap();
+    let expected =
+        ["1:604:0 config.set 2>5", "1:3:0 config.set 1>4", "1:1:1 config.set ->2", "1:1:0 namespace.set ->-", "more"];
+    assert_eq!(words(&page), expected);
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,17 +15,19 @@ impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
     #[doc(hidden)]
     pub fn ancestors_ever(&self, heir: &Namespace) -> Result<Vec<Namespace>, StoreError> {
-        lineage(from_ref(heir), |namespace| {
-            let mut states = Vec::from_iter(self.namespace(namespace)?);
-            let mut steps = Steps::new(namespace_history::range(self.group, namespace));
-            while !steps.is_done() {
-                for (_, row) in steps.next(self.raw(), usize::MAX)? {
-                    let record = namespace_history::decode(namespace.clone(), &row).map_err(|e| self.unreadable(e));
-                    states.extend(NamespaceRecord::live(record?));
-                }
+        lineage(from_ref(heir), |namespace| self.parents_ever(namespace))
+    }
+
+    fn parents_ever(&self, namespace: &Namespace) -> Result<Vec<Namespace>, StoreError> {
+        let mut states = Vec::from_iter(self.namespace(namespace)?);
+        let mut steps = Steps::new(namespace_history::range(self.group, namespace));
+        while !steps.is_done() {
+            for (_, row) in steps.next(self.raw(), usize::MAX)? {
+                let record = namespace_history::decode(namespace.clone(), &row).map_err(|e| self.unreadable(e));
+                states.extend(NamespaceRecord::live(record?));
             }
-            Ok(Vec::from_iter(BTreeSet::from_iter(states.into_iter().flat_map(|state| state.parents))))
-        })
+        }
+        Ok(Vec::from_iter(BTreeSet::from_iter(states.into_iter().flat_map(|state| state.parents))))
     }
 
     /// A namespace and those below it, including deleted ones that the history has.
@@ -44,8 +46,16 @@ impl StateView {
     #[doc(hidden)]
     pub fn heirs_by_ancestor(&self, heirs: &[Namespace]) -> Result<HeirsByAncestor, StoreError> {
         let mut heirs_of = HeirsByAncestor::new();
+        // Most of them have the same ancestors.
+        let mut known = BTreeMap::<Namespace, Vec<Namespace>>::new();
+        let mut parents = |namespace: &Namespace| {
+            if !known.contains_key(namespace) {
+                known.insert(namespace.clone(), self.parents_ever(namespace)?);
+            }
+            Ok::<_, StoreError>(known[namespace].clone())
+        };
         for heir in heirs {
-            for ancestor in self.ancestors_ever(heir)?.into_iter().skip(1) {
+            for ancestor in lineage(from_ref(heir), &mut parents)?.into_iter().skip(1) {
                 heirs_of.entry(ancestor).or_default().push(heir.clone());
             }
         }

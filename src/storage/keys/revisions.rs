@@ -1,12 +1,13 @@
 //! Reads the audit log revision by revision, and finds the revisions of namespaces in its index.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::audit::Position;
 use super::key::KeyWriter;
-use super::{Space, StateView, audit};
+use super::{Space, StateView, Steps, audit};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Direction, KeyRange, StoreError};
-use crate::model::{AuditEvent, EventId, Namespace};
+use crate::model::{AuditEvent, EventId, Grants, Namespace};
 
 impl StateView {
     /// The events of the last revision before an index, in their order. Empty at the start of the log.
@@ -28,13 +29,101 @@ impl StateView {
         Ok(self.last_in_index(&range)?.map(|(_, index)| index))
     }
 
-    /// The namespaces with this prefix that have events, also deleted ones, each with the index of its last event. It
-    /// reads one row for each.
+    /// The positions of the events of a namespace at an index, and the index of its last event before that.
     #[doc(hidden)]
-    pub fn audited_namespaces(&self, prefix: &str) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
+    pub fn audited_at(
+        &self,
+        namespace: &Namespace,
+        at: LogIndex,
+    ) -> Result<(Vec<Position>, Option<LogIndex>), StoreError> {
+        let mut steps = Steps::backward(audit::namespace_range_before(self.group, namespace, Some((at.next(), 0))));
+        let mut positions = Vec::new();
+        while !steps.is_done() {
+            for (row_key, _) in steps.next(self.raw(), usize::MAX)? {
+                let (_, position) = self.indexed(&row_key)?;
+                if position.0 < at {
+                    return Ok((positions, Some(position.0)));
+                }
+                positions.push(position);
+            }
+        }
+        Ok((positions, None))
+    }
+
+    /// The events at positions from the index, oldest first. Neighbours are read together.
+    #[doc(hidden)]
+    pub fn events_at(&self, mut positions: Vec<Position>) -> Result<Vec<AuditEvent>, StoreError> {
+        positions.sort_unstable();
+        let mut events = Vec::new();
+        for run in positions.chunk_by(|one, next| *next == (one.0, one.1 + 1)) {
+            let (index, n) = run[0];
+            let start = audit::key(self.group, (index, n));
+            let rows = match run.len() {
+                1 => Vec::from_iter(self.raw().get(&start)?.map(|row| (start, row))),
+                count => {
+                    let end = audit::key(self.group, (index, n + count as u32));
+                    self.raw().scan(&KeyRange { start, end }, count, Direction::Forward)?
+                }
+            };
+            if rows.len() < run.len() {
+                let missing = format!("the audit index refers to an event of revision {index}, which is missing");
+                return Err(StoreError::new(self.store_name(), missing));
+            }
+            for row in rows {
+                events.push(self.event(row)?);
+            }
+        }
+        Ok(events)
+    }
+
+    /// Like [`StateView::audit_before`], for several namespaces.
+    pub(crate) fn audit_of_all_before(
+        &self,
+        namespaces: &BTreeSet<Namespace>,
+        before: Option<EventId>,
+        limit: usize,
+    ) -> Result<Vec<AuditEvent>, StoreError> {
+        let mut positions = Vec::new();
+        for namespace in namespaces {
+            let range = audit::namespace_range_before(self.group, namespace, before.map(audit::position));
+            for (row_key, _) in self.raw().scan(&range, limit, Direction::Backward)? {
+                positions.push(self.indexed(&row_key)?.1);
+            }
+        }
+        positions.sort_unstable();
+        let mut events = self.events_at(positions.split_off(positions.len().saturating_sub(limit)))?;
+        events.reverse();
+        Ok(events)
+    }
+
+    /// All namespaces of these grants that can have events. `None` if there are more than `limit`, or if a grant covers
+    /// everything.
+    pub(crate) fn audited_within(
+        &self,
+        grants: &Grants,
+        limit: usize,
+    ) -> Result<Option<BTreeSet<Namespace>>, StoreError> {
+        let mut all = BTreeSet::new();
+        for grant in grants.roles().iter() {
+            let Some(top) = &grant.prefix else { return Ok(None) };
+            all.insert(top.clone());
+            all.extend(self.audited_namespaces(&format!("{top}/"), limit)?.into_keys());
+            if all.len() > limit {
+                return Ok(None);
+            }
+        }
+        Ok(Some(all))
+    }
+
+    /// The namespaces with this prefix that have events, also deleted ones, each with the index of its last event. It
+    /// reads one row for each, and stops after `limit`.
+    #[doc(hidden)]
+    pub fn audited_namespaces(&self, prefix: &str, limit: usize) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
         let mut range = KeyWriter::new(Space::AuditByNamespace, self.group).name_prefix(prefix).range_under();
         let mut found = BTreeMap::new();
-        while let Some((namespace, index)) = self.last_in_index(&range)? {
+        while found.len() < limit
+            && let Some((namespace, index)) = self.last_in_index(&range)?
+        {
             range.end = audit::namespace_range_before(self.group, &namespace, None).start;
             found.insert(namespace, index);
         }
@@ -43,8 +132,11 @@ impl StateView {
 
     fn last_in_index(&self, range: &KeyRange) -> Result<Option<(Namespace, LogIndex)>, StoreError> {
         let Some((row_key, _)) = self.raw().scan(range, 1, Direction::Backward)?.pop() else { return Ok(None) };
-        let (namespace, (index, _)) =
-            audit::decode_namespace_key(self.group, &row_key).map_err(|e| self.unreadable(e))?;
+        let (namespace, (index, _)) = self.indexed(&row_key)?;
         Ok(Some((namespace, index)))
+    }
+
+    fn indexed(&self, row_key: &[u8]) -> Result<(Namespace, Position), StoreError> {
+        audit::decode_namespace_key(self.group, row_key).map_err(|e| self.unreadable(e))
     }
 }

@@ -37,7 +37,9 @@ impl<'a> OwnWrites<'a> {
         if n >= known.visits.len() && !known.is_complete {
             let scope = Scope::only(&self.states.own, namespace, false)?;
             let mut walk = Walk::new(self.states, &scope, known.visits.last().map(|visit| visit.place))?;
-            while known.visits.len() < n + REVISIONS_AT_ONCE.get() && !known.is_complete {
+            // Of most namespaces, only the newest revision is needed.
+            let wanted = n + (2 * n + 1).min(REVISIONS_AT_ONCE.get());
+            while known.visits.len() < wanted && !known.is_complete {
                 let visit = walk.step()?;
                 known.is_complete = visit.is_none();
                 known.visits.extend(visit);

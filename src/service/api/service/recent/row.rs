@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::scope::writes_entry;
-use super::values::{Excerpts, excerpt, reverted_by};
+use super::values::{Excerpts, Written, excerpt, reverted_by};
 use super::walk::{Place, Visit};
 use crate::apply::model_view;
 use crate::base::limits::limits;
@@ -179,8 +179,8 @@ impl Row {
 fn reverted(view: &StateView, events: &[AuditEvent]) -> Result<Option<LogId>, StoreError> {
     let mut common = None;
     for event in events {
-        let (Some(namespace), Some(key)) = (&event.namespace, &event.key) else { return Ok(None) };
-        let own = reverted_by(view, namespace, key, event.id.revision.index)?;
+        let Some(write) = Written::of(event) else { return Ok(None) };
+        let own = reverted_by(view, &write)?;
         if own.is_none() || *common.get_or_insert(own) != own {
             return Ok(None);
         }
@@ -190,8 +190,8 @@ fn reverted(view: &StateView, events: &[AuditEvent]) -> Result<Option<LogId>, St
 
 /// The principal that the entry of an event names, if that is not its actor.
 fn credited(view: &StateView, event: &AuditEvent) -> Result<Option<String>, StoreError> {
-    let (Some(namespace), Some(key)) = (&event.namespace, &event.key) else { return Ok(None) };
-    let name = view.read_key_state_at(namespace, key, event.id.revision.index)?.map(|state| match state {
+    let Some(write) = Written::of(event) else { return Ok(None) };
+    let name = write.state_after(view)?.map(|state| match state {
         KeyState::Live(entry) => entry.updated_by,
         KeyState::Deleted(tombstone) => tombstone.deleted_by,
     });
@@ -200,10 +200,8 @@ fn credited(view: &StateView, event: &AuditEvent) -> Result<Option<String>, Stor
 
 impl RowDiff {
     fn read(view: &StateView, event: &AuditEvent, has_values: bool) -> Result<RowDiff, StoreError> {
-        let values = match (&event.namespace, &event.key) {
-            (Some(namespace), Some(key)) if has_values => {
-                Excerpts::read(view, namespace, key, event.id.revision.index)?
-            }
+        let values = match Written::of(event) {
+            Some(write) if has_values => Excerpts::read(view, &write)?,
             _ => Excerpts::default(),
         };
         let detail = match event.notes.as_ref().and_then(|notes| notes.detail.as_deref()) {

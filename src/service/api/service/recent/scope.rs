@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::slice::from_ref;
 
 use crate::base::LogIndex;
-use crate::host::StoreError;
-use crate::keys::{HeirsByAncestor, StateView};
+use crate::host::{Direction, StoreError};
+use crate::keys::{HeirsByAncestor, Space, StateView};
 use crate::model::{Action, AuditEvent, Grants, Namespace, Role};
 
 /// Some namespaces of a group, and what they inherit.
@@ -13,6 +13,8 @@ pub(super) struct Scope<'a> {
     pub view: &'a StateView,
     selected: Selected<'a>,
     heirs: HeirsByAncestor,
+    /// The number of selected namespaces. `None` if that is all.
+    count: Option<usize>,
 }
 
 enum Selected<'a> {
@@ -29,17 +31,27 @@ impl<'a> Scope<'a> {
             namespaces.extend(view.namespaces_within(top)?);
         }
         namespaces.retain(|namespace| view.owns(namespace));
-        Ok(Scope { view, selected: Selected::Within(grants), heirs: view.heirs_by_ancestor(&namespaces)? })
+        let count = grants.iter().all(|grant| grant.prefix.is_some()).then_some(namespaces.len());
+        Ok(Scope { view, selected: Selected::Within(grants), heirs: view.heirs_by_ancestor(&namespaces)?, count })
     }
 
     /// One namespace, without those below it.
     pub fn only(view: &'a StateView, namespace: &'a Namespace, inherits: bool) -> Result<Scope<'a>, StoreError> {
         let heirs = if inherits { view.heirs_by_ancestor(from_ref(namespace))? } else { HeirsByAncestor::new() };
-        Ok(Scope { view, selected: Selected::Only(namespace), heirs })
+        Ok(Scope { view, selected: Selected::Only(namespace), heirs, count: Some(1) })
     }
 
-    pub fn is_single(&self) -> bool {
-        matches!(self.selected, Selected::Only(_))
+    /// Whether it is known to select at most this many namespaces.
+    pub fn has_at_most(&self, limit: usize) -> bool {
+        self.count.is_some_and(|count| count <= limit)
+    }
+
+    /// The number of selected namespaces, up to a limit.
+    pub fn count(&self, limit: usize) -> Result<usize, StoreError> {
+        if let Some(count) = self.count {
+            return Ok(count.min(limit));
+        }
+        Ok(self.view.raw().scan(&Space::Namespaces.range(self.view.group()), limit, Direction::Forward)?.len())
     }
 
     fn selects(&self, namespace: &Namespace) -> bool {
@@ -81,7 +93,7 @@ impl<'a> Scope<'a> {
             Selected::Within(grants) => {
                 for grant in grants.iter() {
                     let below = grant.prefix.as_ref().map_or(String::new(), |top| format!("{top}/"));
-                    found.extend(log.audited_namespaces(&below)?);
+                    found.extend(log.audited_namespaces(&below, usize::MAX)?);
                     unknown.extend(grant.prefix.clone());
                 }
             }

@@ -6,7 +6,7 @@ use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex};
 use crate::host::StoreError;
 use crate::keys::StateView;
-use crate::model::{Content, Entry, Key, KeyState, Namespace};
+use crate::model::{AuditEvent, Content, Entry, Key, KeyState, Namespace};
 
 limits! {
     /// The length of an excerpt, and of its part before the first difference.
@@ -22,14 +22,51 @@ pub(super) struct Excerpts {
     pub new: Option<String>,
 }
 
+/// The write of one entry.
+#[derive(Clone, Copy)]
+pub(super) struct Written<'a> {
+    namespace: &'a Namespace,
+    key: &'a Key,
+    at: LogIndex,
+    /// The revision of the entry that it has replaced.
+    replaced: Option<LogIndex>,
+}
+
+impl<'a> Written<'a> {
+    pub fn of(event: &'a AuditEvent) -> Option<Written<'a>> {
+        let (namespace, key) = event.namespace.as_ref().zip(event.key.as_ref())?;
+        let replaced = event.old_revision.map(|revision| revision.index);
+        Some(Written { namespace, key, at: event.id.revision.index, replaced })
+    }
+
+    pub fn state_after(&self, view: &StateView) -> Result<Option<KeyState>, StoreError> {
+        view.read_key_state_of(self.namespace, self.key, self.at)
+    }
+
+    fn state_before(&self, view: &StateView) -> Result<Option<KeyState>, StoreError> {
+        match self.replaced {
+            Some(replaced) => view.read_key_state_of(self.namespace, self.key, replaced),
+            None => view.read_key_state_at(self.namespace, self.key, before(self.at)),
+        }
+    }
+}
+
 impl Excerpts {
-    /// `at` is the index of the revision. Where the namespace has no entry of its own, it has the inherited one.
-    pub fn read(view: &StateView, namespace: &Namespace, key: &Key, at: LogIndex) -> Result<Excerpts, StoreError> {
-        let effective = |at| match view.lineage(namespace, Some(at))? {
-            Some(lineage) => view.read_effective_entry(&lineage, key),
-            None => entry_at(view, namespace, key, at),
+    /// Where the namespace has no entry of its own, it has the inherited one.
+    pub fn read(view: &StateView, write: &Written<'_>) -> Result<Excerpts, StoreError> {
+        let Written { namespace, key, at, replaced } = *write;
+        let effective = |at, own: Option<LogIndex>| {
+            if let Some(own) = own
+                && let Some(KeyState::Live(entry)) = view.read_key_state_of(namespace, key, own)?
+            {
+                return Ok(Some(entry));
+            }
+            match view.lineage(namespace, Some(at))? {
+                Some(lineage) => view.read_effective_entry(&lineage, key),
+                None => entry_at(view, namespace, key, at),
+            }
         };
-        let entries = [effective(before(at))?, effective(at)?];
+        let entries = [effective(before(at), replaced)?, effective(at, Some(at))?];
         let mut is_secret = was_last_a_secret(view, namespace, key)?;
         for entry in entries.iter().flatten() {
             is_secret |= is_readable_secret(entry) || was_last_a_secret(view, &entry.namespace, key)?;
@@ -51,19 +88,15 @@ impl Excerpts {
 }
 
 /// The revision whose write of an entry a later one has taken back, if the history shows that.
-pub(super) fn reverted_by(
-    view: &StateView,
-    namespace: &Namespace,
-    key: &Key,
-    at: LogIndex,
-) -> Result<Option<LogId>, StoreError> {
-    let Some(replaced) = view.read_key_state_at(namespace, key, before(at))? else { return Ok(None) };
+pub(super) fn reverted_by(view: &StateView, write: &Written<'_>) -> Result<Option<LogId>, StoreError> {
+    let Written { namespace, key, .. } = *write;
+    let Some(replaced) = write.state_before(view)? else { return Ok(None) };
     let revision = replaced.revision();
     if view.floor().is_some_and(|floor| revision.index <= floor.index) {
         return Ok(None);
     }
     let content = |entry: Option<Entry>| entry.map(|entry| entry.content);
-    let new = content(entry_at(view, namespace, key, at)?);
+    let new = content(write.state_after(view)?.and_then(KeyState::live));
     let is_back =
         new != content(replaced.live()) && new == content(entry_at(view, namespace, key, before(revision.index))?);
     Ok(is_back.then_some(revision))

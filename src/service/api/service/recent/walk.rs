@@ -1,9 +1,10 @@
 //! Visits the revisions of a scope, newest first.
 //!
-//! A walk reads the audit log itself while that finds visible events. When it has passed too many others, it merges
-//! the index of each namespace instead. That costs a row for each namespace, however long the log is.
+//! A walk can read the audit log itself, or merge the index of each namespace. The index costs a search for each
+//! namespace, however long the log is. So a walk of a few namespaces uses it at once, and any other one only when the
+//! events that it has passed have cost as much.
 
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, VecDeque};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -15,11 +16,17 @@ use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
-use crate::model::{AuditEvent, Namespace};
+use crate::model::{AuditEvent, EventId, Namespace};
 
 limits! {
-    /// After this many events of revisions without a visible one, a walk uses the index.
+    /// A walk of this many namespaces uses the index at once.
+    FEW_NAMESPACES: usize = 16;
+    /// Any other one passes at least this many events of revisions without a visible one.
     PASSED_BEFORE_INDEX: usize = 256;
+    /// A search in the index takes about as long as reading this many events in a row.
+    EVENTS_PER_SEARCH: usize = 16;
+    /// The number of events that are read from the log at once.
+    STEP_EVENTS: usize = 64;
     /// The work of one walk. It is enough to get past an import of 10,000 entries.
     EVENTS_READ_MAX: usize = 12_000;
 }
@@ -71,11 +78,15 @@ pub(super) struct Walk<'a> {
     logs: Vec<UnreadLog<'a>>,
     events_read: usize,
     events_passed: usize,
+    /// The number of passed events that makes it use the index, once that is known.
+    passed_max: Option<usize>,
 }
 
 struct UnreadLog<'a> {
     view: &'a StateView,
     before: LogIndex,
+    /// The next events of the log, newest first, until the index is used.
+    ahead: VecDeque<AuditEvent>,
     /// The next revision of each namespace, once the index is used.
     queue: Option<BinaryHeap<(LogIndex, Namespace)>>,
 }
@@ -85,19 +96,30 @@ impl<'a> Walk<'a> {
         let mut logs = Vec::new();
         if let Some(group) = states.main.registry().groups.get(&states.own.group()) {
             let before = index_of(&states.main, before)?.min(group.birth.index);
-            logs.push(UnreadLog { view: &states.main, before, queue: None });
+            logs.push(UnreadLog::new(&states.main, before));
         }
-        logs.push(UnreadLog { view: &states.own, before: index_of(&states.own, before)?, queue: None });
-        Ok(Walk { scope, logs, events_read: 0, events_passed: 0 })
+        logs.push(UnreadLog::new(&states.own, index_of(&states.own, before)?));
+        let passed_max = scope.has_at_most(FEW_NAMESPACES.get()).then_some(0);
+        Ok(Walk { scope, logs, events_read: 0, events_passed: 0, passed_max })
     }
 
     pub fn is_exhausted(&self) -> bool {
         self.events_read >= EVENTS_READ_MAX.get()
     }
 
+    fn wants_index(&mut self) -> Result<bool, StoreError> {
+        if self.passed_max.is_none() && self.events_passed >= PASSED_BEFORE_INDEX.get() {
+            // Half of the work remains for the index.
+            let searches = self.scope.count(EVENTS_READ_MAX.get() / 2 / EVENTS_PER_SEARCH.get())?;
+            self.passed_max = Some(searches * EVENTS_PER_SEARCH.get());
+        }
+        Ok(self.passed_max.is_some_and(|max| self.events_passed >= max))
+    }
+
     pub fn step(&mut self) -> Result<Option<Visit>, StoreError> {
+        let wants_index = self.wants_index()?;
         while let Some(log) = self.logs.last_mut() {
-            if log.queue.is_none() && (self.scope.is_single() || self.events_passed >= PASSED_BEFORE_INDEX.get()) {
+            if log.queue.is_none() && wants_index {
                 let last_events = self.scope.last_events(log.view, log.before)?;
                 log.queue = Some(last_events.into_iter().map(|(namespace, index)| (index, namespace)).collect());
             }
@@ -120,18 +142,39 @@ impl<'a> Walk<'a> {
     }
 }
 
-impl UnreadLog<'_> {
+impl<'a> UnreadLog<'a> {
+    fn new(view: &'a StateView, before: LogIndex) -> UnreadLog<'a> {
+        UnreadLog { view, before, ahead: VecDeque::new(), queue: None }
+    }
+
+    /// The events of the next revision. With the index, it has only those of the scope's namespaces.
     fn take_revision(&mut self) -> Result<Vec<AuditEvent>, StoreError> {
-        let Some(queue) = &mut self.queue else { return self.view.revision_before(self.before) };
+        let Some(queue) = &mut self.queue else { return self.take_from_log() };
         let Some(&(newest, _)) = queue.peek() else { return Ok(Vec::new()) };
+        let mut positions = Vec::new();
         while queue.peek().is_some_and(|(index, _)| *index == newest)
             && let Some((_, namespace)) = queue.pop()
         {
-            if let Some(earlier) = self.view.last_audited(&namespace, newest)? {
-                queue.push((earlier, namespace));
-            }
+            let (own, earlier) = self.view.audited_at(&namespace, newest)?;
+            positions.extend(own);
+            queue.extend(earlier.map(|earlier| (earlier, namespace)));
         }
-        self.view.revision_before(newest.next())
+        self.view.events_at(positions)
+    }
+
+    fn take_from_log(&mut self) -> Result<Vec<AuditEvent>, StoreError> {
+        if self.ahead.is_empty() {
+            let end = EventId { revision: LogId { index: self.before, ..LogId::default() }, n: 0 };
+            self.ahead = self.view.audit_before(None, Some(end), STEP_EVENTS.get())?.into();
+        }
+        let Some(newest) = self.ahead.front().map(|event| event.id.revision) else { return Ok(Vec::new()) };
+        let count = self.ahead.partition_point(|event| event.id.revision == newest);
+        let mut events = Vec::from_iter(self.ahead.drain(..count));
+        if let Some(oldest) = events.last().map(|event| event.id).filter(|oldest| oldest.n > 0) {
+            events.extend(self.view.audit_before(None, Some(oldest), oldest.n as usize)?);
+        }
+        events.reverse();
+        Ok(events)
     }
 }
 
@@ -143,4 +186,67 @@ fn index_of(log: &StateView, place: Option<Place>) -> Result<LogIndex, StoreErro
     }
     let latest = if log.group() < revision.group() { time } else { time.before(Duration::from_millis(1)) };
     Ok(log.revision_at(latest)?.map_or(LogIndex(0), |last| last.index.next()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::State;
+    use crate::api::testing::FakeState;
+    use crate::base::{GroupId, RequestId};
+    use crate::host::fake::CountingView;
+    use crate::model::{ClusterAction, ClusterEvent, Content, Grant, Grants, Key, Op, Role, Txn, TxnOp};
+
+    /// Writes one entry to each of these namespaces.
+    fn write(state: &FakeState, namespaces: std::ops::Range<usize>) {
+        let set = |n| TxnOp::Set {
+            namespace: Namespace::parse(&format!("s{n}")).unwrap(),
+            key: Key::parse("k").unwrap(),
+            content: Content::default(),
+        };
+        let txn = Txn::new(Vec::new(), namespaces.map(set).collect()).unwrap();
+        state.apply(Op::Txn(txn), "ann".into(), RequestId::default());
+    }
+
+    /// The number of events of each revision that the grant sees, and the searches and rows that the walk needs.
+    fn walk(state: &FakeState, prefix: Option<&str>) -> (Vec<usize>, usize, usize) {
+        let counting = CountingView::new(state.view().stored());
+        let view = StateView::open(GroupId::MAIN, "test", counting.clone()).unwrap();
+        let states = States { own: view.clone(), main: view };
+        let prefix = prefix.map(|prefix| Namespace::parse(prefix).unwrap());
+        let grants = Grants::try_from(vec![Grant { prefix, role: Role::Reader }]).unwrap();
+        let scope = Scope::within(&states.own, &grants).unwrap();
+        let mut walk = Walk::new(&states, &scope, None).unwrap();
+        let visits = std::iter::from_fn(|| walk.step().unwrap()).map(|visit| visit.events.len());
+        let counts = visits.filter(|count| *count > 0).collect();
+        let reads = counting.take();
+        (counts, reads.searches, reads.rows)
+    }
+
+    #[test]
+    fn the_walk_of_one_service_reads_no_events_of_others() {
+        let [small, large] = [10, 200].map(|services| {
+            let state = FakeState::new();
+            write(&state, 0..services);
+            write(&state, 3..4);
+            write(&state, 4..services);
+            assert_eq!(walk(&state, None).0, [services - 4, 1, services]);
+            walk(&state, Some("s3"))
+        });
+        assert_eq!(small.0, [1, 1]);
+        assert_eq!(small, large);
+    }
+
+    #[test]
+    fn some_steps_without_a_write_do_not_cost_a_search_for_each_namespace() {
+        let state = FakeState::new();
+        write(&state, 0..200);
+        for _ in 0..300 {
+            let event = ClusterEvent { action: ClusterAction::BackupDownload, key: None, detail: String::new() };
+            state.apply(Op::from(event), "ann".into(), RequestId::default());
+        }
+        let (counts, searches, _) = walk(&state, None);
+        assert_eq!(counts, [200]);
+        assert!(searches < 20, "{searches}");
+    }
 }
