@@ -7,6 +7,9 @@ use crate::cli::review::stages;
 use crate::cli::terminal::diff;
 use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, FullEntry, InheritedValue, Instance, Labels, ValueType};
 
+/// The number of descendants that an entry names. The JSON has more.
+const REACHED_NAMED_MAX: usize = 10;
+
 pub(super) fn state(change: &ChangeRequest) -> String {
     let state = if change.progress.is_some() { "rolling" } else { change.state.as_str() };
     format!("{state}{}", if change.stale { " (stale)" } else { "" })
@@ -179,12 +182,17 @@ fn difference(item: &ChangeDiff) -> String {
     if proposed.is_some() && replaced.is_some_and(|it| it.content.value.is_none()) && !is_erased("inherited") {
         text += "  warning: this plain value overrides a secret\n";
     }
-    let others = item.reaches_others.map(|others| count(others as usize, "other namespace", "other namespaces"));
-    let reached = Vec::from_iter(item.reaches.iter().cloned().chain(others));
-    if !reached.is_empty() {
-        text += &format!("  reaches: {}\n", reached.join(", "));
-    }
+    text.extend(reach(&item.reaches, item.reaches_others.unwrap_or_default() as usize));
     text
+}
+
+/// The line about the descendants that get a value. The node has named some, and only counted the others.
+fn reach(named: &[String], unnamed: usize) -> Option<String> {
+    let shown = &named[..named.len().min(REACHED_NAMED_MAX)];
+    let others = named.len() - shown.len() + unnamed;
+    let others = (others > 0).then(|| count(others, "other namespace", "other namespaces"));
+    let parts = Vec::from_iter(shown.iter().cloned().chain(others));
+    (!parts.is_empty()).then(|| format!("  reaches: {}\n", parts.join(", ")))
 }
 
 /// The first line of one version of an entry.
@@ -192,4 +200,16 @@ fn heading(name: &str, value_type: ValueType, labels: Option<&Labels>, is_secret
     let mut text = format!("  {name}: {}{}", value_type.as_str(), if is_secret { ", a secret" } else { "" });
     text.extend(labels.into_iter().flatten().map(|(name, value)| format!(" [{name}:{value}]")));
     text + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_descendants_are_counted() {
+        let named = Vec::from_iter((0..100).map(|n| n.to_string()));
+        assert_eq!(reach(&named, 3900).unwrap(), "  reaches: 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 3990 other namespaces\n");
+        assert_eq!(reach(&[], 0), None);
+    }
 }
