@@ -1,7 +1,8 @@
 // What the policies require of a namespace.
 
-import { getAll, type Schemas } from "./client";
-import { isWithin } from "./me";
+import { ApiError, get, pathOf, type Schemas } from "./client";
+import { isWithin, lacks } from "./me";
+import { namespaceProblem } from "./namespaces";
 
 export interface Rules {
   approvals: number;
@@ -12,7 +13,21 @@ export interface Rules {
 
 /** Has only the policies that the caller may read. A dry run applies all of them. */
 export async function rulesOf(namespace: string, signal?: AbortSignal): Promise<Rules> {
-  return rulesIn((await getAll<Schemas["Policy"]>("policies", {}, signal)).items, namespace);
+  return rulesIn(await policiesAbove([namespace], signal), namespace);
+}
+
+/** The policies that apply to one of these namespaces, and that the caller may read. */
+export async function policiesAbove(namespaces: string[], signal?: AbortSignal): Promise<Schemas["Policy"][]> {
+  const prefixesOf = (namespace: string): string[] =>
+    namespace.split("/").map((_, at, parts) => parts.slice(0, at + 1).join("/"));
+  const prefixes = [...new Set(namespaces.flatMap(prefixesOf))];
+  const read = (prefix: string): Promise<Schemas["Policy"] | []> =>
+    get<Schemas["Policy"]>(pathOf("policies", prefix), {}, signal).catch((error: unknown) => {
+      if (error instanceof ApiError && error.status === 404) return [];
+      throw error;
+    });
+  const readable = prefixes.filter((prefix) => !namespaceProblem(prefix) && !lacks("reader", prefix));
+  return (await Promise.all(readable.map(read))).flat();
 }
 
 export function rulesIn(items: Schemas["Policy"][], namespace: string): Rules {

@@ -91,6 +91,7 @@ test("many edits survive a reload, and are saved at one revision", async () => {
     old: "x",
   });
   const page = await cluster.open("entries?ns=edit/shop");
+  page.on("request", (it) => assert.doesNotMatch(it.url(), /\/policies\?/, "it loads the policies of others"));
   await type(page, "kept", "typo");
   await page.keyboard.press("Escape");
   await page.locator("button:focus", { hasText: "same" }).waitFor();

@@ -8,6 +8,8 @@ import type { Content } from "../../save/edit";
 import { Age, count } from "../../ui/layout";
 import type { Change } from "./steps";
 
+const REACHED_SHOWN = 10;
+
 /** An operation without labels keeps those of the entry, and a secret remains one. */
 export function contentAfter(proposed?: Schemas["Proposed"], before?: Entry): Content | undefined {
   return proposed && replacing({ labels: before?.labels, ...proposed }, before);
@@ -23,7 +25,9 @@ export function Entries({ change }: { change: Change }): VNode {
   const items = change.diff.map((item) => {
     const { namespace, key, base, live, stale, proposed, inherited, erased, reaches = [], reachesOthers } = item;
     const before = stale ? live : base;
-    const heirs = [...reaches, ...(reachesOthers ? [count(reachesOthers, "other namespace")] : [])];
+    const named = reaches.slice(0, REACHED_SHOWN);
+    const others = reaches.length - named.length + (reachesOthers ?? 0);
+    const heirs = [...named, ...(others > 0 ? [count(others, "other namespace")] : [])];
     const note = (
       <>
         {stale && (

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { getAll, type Schemas } from "../../api/client";
+import { policiesAbove } from "../../api/policies";
 import { Button } from "../../ui/controls";
 import { Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
@@ -16,8 +16,7 @@ export function Compare(): VNode {
   const names = [...new Set(route.use().params.getAll("ns"))].filter(Boolean);
   const isReady = names.length >= 2;
   const columns = useLoad((signal) => loadColumns(isReady ? names : [], signal), [names.join()], RELOAD_EVERY_MS);
-  const policies = useLoad((signal) => getAll<Schemas["Policy"]>("policies", {}, signal), [], RELOAD_EVERY_MS).data
-    ?.items;
+  const policies = useLoad((signal) => policiesAbove(names, signal), [names.join()], RELOAD_EVERY_MS).data;
   return (
     <Screen
       title={route.get().params.get("service") || "Compare"}

@@ -35,7 +35,8 @@ const COLUMNS: Column<Schemas["Policy"]>[] = [
 ];
 
 function PolicyList(): VNode {
-  const policies = useLoad((signal) => getAll<Schemas["Policy"]>("policies", {}, signal), [], 30_000);
+  // The list has all schemas, so an idle tab does not load it again.
+  const policies = useLoad((signal) => getAll<Schemas["Policy"]>("policies", {}, signal), []);
   const [isCreating, setCreating] = useState(false);
   const create = (
     <Button kind="primary" icon="add" whyNot={lacks("admin")} onClick={() => setCreating(true)}>

@@ -2,8 +2,9 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { get, getAll, type Schemas } from "../../../api/client";
+import { get, type Schemas } from "../../../api/client";
 import { isWithin } from "../../../api/me";
+import { policiesAbove } from "../../../api/policies";
 import { RolloutFields, useRolloutForm } from "../../../rollout/fields";
 import { Unreachable } from "../../../rollout/reports";
 import { Track } from "../../../rollout/track";
@@ -12,14 +13,14 @@ import { count, Notice } from "../../../ui/layout";
 import { Loaded, messageOf, useLoad } from "../../../ui/load";
 import { localTime } from "../clock";
 import { EditWarning, Frame, recordedRevisions, type StepProps } from "../dialogs";
-import { type Change, lacksFor, namespacesOf, type Policy, rewrite, takeStep } from "../steps";
+import { type Change, lacksFor, namespacesOf, rewrite, takeStep } from "../steps";
 import { useOverride } from "./override";
 
 const PRINCIPALS_NAMED_MAX = 10;
 
 /** A change without principals of its own shows those of its policy. Writing them back would pin them. */
 async function arePrincipalsOfPolicy(change: Change, principals?: string[]): Promise<boolean> {
-  const { items } = await getAll<Policy>("policies");
+  const items = await policiesAbove(namespacesOf(change).slice(0, 1));
   const above = items.filter(({ prefix }) => namespacesOf(change).every((it) => isWithin(it, prefix)));
   return above.some(({ rollout }) => JSON.stringify(rollout?.principals) === JSON.stringify(principals));
 }
