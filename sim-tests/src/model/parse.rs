@@ -269,6 +269,7 @@ impl Http<'_> {
                 Read::Audit(parts.first().map(|namespace| (*namespace).to_owned()), filters.collect())
             }
             ("namespaces", [path]) => Read::Namespace((*path).to_owned()),
+            ("namespaces", []) if self.parameter("cursor").is_some() => Read::Namespaces(prefix, None),
             ("namespaces", []) => Read::Namespaces(prefix, string("related")),
             ("quotas", [path]) => Read::Quota((*path).to_owned()),
             ("quotas", []) => Read::Quotas,

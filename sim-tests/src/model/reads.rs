@@ -228,6 +228,9 @@ impl Reading<'_> {
                     state.check_moment(&cut, |change| is_listed(&change.id))?;
                     self.note_etag_of_namespaces(&cut);
                 }
+                // Only the first page depends on `related`.
+                let read =
+                    if let Read::Namespaces(prefix, _) = read { &Read::Namespaces(prefix.clone(), None) } else { read };
                 Position { read: read.clone(), from: cut.clone(), cut, next: 0, passed: 0 }
             }
         };

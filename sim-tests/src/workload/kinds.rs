@@ -126,8 +126,8 @@ pub const KINDS: &[Kind] = &[
     }),
     ("namespace", 1, |d| d.conditional(Plain::get(d.of("namespaces")), (d.name.0.clone(), String::new()))),
     ("namespaces", 2, |d| {
-        let prefix = d.pick(&[None, None, None, Some("a"), Some("a/"), Some("a/x"), Some("b")]);
-        let plain = Plain::get("/api/v1/namespaces").asking("prefix", prefix).asking("limit", d.limit());
+        let query = d.pick(&["", "", "?related=a%2Fx%2Cb", "?prefix=a", "?prefix=a%2F", "?prefix=a%2Fx", "?prefix=b"]);
+        let plain = Plain::get(format!("/api/v1/namespaces{query}")).asking("limit", d.limit());
         d.conditional(plain, (d.name.0.clone(), String::new()))
     }),
     ("quota", 1, |d| Plain::get(d.of_a_parent("quotas"))),
