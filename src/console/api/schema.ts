@@ -997,6 +997,8 @@ export interface components {
         Instance: {
             /** @description The time since its last report. Absent if no node has one. */
             ageMs?: number;
+            /** @description Whether its last process has reported a crash, and no other one runs. */
+            crashed?: boolean;
             /** @description Whether nearly all of its latest requests have failed, on published values. */
             failsRequests?: boolean;
             /** @description Why a canary no longer takes part: `rejected`, `crashed`, `vanished`, `restarted`, `failed-requests`, `left` or `unaffected`. Later versions may add more. */
@@ -1017,6 +1019,8 @@ export interface components {
             /** @description How many of them report. */
             processes: number;
             rejected?: components["schemas"]["Rejection"];
+            /** @description Of a canary with the fate `left`: it needed a restart, and a new instance has taken its place. It may still run. */
+            replaced?: boolean;
             /** @description The oldest revision that one of them runs. */
             revision?: components["schemas"]["Revision"];
             /** @description The rollout whose overlay it runs. */
