@@ -62,7 +62,8 @@ impl Reading<'_> {
         let (body, Read::Namespaces(_, Some(related))) = (&self.told.body, read) else { return BTreeSet::new() };
         let family = self.family_of(&related.split(',').collect(), cut).namespaces;
         let is_needed = |path: &str| body["pagination"]["hasMore"] == true || family.iter().any(|it| it.path == path);
-        let is_shown = |path: &str| items(&body["items"]).iter().any(|it| it["path"] == path);
+        let shown = if self.told.status == 304 { self.copy().unwrap_or_default() } else { body["items"].clone() };
+        let is_shown = |path: &str| items(&shown).iter().any(|it| it["path"] == path);
         self.state.namespaces().filter(|path| !is_needed(path) && !is_shown(path)).map(str::to_owned).collect()
     }
 
