@@ -9,7 +9,8 @@ from typing import Any, Literal
 
 from .cluster import PORT
 
-# Bytes are a response to send instead. An "upgrading" node does not ask for outcomes, and a "strict" one refuses them.
+# Bytes are a response to send instead.
+# An "upgrading" node does not ask for outcomes and restart keys, and a "strict" one refuses them.
 Fault = Literal["hang", "cut", "lag", "down", "upgrading", "strict"] | bytes | None
 LAG_S = 0.4
 
@@ -61,7 +62,9 @@ class Proxy:
         with suppress(OSError), closing(writer):
             while data := await reader.read(2**20):
                 self.requests += data
-                writer.write(data.replace(b'"outcomes"', b'"unknowns"') if self.fault == "strict" else data)
+                if self.fault == "strict":
+                    data = data.replace(b'"outcomes"', b'"unknowns"').replace(b'"needsRestart"', b'"unknownField"')
+                writer.write(data)
                 if b'"leaving"' in data or b'"crashed"' in data:
                     # A client waits only briefly for this response. A slow node must still get the report.
                     await writer.wait_closed()

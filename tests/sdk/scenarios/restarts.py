@@ -1,6 +1,7 @@
 """Keys that an application reads only at its start."""
 
 import asyncio
+import time
 
 from ..processes import until
 from ..trial import Client, Trial, scenario, size_of
@@ -82,3 +83,69 @@ async def a_start_from_the_cache_needs_a_restart_for_newer_values(t: Trial) -> N
     client = await t.start(cache="cache", timeout="1s", restartKeys=["pool.size"])
     t.fault(None)
     await waits_for(t, client, "pool.size")
+
+
+@scenario("sdk")
+async def another_type_needs_a_restart(t: Trial) -> None:
+    await t.set("port", "1", "number")
+    client = await t.start_current(restartKeys=["port"])
+    await t.set("port", "1", "json")
+    await waits_for(t, client, "port")
+
+
+@scenario("sdk")
+async def a_report_has_the_first_twenty_restart_keys(t: Trial) -> None:
+    await t.start_current(restartKeys=["db"])
+    keys = [f"db.key{number:02}" for number in range(21)]
+    for key in reversed(keys):
+        await t.set(key, "new")
+    await t.reported(needsRestart=keys[:20])
+
+
+@scenario("sdk")
+async def older_nodes_get_no_values_that_need_a_restart(t: Trial) -> None:
+    t.fault("upgrading")
+    await t.start_current(restartKeys=["pool.*"])
+    await t.resize(2)
+    await until("a report without values", t.reports, lambda seen: "applied" not in seen[-1])
+    assert not any("needsRestart" in report for report in await t.reports())
+
+
+@scenario("sdk")
+async def refused_restart_keys_are_left_out(t: Trial) -> None:
+    client = await t.start_current(restartKeys=["pool.*"])
+    t.fault("strict")
+    for size in (2, 3, 4):
+        await t.resize(size)
+        assert not (await client.has(size, current=False))["errors"]
+
+
+@scenario("sdk")
+async def the_wait_for_a_restart_does_not_count_for_a_rollout(t: Trial) -> None:
+    client = await t.start_current(restartKeys=["db"])
+    await t.roll_out(2, "100%:10m")
+    await client.has(2)
+    await t.set("db", "new")
+    await waits_for(t, client, "db")
+    await asyncio.sleep(3)
+    began = time.monotonic()
+    await t.cluster.call("DELETE", f"config/{t.namespace}/-/db")
+    await waits_for(t, client)
+    applied = (await t.reports())[-1]["applied"]
+    assert applied["forMs"] <= 1000 * (time.monotonic() - began), applied
+
+
+@scenario("sdk")
+async def with_restart_keys_the_first_poll_waits(t: Trial) -> None:
+    await t.start(restartKeys=["pool.*"])
+    lines = [line for proxy in t.proxies for line in proxy.requests.splitlines()]
+    assert any(b"linearizable" in line and b"wait=" in line for line in lines), lines
+
+
+@scenario("sdk")
+async def with_restart_keys_the_cache_does_not_shorten_the_timeout(t: Trial) -> None:
+    await t.value(cache="cache")
+    t.fault("hang")
+    began = time.monotonic()
+    await t.start(cache="cache", timeout="10s", restartKeys=["pool.*"])
+    assert time.monotonic() - began > 9
