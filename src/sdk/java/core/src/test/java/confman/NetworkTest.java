@@ -9,9 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import confman.ConfmanException.Kind;
 import confman.Status.Source;
+import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -22,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Function;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -73,6 +76,18 @@ final class NetworkTest {
         new Thread(this::trickle).start();
         var error = assertThrows(ConfmanException.class, client.timeout(Duration.ofMillis(300))::load);
         assertTrue(error.getMessage().endsWith("no response"), error.getMessage());
+    }
+
+    @Test
+    void theFirstPollOfAManagedViewWaits() throws IOException {
+        var thread = new Thread(new FutureTask<>(() -> client.managed(values -> values, new ReentrantLock())));
+        thread.start();
+        try (Socket socket = server.accept()) {
+            String line = new BufferedReader(new InputStreamReader(socket.getInputStream(), UTF_8)).readLine();
+            assertTrue(line.contains("wait="), line);
+        } finally {
+            thread.interrupt();
+        }
     }
 
     @Test

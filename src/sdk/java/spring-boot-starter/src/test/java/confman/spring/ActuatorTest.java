@@ -75,6 +75,8 @@ class ActuatorTest extends Trial {
 
         set("spring.datasource.hikari.auto-commit", "false");
         awaitEvents(2);
+        assertThat(get("management", "/actuator/health"))
+                .containsPattern("\"needsRestart\":\\[[^]]*\"spring.datasource.hikari.auto-commit\"");
         database.getConnection().close();
         set("spring.datasource.hikari.maximum-pool-size", "0");
         awaitRejection("spring.datasource.hikari.maximum-pool-size");

@@ -67,6 +67,12 @@ final class Node {
         process.destroyForcibly().onExit().join();
     }
 
+    /** Sends a signal like STOP or CONT. */
+    void signal(String name) throws IOException {
+        Process kill = new ProcessBuilder("sh", "-c", "kill -" + name + " " + process.pid()).start();
+        assertThat(kill.onExit().join().exitValue()).isZero();
+    }
+
     static synchronized void forgetIfKilled() {
         if (shared != null && !shared.process.isAlive()) {
             shared = null;

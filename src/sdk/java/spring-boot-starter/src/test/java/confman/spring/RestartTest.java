@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.ulisesbocchio.jasyptspringboot.annotation.EnableEncryptableProperties;
 import com.zaxxer.hikari.HikariDataSource;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.Locale;
 import org.jasypt.encryption.StringEncryptor;
 import org.junit.jupiter.api.Test;
@@ -15,6 +17,7 @@ import org.springframework.beans.factory.annotation.Value;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.context.annotation.Lazy;
@@ -54,6 +57,21 @@ class RestartTest extends Trial {
         start(Consumers.class, "url=a", "confman.live-keys=cou*", "confman.restart-keys=pool.user-name,other");
         store("count=2", "pool.size=3", "pool.userName=a", "other.deep=1");
         awaitRestartKeys("other.deep", "pool.userName");
+    }
+
+    @Test
+    void aValueThatASetterRefusesOrIgnoresWaits() throws IOException {
+        store("sealed.loud=1", "sealed.silent=1");
+        start(Sealing.class);
+        FreshBeanTest.Sealed sealed = context.getBean(FreshBeanTest.Sealed.class);
+        sealed.isSealed = true;
+        store("sealed.loud=2", "sealed.silent=2");
+        awaitRestartKeys("sealed.loud", "sealed.silent");
+        assertThat(sealed.loud).isEqualTo(1);
+        assertThat(sealed.silent).isEqualTo(1);
+
+        store("sealed.loud=1", "sealed.silent=1");
+        awaitRestartKeys();
     }
 
     @Test
@@ -106,16 +124,60 @@ class RestartTest extends Trial {
         assertThat(pool.getPassword()).isEqualTo("first");
     }
 
+    @Test
+    void aCanaryTriesThePasswordOfAnUnusedPool() throws IOException {
+        startDatabase();
+        stop();
+        // Without a pool, it does not reject the rollout.
+        start(Pool.Application.class);
+        String id = rollOut(PASSWORD, "fisrt");
+        eventually(() -> assertThat(property(PASSWORD)).isEqualTo("fisrt"));
+        stop();
+        assertThat(startUnusedPool().isRunning()).isFalse();
+        eventually(() -> assertThat(confman("change", "show", id)).contains("draft", "reject"));
+    }
+
+    @Test
+    void beansFromAnOldCacheAreNotCurrent() throws IOException {
+        Path cache = folder.resolve("shop.cache");
+        store("count=1");
+        start(Consumers.class, "url=a", "confman.cache=" + cache);
+        eventually(() -> assertThat(cache).exists());
+        stop();
+        store("count=2");
+
+        Node.shared().signal("STOP");
+        try {
+            long beganNs = System.nanoTime();
+            start(Consumers.class, "url=a", "confman.cache=" + cache, "confman.timeout=3s");
+            // A slow read may take the whole timeout.
+            assertThat(Duration.ofNanos(System.nanoTime() - beganNs)).isGreaterThan(Duration.ofMillis(2900));
+            assertThat(status(namespace).current()).isFalse();
+        } finally {
+            Node.shared().signal("CONT");
+        }
+        awaitRestartKeys("count");
+        awaitInstance("outdated");
+    }
+
     private HikariDataSource startDatabase() throws IOException {
         store(PASSWORD + "=first");
+        HikariDataSource pool = startUnusedPool();
+        context.getBean(JdbcTemplate.class).execute("select 1");
+        return pool;
+    }
+
+    private HikariDataSource startUnusedPool() throws IOException {
         start(Database.class, "spring.datasource.url=jdbc:h2:mem:" + namespace + ";DB_CLOSE_DELAY=-1",
                 "spring.datasource.username=shop");
-        context.getBean(JdbcTemplate.class).execute("select 1");
         return context.getBean(HikariDataSource.class);
     }
 
     @EnableAutoConfiguration
     static class Database {}
+
+    @EnableConfigurationProperties(FreshBeanTest.Sealed.class)
+    static class Sealing {}
 
     @EnableScheduling
     @Import(Pool.Application.class)
