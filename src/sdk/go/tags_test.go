@@ -37,3 +37,30 @@ func TestAnOptionBindsTagsOfOtherLibraries(t *testing.T) {
 	equal(t, []any{value.Secure, value.Limits.Max, value.Inline.Zone}, []any{true, 5, "a"})
 	equal(t, must(Fixed[migrated](migratedValues, Tags("env"))).Get().Store.Address, "db")
 }
+
+type listener struct {
+	Port int `yaml:"listen_port"`
+}
+
+type parsed struct {
+	listener
+	Name   string                `toml:"title"`
+	Debug  bool                  `envconfig:"VERBOSE"`
+	Inline struct{ Zone string } `yaml:",inline"`
+	Store  struct{ Host string } `envPrefix:"DB_"`
+}
+
+var parsedValues = map[string]any{"listen_port": 80, "title": "a", "VERBOSE": true, "zone": "b", "DB_HOST": "c"}
+
+func TestTagsOfParsersWarnAlsoInAnEmbeddedStruct(t *testing.T) {
+	var log bytes.Buffer
+	must(Fixed[parsed](parsedValues, Logger(slog.New(slog.NewTextHandler(&log, nil)))))
+	for _, key := range []string{"listen_port", "title", "VERBOSE"} {
+		equal(t, strings.Count(log.String(), key+" is not used"), 1)
+	}
+}
+
+func TestTagsCanInlineOrPrefixAStruct(t *testing.T) {
+	equal(t, must(Fixed[parsed](parsedValues, Tags("yaml"))).Get().Inline.Zone, "b")
+	equal(t, must(Fixed[parsed](parsedValues, Tags("env"))).Get().Store.Host, "c")
+}
