@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 KEY = "cm_bench_0123456789abcdef"
 VALUE_BYTES = 256
@@ -94,13 +95,14 @@ class Cluster:
             response = connection.getresponse()
             content = response.read()
         if response.status == 307:
-            return self.send(method, path, body, self.leader())
+            port = urlsplit(response.headers["Location"]).port
+            return self.send(method, path, body, next(it for it in self.ports if self.ports[it] == port))
         if response.status >= 300:
             raise OSError(f"{method} {path}: status {response.status}: {content!r}")
         return content
 
-    def json(self, method: str, path: str, body: object = None) -> Any:
-        return json.loads(self.send(method, path, body))
+    def json(self, method: str, path: str, body: object = None, node: int = 1) -> Any:
+        return json.loads(self.send(method, path, body, node))
 
     def replicas(self) -> Iterator[tuple[int, Any]]:
         return ((it["node"], group) for it in self.json("GET", "cluster")["nodes"] for group in it.get("groups", []))

@@ -1,4 +1,4 @@
-"""Thousands of applications in one thread, for scripts/bench-fleet. Each follows the namespace `app` over one connection.
+"""Thousands of applications in one thread, for scripts/bench-fleet. Each follows one namespace over one connection.
 
 They read every byte of a response, and parse only its beginning.
 """
@@ -12,15 +12,19 @@ import select
 import socket
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from multiprocessing.connection import Connection
+from typing import Literal
+from urllib.parse import quote
 
 LENGTH = re.compile(rb"content-length: (\d+)")
 VERSION = re.compile(rb"x-confman-version: (\S+)")
 MARK = re.compile(rb'"tag":"(\w+)"(?:,"rollout":"([^"]+)")?')
 REPORT_LEVEL = b"x-confman-report-level: "
 POLL_SECONDS = 5
+# An instance crashes when it gets this value, and is started again.
+FATAL_VALUE = "fatal"
 # The requests that an instance records between two polls. One of them fails.
 OUTCOMES_PER_POLL = 500
 # Each instance is an open file.
@@ -30,8 +34,12 @@ INSTANCES_PER_PROCESS_MAX = 10_000
 @dataclass
 class Instance:
     name: str
+    namespace: str
     connection: socket.socket = field(init=False)
+    process: int = 1
     sequence: int = 0
+    # The member of its last report that says why it ends.
+    ending: Literal["leaving", "crashed"] | None = None
     # The tag of its entries, or their revision if it watches.
     seen: str | None = None
     rollout: str | None = None
@@ -46,8 +54,13 @@ class Instance:
 class Fleet:
     """With `reports` false, the instances watch and read again, like the clients of version 0.3.0."""
 
-    def __init__(self, ports: list[int], request: Callable[..., bytes], reports: bool) -> None:
-        self.ports, self.request, self.reports = ports, request, reports
+    def __init__(
+        self, ports: list[int], request: Callable[..., bytes], reports: bool, namespaces: Sequence[str] = ("app",)
+    ) -> None:
+        self.ports, self.request, self.reports, self.namespaces = ports, request, reports, namespaces
+        # The share of the responses after which an instance leaves, and one with a new name starts.
+        self.turnover = 0.0
+        self.crashed_namespaces: set[str] = set()
         self.instances: dict[int, Instance] = {}
         self.events, self.buffer = select.epoll(), bytearray(1 << 20)
         self.deliveries = self.refusals = self.moves = self.reports_with_outcomes = 0
@@ -60,7 +73,7 @@ class Fleet:
     def grow(self, count: int, first: int = 0) -> None:
         """Spreads the starts over the time of a poll."""
         for number in range(count):
-            self.connect(Instance(f"app-{first + number}"))
+            self.connect(Instance(f"app-{first + number}", self.namespaces[number % len(self.namespaces)]))
             if number % 50 == 0:
                 self.run_for(50 * POLL_SECONDS / count)
         self.run_until(lambda: self.deliveries >= count)
@@ -88,12 +101,16 @@ class Fleet:
         if self.reports:
             applied = {"tag": it.seen, "forMs": int((time.monotonic() - it.since) * 1000)}
             applied |= {"rollout": it.rollout} if it.rollout else {}
-            report = {"name": it.name, "process": "1", "sequence": it.sequence, "labels": {"zone": "a"}}
+            report = {"name": it.name, "process": str(it.process), "sequence": it.sequence, "labels": {"zone": "a"}}
+            if it.ending:
+                report[it.ending] = True
             if it.sends_outcomes:
                 report["outcomes"] = {"ok": it.sequence * (OUTCOMES_PER_POLL - 1), "failed": it.sequence}
                 self.reports_with_outcomes += 1
             body = json.dumps(report | ({"seen": it.seen, "applied": applied} if it.seen else {}))
-            path = f"instances/app?effective=true&delta=true&wait={POLL_SECONDS}s"
+            path = f"instances/{quote(it.namespace, safe='')}?effective=true&delta=true"
+            if it.seen and not it.ending:
+                path += f"&wait={POLL_SECONDS}s"
             it.connection.sendall(self.request("POST", path, "Content-Type: application/json\r\n", body))
         elif it.is_watching:
             it.connection.sendall(self.request("GET", f"watch?namespace=app&effective=true&from={it.seen}&wait=5m"))
@@ -111,12 +128,28 @@ class Fleet:
             it.missing -= count
             if not it.missing:
                 self.take(it)
-                self.ask(it)
+                self.ask(self.successor(it) if it.ending else self.choose_ending(it))
         except ConnectionError:
             del self.instances[it.connection.fileno()]
             it.connection.close()
             self.moves += 1
             self.connect(it)
+
+    def choose_ending(self, it: Instance) -> Instance:
+        if f'"{FATAL_VALUE}"'.encode() in it.start:
+            it.ending = "crashed"
+            self.crashed_namespaces.add(it.namespace)
+        elif random.random() < self.turnover:
+            it.ending = "leaving"
+        return it
+
+    def successor(self, ended: Instance) -> Instance:
+        """The next process, on the same connection."""
+        name = ended.name if ended.ending == "crashed" else f"app-{random.getrandbits(48):x}"
+        successor = Instance(name, ended.namespace, ended.process + 1)
+        successor.connection = ended.connection
+        self.instances[ended.connection.fileno()] = successor
+        return successor
 
     def take(self, it: Instance) -> None:
         if it.start.startswith(b"HTTP/1.1 20"):
