@@ -11,6 +11,9 @@ use crate::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, lineage};
 /// For each ancestor of some namespaces, those of them that may have inherited from it within the history.
 pub type HeirsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;
 
+/// For each namespace, all parents that it has had within the history.
+pub type ParentsByNamespace = BTreeMap<Namespace, Vec<Namespace>>;
+
 impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
     #[doc(hidden)]
@@ -43,11 +46,44 @@ impl StateView {
         Ok(all)
     }
 
+    /// The namespaces of [`StateView::namespaces_within`] that this group has, each with all parents that it has had
+    /// within the history. Two scans are much cheaper than a search for each namespace.
     #[doc(hidden)]
-    pub fn heirs_by_ancestor(&self, heirs: &[Namespace]) -> Result<HeirsByAncestor, StoreError> {
+    pub fn parents_ever_within(&self, top: &Namespace) -> Result<ParentsByNamespace, StoreError> {
+        let below = format!("{top}/");
+        let mut found = ParentsByNamespace::from([(top.clone(), self.parents_ever(top)?)]);
+        let parents_in = |record| NamespaceRecord::live(record).map(|state| state.parents).unwrap_or_default();
+        let mut current = Steps::new(namespaces::range(self.group, &below, None));
+        while !current.is_done() {
+            for (row_key, row) in current.next(self.raw(), usize::MAX)? {
+                let path = namespaces::decode_key(self.group, &row_key).map_err(|e| self.unreadable(e))?;
+                let record = namespaces::decode(path.clone(), &row).map_err(|e| self.unreadable(e))?;
+                found.insert(path, parents_in(record));
+            }
+        }
+        let mut earlier = Steps::new(namespace_history::range_under(self.group, &below));
+        while !earlier.is_done() {
+            for (row_key, row) in earlier.next(self.raw(), usize::MAX)? {
+                let (path, _) = namespace_history::decode_key(self.group, &row_key).map_err(|e| self.unreadable(e))?;
+                let record = namespace_history::decode(path.clone(), &row).map_err(|e| self.unreadable(e))?;
+                let parents = found.entry(path).or_default();
+                parents.extend(parents_in(record));
+                parents.sort_unstable();
+                parents.dedup();
+            }
+        }
+        found.retain(|namespace, _| self.owns(namespace));
+        Ok(found)
+    }
+
+    /// `known` saves the searches for the parents that the caller has read already.
+    #[doc(hidden)]
+    pub fn heirs_by_ancestor(
+        &self,
+        heirs: &[Namespace],
+        mut known: ParentsByNamespace,
+    ) -> Result<HeirsByAncestor, StoreError> {
         let mut heirs_of = HeirsByAncestor::new();
-        // Most of them have the same ancestors.
-        let mut known = BTreeMap::<Namespace, Vec<Namespace>>::new();
         let mut parents = |namespace: &Namespace| {
             if !known.contains_key(namespace) {
                 known.insert(namespace.clone(), self.parents_ever(namespace)?);
@@ -65,7 +101,7 @@ impl StateView {
     /// For each event, whether one of the heirs has inherited it.
     #[doc(hidden)]
     pub fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
-        let heirs_of = self.heirs_by_ancestor(heirs)?;
+        let heirs_of = self.heirs_by_ancestor(heirs, ParentsByNamespace::new())?;
         events.iter().map(|event| self.is_inherited(&heirs_of, event)).collect()
     }
 

@@ -20,6 +20,11 @@ pub fn range(group: GroupId, namespace: &Namespace) -> KeyRange {
     of_namespace(group, namespace).range_under()
 }
 
+/// The history of all namespaces that begin with a prefix.
+pub fn range_under(group: GroupId, prefix: &str) -> KeyRange {
+    KeyWriter::new(Space::NamespaceHistory, group).name_prefix(prefix).range_under()
+}
+
 fn of_namespace(group: GroupId, namespace: &Namespace) -> KeyWriter {
     KeyWriter::new(Space::NamespaceHistory, group).name(namespace.as_str())
 }

@@ -1,6 +1,6 @@
 //! Reads the audit log revision by revision, and finds the revisions of namespaces in its index.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::audit::Position;
 use super::key::KeyWriter;
@@ -8,6 +8,32 @@ use super::{Space, StateView, Steps, audit};
 use crate::base::{LogId, LogIndex};
 use crate::host::{Direction, KeyRange, StoreError};
 use crate::model::{AuditEvent, EventId, Grants, Namespace};
+
+/// Reads the audit index of one namespace backward. It reads ahead, because each search visits all unmerged tables.
+pub struct AuditedRevisions {
+    steps: Steps,
+    ahead: VecDeque<Position>,
+}
+
+impl AuditedRevisions {
+    /// Takes the positions of the events at an index. Also returns the index of the last event before that.
+    pub fn take(&mut self, view: &StateView, at: LogIndex) -> Result<(Vec<Position>, Option<LogIndex>), StoreError> {
+        let mut positions = Vec::new();
+        loop {
+            match self.ahead.front() {
+                Some((index, _)) if *index < at => return Ok((positions, Some(*index))),
+                Some(_) => positions.extend(self.ahead.pop_front()),
+                None if self.steps.is_done() => return Ok((positions, None)),
+                None => {
+                    for (row_key, _) in self.steps.next(view.raw(), usize::MAX)? {
+                        let (_, position) = view.indexed(&row_key)?;
+                        self.ahead.push_back(position);
+                    }
+                }
+            }
+        }
+    }
+}
 
 impl StateView {
     /// The events of the last revision before an index, in their order. Empty at the start of the log.
@@ -29,25 +55,11 @@ impl StateView {
         Ok(self.last_in_index(&range)?.map(|(_, index)| index))
     }
 
-    /// The positions of the events of a namespace at an index, and the index of its last event before that.
+    /// The index of a namespace, from a revision backward.
     #[doc(hidden)]
-    pub fn audited_at(
-        &self,
-        namespace: &Namespace,
-        at: LogIndex,
-    ) -> Result<(Vec<Position>, Option<LogIndex>), StoreError> {
-        let mut steps = Steps::backward(audit::namespace_range_before(self.group, namespace, Some((at.next(), 0))));
-        let mut positions = Vec::new();
-        while !steps.is_done() {
-            for (row_key, _) in steps.next(self.raw(), usize::MAX)? {
-                let (_, position) = self.indexed(&row_key)?;
-                if position.0 < at {
-                    return Ok((positions, Some(position.0)));
-                }
-                positions.push(position);
-            }
-        }
-        Ok((positions, None))
+    pub fn audited_from(&self, namespace: &Namespace, at: LogIndex) -> AuditedRevisions {
+        let range = audit::namespace_range_before(self.group, namespace, Some((at.next(), 0)));
+        AuditedRevisions { steps: Steps::backward(range), ahead: VecDeque::new() }
     }
 
     /// The events at positions from the index, oldest first. Neighbours are read together.

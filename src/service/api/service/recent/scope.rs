@@ -5,7 +5,7 @@ use std::slice::from_ref;
 
 use crate::base::LogIndex;
 use crate::host::{Direction, StoreError};
-use crate::keys::{HeirsByAncestor, Space, StateView};
+use crate::keys::{HeirsByAncestor, ParentsByNamespace, Space, StateView};
 use crate::model::{Action, AuditEvent, Grants, Namespace, Role};
 
 /// Some namespaces of a group, and what they inherit.
@@ -26,18 +26,20 @@ impl<'a> Scope<'a> {
     /// All that these grants cover.
     pub fn within(view: &'a StateView, grants: &'a Grants) -> Result<Scope<'a>, StoreError> {
         // A grant on everything covers the ancestors too.
-        let mut namespaces = Vec::new();
+        let mut parents = ParentsByNamespace::new();
         for top in grants.iter().filter_map(|grant| grant.prefix.as_ref()) {
-            namespaces.extend(view.namespaces_within(top)?);
+            parents.extend(view.parents_ever_within(top)?);
         }
-        namespaces.retain(|namespace| view.owns(namespace));
+        let namespaces = Vec::from_iter(parents.keys().cloned());
         let count = grants.iter().all(|grant| grant.prefix.is_some()).then_some(namespaces.len());
-        Ok(Scope { view, selected: Selected::Within(grants), heirs: view.heirs_by_ancestor(&namespaces)?, count })
+        let heirs = view.heirs_by_ancestor(&namespaces, parents)?;
+        Ok(Scope { view, selected: Selected::Within(grants), heirs, count })
     }
 
     /// One namespace, without those below it.
     pub fn only(view: &'a StateView, namespace: &'a Namespace, inherits: bool) -> Result<Scope<'a>, StoreError> {
-        let heirs = if inherits { view.heirs_by_ancestor(from_ref(namespace))? } else { HeirsByAncestor::new() };
+        let inheriting = if inherits { from_ref(namespace) } else { &[] };
+        let heirs = view.heirs_by_ancestor(inheriting, ParentsByNamespace::new())?;
         Ok(Scope { view, selected: Selected::Only(namespace), heirs, count: Some(1) })
     }
 

@@ -4,7 +4,7 @@
 //! namespace, however long the log is. So a walk of a few namespaces uses it at once, and any other one only when the
 //! events that it has passed have cost as much.
 
-use std::collections::{BinaryHeap, VecDeque};
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ use crate::api::groups::rpc::Serving;
 use crate::base::limits::limits;
 use crate::base::{LogId, LogIndex, WallTime};
 use crate::host::{StoreError, Work};
-use crate::keys::StateView;
+use crate::keys::{AuditedRevisions, StateView};
 use crate::model::{AuditEvent, EventId, Namespace};
 
 limits! {
@@ -89,6 +89,8 @@ struct UnreadLog<'a> {
     ahead: VecDeque<AuditEvent>,
     /// The next revision of each namespace, once the index is used.
     queue: Option<BinaryHeap<(LogIndex, Namespace)>>,
+    /// The indexes of the namespaces that it has begun to read.
+    indexes: BTreeMap<Namespace, AuditedRevisions>,
 }
 
 impl<'a> Walk<'a> {
@@ -144,7 +146,7 @@ impl<'a> Walk<'a> {
 
 impl<'a> UnreadLog<'a> {
     fn new(view: &'a StateView, before: LogIndex) -> UnreadLog<'a> {
-        UnreadLog { view, before, ahead: VecDeque::new(), queue: None }
+        UnreadLog { view, before, ahead: VecDeque::new(), queue: None, indexes: BTreeMap::new() }
     }
 
     /// The events of the next revision. With the index, it has only those of the scope's namespaces.
@@ -155,7 +157,8 @@ impl<'a> UnreadLog<'a> {
         while queue.peek().is_some_and(|(index, _)| *index == newest)
             && let Some((_, namespace)) = queue.pop()
         {
-            let (own, earlier) = self.view.audited_at(&namespace, newest)?;
+            let begin = || self.view.audited_from(&namespace, newest);
+            let (own, earlier) = self.indexes.entry(namespace.clone()).or_insert_with(begin).take(self.view, newest)?;
             positions.extend(own);
             queue.extend(earlier.map(|earlier| (earlier, namespace)));
         }
@@ -199,8 +202,12 @@ mod tests {
 
     /// Writes one entry to each of these namespaces.
     fn write(state: &FakeState, namespaces: std::ops::Range<usize>) {
-        let set = |n| TxnOp::Set {
-            namespace: Namespace::parse(&format!("s{n}")).unwrap(),
+        write_to(state, namespaces.map(|n| format!("s{n}")));
+    }
+
+    fn write_to(state: &FakeState, namespaces: impl Iterator<Item = String>) {
+        let set = |name: String| TxnOp::Set {
+            namespace: Namespace::parse(&name).unwrap(),
             key: Key::parse("k").unwrap(),
             content: Content::default(),
         };
@@ -235,6 +242,21 @@ mod tests {
         });
         assert_eq!(small.0, [1, 1]);
         assert_eq!(small, large);
+    }
+
+    #[test]
+    fn further_revisions_and_namespaces_of_a_prefix_need_few_searches() {
+        let state = FakeState::new();
+        (0..60).for_each(|_| write(&state, 0..1));
+        let (counts, searches, _) = walk(&state, Some("s0"));
+        assert_eq!(counts, [1; 60]);
+        // Each event needs one.
+        assert!(searches < 60 + 20, "{searches}");
+
+        write_to(&state, (0..100).map(|n| format!("prod/s{n}")));
+        let (counts, searches, _) = walk(&state, Some("prod"));
+        assert_eq!(counts, [100]);
+        assert!(searches < 30, "{searches}");
     }
 
     #[test]
