@@ -59,7 +59,8 @@ pub(in crate::cli::review) async fn until_ended(
     let mut healthy_since = None;
     loop {
         let canaries = canaries(client, &change).await;
-        for (label, line) in canary_lines(&change, &canaries) {
+        // The line of the progress has the number of all that have dropped out.
+        for (label, line) in canary_lines(&change, &canaries).into_iter().take(NAMED_MAX) {
             if label < Label::Restart && named.insert(line.clone()) {
                 output::remark(&line);
             }

@@ -13,15 +13,15 @@ class RestartKeys:
             re.compile(".*".join(map(re.escape, pattern.split("*"))) + r"([.\[].*)?", re.DOTALL)
             for pattern in self.patterns
         ]
-        self._first: dict[str, tuple[str, str]] | None = None
+        self._at_start: dict[str, tuple[str, str]] | None = None
 
     def changed(self, entries: list[Entry]) -> tuple[str, ...]:
         """The first call is for the entries with which the application starts."""
         now = {entry["key"]: (entry["type"], entry["value"]) for entry in entries if self._covers(entry)}
-        if self._first is None:
-            self._first = now
-        first = self._first
-        return tuple(sorted(key for key in first.keys() | now.keys() if first.get(key) != now.get(key)))
+        if self._at_start is None:
+            self._at_start = now
+        keys = self._at_start.keys() | now.keys()
+        return tuple(sorted(key for key in keys if self._at_start.get(key) != now.get(key)))
 
     def _covers(self, entry: Entry) -> bool:
         """Whether a pattern names the entry, a key above it, or a member of its document."""

@@ -9,7 +9,7 @@ use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{ChangeRequest, Erasure, OpenChange, Resource, View};
 
-/// By the ids of the change requests.
+/// The decoded change requests that are rolling out, by their ids.
 #[derive(Default)]
 pub(in crate::api) struct RollingChanges(Mutex<BTreeMap<String, Known>>);
 

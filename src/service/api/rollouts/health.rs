@@ -139,7 +139,9 @@ impl<'a> Examiner<'a> {
             return Health::Retired(fate);
         }
         if processes.gone_for().is_some_and(|ago| ago < RESTART_WAIT.get())
-            && processes.newest().is_some_and(|last| self.wants_restart_of(last, &waited))
+            && let Some(last) = processes.newest()
+            && self.wants_restart_of(last, &waited)
+            && !self.has_left_again(canary, last)
         {
             return Health::Restarting;
         }
@@ -195,6 +197,12 @@ impl<'a> Examiner<'a> {
             is_near && report.started_ago() >= other.age
         };
         waited.iter().copied().any(ends_with) || (self.expects_restarts && is_of_earlier_stage)
+    }
+
+    /// Whether the log has a restart and a goodbye after this report. Then the node with the later reports is gone.
+    fn has_left_again(&self, canary: &Canary, last: &Report) -> bool {
+        let has_restarted = canary.record.since.is_some_and(|since| self.ago(since) <= last.age + JITTER.get());
+        has_restarted && canary.left_at.is_some_and(|at| self.ago(at) + JITTER.get() < last.age)
     }
 
     /// The time of a canary begins again after such a restart. That is not a setback.

@@ -18,6 +18,7 @@
 //! | `wave` | which namespaces a stage holds back at first, if it has many |
 //! | `losses` | whether a stage can do without the namespaces whose canaries have left |
 //! | `restarts`, `succession` | which instances need a restart, and which new ones take their places as canaries |
+//! | `witness` | whether a canary has run the keys that need a restart |
 //! | `turnover` | how the processes of an instance end and are replaced |
 //! | `health` | what one canary proves |
 //! | `cohort` | the canaries of a namespace, beside its other instances |
@@ -79,6 +80,7 @@ mod turnover;
 mod waits;
 mod wave;
 mod windows;
+mod witness;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -121,7 +123,7 @@ pub(super) struct RolloutTable {
     /// Those of the offers with canaries. They must outlast the time between two polls.
     audiences: Memo<Audience>,
     bodies: Memo<Body>,
-    /// Polls encode one large body at a time, so that other work does not queue behind thousands.
+    /// A poll holds this lock while it encodes a large body. Otherwise thousands of polls would occupy all threads.
     encoding: tokio::sync::Mutex<()>,
     /// The digests of the tags that clients may have. They stay until their space is needed.
     digests: Memo<Digests>,

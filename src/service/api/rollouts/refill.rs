@@ -55,7 +55,7 @@ struct Reserve<'a> {
     ready: Vec<&'a Candidate<'a>>,
     /// The number that has just started.
     starting: usize,
-    /// The number that has just ended, and may be restarting.
+    /// The number that has just ended and may be restarting, or that has made way and may end soon.
     absent: usize,
 }
 
@@ -210,7 +210,13 @@ impl<'a> Refill<'a> {
             };
             let is_free =
                 self.cohort.canary(candidate.key).is_none_or(|it| it.record.retirement.is_some_and(has_returned));
-            if !is_free || !processes.have_labels(&self.stage.labels) || processes.running().next().is_none() {
+            if !processes.have_labels(&self.stage.labels) || processes.running().next().is_none() {
+                continue;
+            }
+            if !is_free {
+                // Its successor may be another program, which does not read the key. Then it goes on running.
+                let was_replaced = self.cohort.canary(candidate.key).is_some_and(|it| has_made_way(&it.record));
+                reserve.absent += usize::from(was_replaced && self.stage.percent == 100);
                 continue;
             }
             let age = processes.started_ago();
@@ -228,7 +234,7 @@ impl<'a> Refill<'a> {
                 && processes.have_labels(&self.stage.labels)
         };
         if !self.cohort.canaries.is_empty() {
-            reserve.absent = self.unplaced().filter(may_return).count();
+            reserve.absent += self.unplaced().filter(may_return).count();
         }
         reserve
     }

@@ -17,12 +17,13 @@ use super::timing::{Deadline, Timing};
 use super::traffic::Traffic;
 use super::wave::{Turn, UNTIMED_WAVE, Wave};
 use super::windows::{Finding, Sample};
+use super::witness::Witness;
 use crate::base::limits::limits;
 use crate::base::{Monotonic, WallTime};
 use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt, StageId};
 
 limits! {
-    /// Records that change neither values nor times are written together, at most at this interval.
+    /// Records that change no values, times or pasts are written together, at most at this interval.
     NOTES_INTERVAL: Duration = Duration::from_secs(5);
     /// How long a stage that could pass waits for a moment in which no canary changes.
     CALM_WAIT: Duration = Duration::from_secs(35);
@@ -88,6 +89,7 @@ impl Round<'_> {
 #[derive(Default)]
 pub(super) struct Tracker {
     traffic: BTreeMap<Namespace, Traffic>,
+    witness: Witness,
     phase: Phase,
 }
 
@@ -181,6 +183,7 @@ impl Tracker {
             return Err(tally.with_fates(evidence.harmful.map_or_else(|| tally.describe_failures(), describe_requests)));
         }
 
+        self.witness.observe(cohorts, examiner);
         let phase = &mut self.phase;
         phase.deadline.add_waits(&attempt.progress, examiner.now, timing);
         let may_pick = timing.now >= phase.deadline.held_until;
@@ -195,7 +198,10 @@ impl Tracker {
             return Err(tally.with_fates(why.to_owned()));
         }
         let suspect = evidence.harmful.or(evidence.suspect);
-        let obstacle = phase.obstacle(round, cohorts, &tally, &vacancies, suspect);
+        let mut obstacle = phase.obstacle(round, cohorts, &tally, &vacancies, suspect);
+        if obstacle.is_none() && self.witness.is_missing() {
+            obstacle = Some("no canary that needed a restart had come back at the deadline".to_owned());
+        }
         let is_undecided = vacancies.is_awaited || suspect.is_some() || (round.has_records && tally.away > 0);
         let revision = if round.has_records { phase.revise(round, cohorts, vacancies.added) } else { None };
         if is_undecided {
@@ -393,9 +399,11 @@ impl Phase {
     /// The records that are due. A canary whose time begins now moves the deadline.
     fn revise(&mut self, round: &Round<'_>, cohorts: &Cohorts<'_>, added: CanaryRecords) -> Option<CanaryRecords> {
         let mut canaries = cohorts.values().flat_map(|cohort| &cohort.canaries);
-        let is_urgent = !added.is_empty()
-            || canaries
-                .any(|it| it.record.since != it.canary.record.since || it.record.fate() != it.canary.record.fate());
+        let has_news = |it: &Examined<'_>| {
+            let (now, logged) = (it.record, it.canary.record);
+            now.since != logged.since || now.fate() != logged.fate() || now.past != logged.past
+        };
+        let is_urgent = !added.is_empty() || canaries.any(has_news);
         if !is_urgent && round.timing.now.since(self.revised_at.max(self.since)) < NOTES_INTERVAL.get() {
             return None;
         }

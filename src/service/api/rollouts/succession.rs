@@ -48,10 +48,11 @@ impl<'a> Succession<'a> {
         }
         if refill.stage.percent == 100 {
             starting.truncate(if is_deployment_due(refill) { places.room } else { 0 });
-        } else {
-            let is_overdue = |it: &&&&Examined<'_>| it.processes.gone_for() > Some(SETTLED_AFTER.get());
-            let overdue = replaceable.iter().filter(is_overdue).count().saturating_sub(starting.len());
-            starting.extend(refill.successors().take(overdue));
+        }
+        let is_overdue = |it: &&&&Examined<'_>| it.processes.gone_for() > Some(SETTLED_AFTER.get());
+        let overdue = replaceable.iter().filter(is_overdue).count().saturating_sub(starting.len());
+        starting.extend(refill.successors().take(overdue));
+        if refill.stage.percent < 100 {
             replaceable.extend(placed.iter().filter(|examined| only_waits(examined)));
             let vacant = places.count.saturating_sub(placed.len()).min(places.room);
             starting.truncate(vacant + replaceable.len());

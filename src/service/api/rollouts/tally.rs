@@ -22,7 +22,7 @@ pub(super) struct Tally {
     needing_restart: usize,
     restarting: usize,
     fates: BTreeMap<Fate, usize>,
-    /// Whether a namespace has canaries, and no healthy one.
+    /// Whether a namespace has canaries, and no healthy one. One whose only canary has just said goodbye does not count.
     lacks_namespace: bool,
     tolerate_percent: usize,
     /// Those of the namespaces that require stages. Each must pass by itself.
@@ -38,7 +38,7 @@ impl Tally {
             if rollout.bound.contains_key(*namespace) {
                 let mut own = empty();
                 own.add(cohort);
-                tally.bound.extend((own.placed > 0).then_some(own));
+                tally.bound.extend((own.placed > 0 && !is_leaving(cohort)).then_some(own));
             }
         }
         tally
@@ -50,7 +50,7 @@ impl Tally {
         self.all += cohort.canaries.len();
         self.placed += placed;
         self.healthy += healthy;
-        self.lacks_namespace |= placed > 0 && healthy == 0;
+        self.lacks_namespace |= placed > 0 && healthy == 0 && !is_leaving(cohort);
         for examined in &cohort.canaries {
             self.away += usize::from(examined.is_away());
             self.needing_restart += usize::from(examined.health == Health::NeedsRestart);
@@ -66,7 +66,9 @@ impl Tally {
         let staying = self.placed - self.away;
         let has_majority = 2 * self.healthy > self.placed;
         let is_tolerated = 100 * (staying - self.healthy) <= self.tolerate_percent * staying;
-        has_majority && is_tolerated && !self.lacks_namespace && self.bound.iter().all(Tally::passes)
+        // The others may not read the key at all, so they cannot stand in for a canary that waits.
+        let awaits_restart = self.needing_restart > 0;
+        has_majority && is_tolerated && !awaits_restart && !self.lacks_namespace && self.bound.iter().all(Tally::passes)
     }
 
     pub fn has_too_many_failures(&self) -> bool {
@@ -109,6 +111,12 @@ impl Tally {
         let fates = Vec::from_iter(self.fates.iter().map(describe));
         if fates.is_empty() { why } else { format!("{why} ({})", fates.join(", ")) }
     }
+}
+
+/// Whether the only canary of a namespace has just said goodbye. Among many namespaces, that is always true of some.
+fn is_leaving(cohort: &Cohort<'_>) -> bool {
+    let mut placed = cohort.canaries.iter().filter(|examined| examined.has_place());
+    placed.next().is_some_and(|only| only.health == Health::Away) && placed.next().is_none()
 }
 
 /// The fate of a canary if its rollout ends now.

@@ -58,9 +58,15 @@ impl Traffic {
         for examined in &mut cohort.canaries {
             let id = &examined.canary.key.id;
             let requests = self.count(id, examined.processes, Some(rollout), now);
-            if requests.total() > 0 && examined.canary.record.retirement.is_none() {
-                let record = &mut examined.record;
+            if examined.canary.record.retirement.is_some() {
+                continue;
+            }
+            let record = &mut examined.record;
+            // The past is complete with the first report of the overlay. Only the node of that report has it.
+            if examined.processes.reports().any(|report| report.rollout() == Some(rollout)) {
                 record.past = record.past.or_else(|| windows::past(examined.processes.past(), usual));
+            }
+            if requests.total() > 0 {
                 self.windows.add_canary(id, requests, record.past);
                 total += requests;
             }

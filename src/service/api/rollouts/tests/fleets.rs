@@ -299,8 +299,8 @@ fn a_stage_waits_for_restarts_and_passes_after_slow_ones() {
 #[test]
 fn a_canary_that_has_left_for_its_restart_is_replaced_if_it_stays_away() {
     // Its successor has missed the place, or the node has lost its goodbye.
-    for has_successor in [true, false] {
-        let mut world = World::new(2, 50);
+    for (has_successor, hosts) in [(true, 2), (true, 1), (false, 2)] {
+        let mut world = World::new(hosts, 100 / hosts as u8);
         world.reads_once = true;
         let end = world.run(|world| {
             world.end(GOODBYE, None, |it| it.host == 0 && it.exposure == Some(10));
@@ -313,5 +313,49 @@ fn a_canary_that_has_left_for_its_restart_is_replaced_if_it_stays_away() {
         });
         assert_eq!((&*end, world.fate(0)), ("pass", Some(if has_successor { Fate::Replaced } else { Fate::Left })));
         assert!(world.time < START + 70 + BAKE, "{has_successor}: {}", world.time);
+    }
+}
+
+#[test]
+fn a_canary_that_has_left_after_its_restart_counts_although_its_reports_are_lost() {
+    let mut world = World::new(2, 50);
+    world.reads_once = true;
+    world.run(|world| {
+        world.end(GOODBYE, Some(1), |it| it.waits && it.exposure == Some(10));
+        world.end(GOODBYE, None, |it| it.host == 0 && !it.waits && it.exposure == Some(4));
+        match world.time - START.min(world.time) {
+            16 => world.start(2),
+            17 => world.forget_all_but_the_first_ending(),
+            _ => {}
+        }
+    });
+    assert_eq!(world.fate(0), Some(Fate::Left));
+}
+
+#[test]
+fn the_past_of_a_canary_outlasts_the_early_loss_of_its_reports() {
+    let mut world = World::new(2, 50);
+    world.reads_once = true;
+    let end = world.run(|world| {
+        // The other host is sick, and fails as many requests as the value does.
+        world.serve(|it| if it.host == 1 || (it.exposure.is_some() && !it.waits) { 5 } else { 0 });
+        world.end(GOODBYE, Some(5), |it| it.waits && it.exposure == Some(10));
+        if world.time == START + 2 {
+            world.forget_reports();
+        }
+    });
+    assert!(end.ends_with("(1 with failed requests)"), "{end}");
+}
+
+#[test]
+fn canaries_that_do_not_read_a_key_cannot_stand_in_for_one_that_waits() {
+    for has_gone in [false, true] {
+        let mut world = World::new(4, 100);
+        world.attempt().plan.tolerate_percent = 25;
+        let end = world.run(|world| {
+            world.processes.iter_mut().for_each(|it| it.waits = it.host == 0 && it.exposure.is_some());
+            world.end(GOODBYE, None, |it| has_gone && it.host == 0 && it.exposure == Some(10));
+        });
+        assert!(end.contains("needed a restart"), "{has_gone}: {end}");
     }
 }

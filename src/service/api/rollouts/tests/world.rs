@@ -40,6 +40,8 @@ pub struct World {
     /// Whether the processes read the key of the rollout only at their start.
     pub reads_once: bool,
     store: ReportStore,
+    /// The last reports of the processes, with their times.
+    endings: Vec<(u64, ProcessKey, Report)>,
     started: usize,
     /// When to start a process, and on which host.
     due: Vec<(u64, usize)>,
@@ -58,6 +60,7 @@ impl World {
             prefix: "",
             reads_once: false,
             store: ReportStore::default(),
+            endings: Vec::new(),
             started: 0,
             due: Vec::new(),
         };
@@ -102,7 +105,9 @@ impl World {
     pub fn end(&mut self, end: Option<End>, pause: Option<u64>, which: impl Fn(&Process) -> bool) {
         for process in self.processes.extract_if(.., |process| !process.is_parent && which(process)) {
             if end.is_some() {
-                self.store.add(process.key(), Report { end, ..process.report() }, at(self.time));
+                let report = Report { end, ..process.report() };
+                self.store.add(process.key(), report.clone(), at(self.time));
+                self.endings.push((self.time, process.key(), report));
             }
             self.due.extend(pause.map(|pause| (self.time + pause, process.host)));
         }
@@ -111,6 +116,13 @@ impl World {
     /// The node restarts, and loses its reports.
     pub fn forget_reports(&mut self) {
         self.store = ReportStore::default();
+    }
+
+    /// The same, if the first process that has ended has told another node.
+    pub fn forget_all_but_the_first_ending(&mut self) {
+        self.forget_reports();
+        let (time, key, report) = self.endings[0].clone();
+        self.store.add(key, report, at(time));
     }
 
     /// Each process serves 20 requests, of which this many fail.

@@ -1,0 +1,45 @@
+//! Keeps a change unpublished until a canary has run the keys that need a restart.
+//!
+//! A canary can leave for its restart and never return. The healthy ones may not read those keys at all.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::cohort::Cohorts;
+use super::health::{Examined, Examiner, Health};
+use super::succession::has_made_way;
+use crate::model::{InstanceId, Namespace};
+
+/// What a leader has seen of the restarts of one attempt. Its successor learns it again from the reports and records.
+#[derive(Default)]
+pub(super) struct Witness {
+    /// The canaries that have needed a restart.
+    waiters: BTreeMap<Namespace, BTreeSet<InstanceId>>,
+    is_found: bool,
+}
+
+impl Witness {
+    pub fn observe(&mut self, cohorts: &Cohorts<'_>, examiner: &Examiner<'_>) {
+        let has_waited = |examined: &&Examined<'_>| {
+            has_made_way(&examined.record)
+                || examined.processes.reports().any(|it| it.awaits_restart(examiner.rollout()))
+        };
+        let rollout_age = examiner.ago(examiner.attempt.started_at);
+        for (namespace, cohort) in cohorts {
+            if self.is_found {
+                return;
+            }
+            for examined in cohort.canaries.iter().filter(has_waited) {
+                self.waiters.entry((*namespace).clone()).or_default().insert(examined.canary.key.id.clone());
+            }
+            let Some(waiters) = self.waiters.get(*namespace) else { continue };
+            // A deployment gives the restarted instance a new name.
+            let has_restarted =
+                |it: &Examined<'_>| waiters.contains(&it.canary.key.id) || it.processes.started_ago() < rollout_age;
+            self.is_found = cohort.canaries.iter().any(|it| it.health == Health::Healthy && has_restarted(it));
+        }
+    }
+
+    pub fn is_missing(&self) -> bool {
+        !self.is_found && !self.waiters.is_empty()
+    }
+}
