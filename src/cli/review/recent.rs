@@ -1,6 +1,7 @@
 //! `confman recent`: what is wrong now, and what has changed.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
 use crate::base::limits::PAGE_ITEMS_MAX;
@@ -10,6 +11,7 @@ use crate::cli::connection::{Format, ReadOptions};
 use crate::cli::output::{self, Screen, Tone, count, one_line};
 use crate::cli::terminal::times;
 use crate::client::{Client, Error, RecentRequest};
+use crate::plan::Source;
 use crate::real::time_zone;
 use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision, Slug};
 
@@ -46,8 +48,15 @@ Exit codes: 0 success (also if something is wrong), 2 usage, 3 refused, 4 unavai
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.options.format()?;
-    let list = arguments.options.run(async |client| read(&client, arguments, format).await.map_err(or_too_old))?;
-    output::print_painted_result(format, &list, &text(&list, arguments))?;
+    let (list, elsewhere) = arguments.options.run(async |client| {
+        let list = read(&client, arguments, format).await.map_err(or_too_old)?;
+        let elsewhere = match &arguments.namespace {
+            Some(top) if format == Format::Text => problems_of_heirs(&client, top).await.unwrap_or_default(),
+            _ => Vec::new(),
+        };
+        Ok((list, elsewhere))
+    })?;
+    output::print_painted_result(format, &list, &text(&list, &elsewhere, arguments))?;
     if format == Format::Json {
         list.missing.iter().for_each(|sentence| output::note(sentence));
     }
@@ -60,6 +69,32 @@ fn or_too_old(error: Error) -> Failure {
             .advise("`confman audit NAMESPACE` shows the changes of one namespace"),
         _ => error.into(),
     }
+}
+
+/// The problems of instances that inherit from a namespace, and are not in it or below it.
+async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProblem>, Error> {
+    let relatives = Source::namespaces(client, &BTreeSet::from([top.to_owned()])).await?.unwrap_or_default();
+    let mut heirs = BTreeSet::from([top]);
+    loop {
+        let known = heirs.len();
+        for namespace in &relatives {
+            if namespace.parents.iter().any(|parent| heirs.contains(parent.as_str())) {
+                heirs.insert(&namespace.path);
+            }
+        }
+        if heirs.len() == known {
+            break;
+        }
+    }
+    heirs.retain(|heir| *heir != top && !heir.starts_with(&format!("{top}/")));
+    if heirs.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut problems =
+        client.recent(&literal!(RecentRequest { limit: Some(1), ..RecentRequest::default() })).await?.problems;
+    let is_of_heir = |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| heirs.contains(it.as_str()));
+    problems.retain(|problem| problem.change.is_none() && is_of_heir(problem));
+    Ok(problems)
 }
 
 /// Joins pages until they have enough rows. In text, an import counts as one row.
@@ -93,7 +128,7 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
     }
 }
 
-fn text(list: &RecentList, arguments: &Arguments) -> String {
+fn text(list: &RecentList, of_heirs: &[RecentProblem], arguments: &Arguments) -> String {
     let screen = Screen::stdout();
     let mut lines = Vec::new();
     if !list.missing.is_empty() {
@@ -104,6 +139,11 @@ fn text(list: &RecentList, arguments: &Arguments) -> String {
     if !list.problems.is_empty() {
         lines.push(screen.paint("Wrong now:", Tone::Bad));
         lines.extend(problem_lines(&list.problems).iter().map(|line| one_line(line)));
+        lines.push(String::new());
+    }
+    if !of_heirs.is_empty() {
+        lines.push(screen.paint("Wrong now where it is inherited:", Tone::Bad));
+        lines.extend(problem_lines(of_heirs).iter().map(|line| one_line(line)));
         lines.push(String::new());
     }
     if list.items.is_empty() {
