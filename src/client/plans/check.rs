@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::Method;
 
+use crate::base::limits::TXN_OPS_MAX;
 use crate::base::literal;
 use crate::client::call::Call;
 use crate::client::exchange::Round;
@@ -22,6 +23,11 @@ const READS_MAX: usize = 32;
 /// The size of a namespace in which it still finds the references to a deleted key there.
 const ENTRIES_MAX: usize = 200;
 
+fn check_call(ops: &[TxnOp]) -> Call {
+    let body = json(&literal!(PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() }));
+    Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) }
+}
+
 impl Client {
     /// The warnings of these operations. If some may be missing, one of them says so.
     #[doc(hidden)]
@@ -35,9 +41,22 @@ impl Client {
         }
     }
 
+    /// Only a node knows the namespaces that this client may not read. Older nodes do not tell.
+    pub(super) async fn warnings_of_hidden_heirs(&self, deletes: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
+        let mut warnings = Vec::new();
+        for part in deletes.chunks(TXN_OPS_MAX) {
+            match self.must_find(&check_call(part)).await {
+                Ok(response) => warnings.extend(parse::<wire::Plan>(&response, false)?.warnings),
+                Err(Error::Refused(refusal)) if matches!(refusal.status, 400 | 404 | 405) => break,
+                Err(error) => return Err(error),
+            }
+        }
+        warnings.retain(|warning| warning.kind == plan::kind::HIDDEN_HEIRS);
+        Ok(warnings)
+    }
+
     async fn warnings_of(&self, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
-        let body = json(&literal!(PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() }));
-        let call = Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) };
+        let call = check_call(ops);
         // Each node is asked only once, because the write is waiting.
         let Round::Done(response) = self.read_round(&self.operation(&call)?).await else {
             return Ok(vec![plan::unchecked("no node was available")]);

@@ -29,8 +29,8 @@ use super::{Client, Error, Pages, path};
 use crate::base::LogId;
 use crate::plan::{Events, Listed, Source};
 use crate::wire::{
-    AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings,
-    SetNamespaceRequest, Settings, Slug,
+    AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
+    SetNamespaceRequest, Settings, Slug, TxnOp,
 };
 
 /// How long a list over groups may take before the client asks whether all of them work.
@@ -57,6 +57,10 @@ impl Source for Client {
             Err(error) if error.is_unknown_parameter() => self.across_groups(Client::namespaces(self, "").all()).await,
             listed => listed,
         }
+    }
+
+    async fn hidden_heirs(&self, deletes: Vec<TxnOp>) -> Result<Vec<PlanNote>, Error> {
+        self.warnings_of_hidden_heirs(&deletes).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {

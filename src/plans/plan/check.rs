@@ -70,6 +70,13 @@ pub fn unchecked(why: &str) -> PlanNote {
     general_note(kind::UNCHECKED, format!("could not check for all mistakes: {why}"))
 }
 
+/// Says that the deletes of a namespace reach descendants which the caller may not read.
+pub fn hidden_heirs(namespace: &str) -> PlanNote {
+    let why = "it has descendants that you may not read, and they may need the deleted entries. The role reader on them \
+               would show that";
+    note(kind::HIDDEN_HEIRS, namespace, None, why)
+}
+
 fn reference_in_secret(step: &Step) -> Option<PlanNote> {
     let new = step.new.as_ref()?;
     let why = "the secret contains ${, which begins a reference if it is read with --resolve. There, $${ stands for \

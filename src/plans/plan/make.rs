@@ -1,6 +1,6 @@
 //! Reads what a wish needs, and makes its plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 
@@ -8,7 +8,7 @@ use super::state::{State, Stored};
 use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
 use crate::base::LogId;
 use crate::model;
-use crate::wire::{AuditEvent, Entry, Namespace, PlanEdit, PlanPromotion, PlanRollback};
+use crate::wire::{AuditEvent, Entry, Namespace, PlanEdit, PlanNote, PlanPromotion, PlanRollback, TxnOp};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -55,6 +55,11 @@ pub trait Source: Sync {
 
     /// The revision that published a change request. `None` unless it is live.
     fn live_since(&self, change: &str) -> impl Future<Output = Result<Option<LogId>, Self::Error>> + Send;
+
+    /// The warnings of the kind `hidden-heirs` for these deletes. Each is in another namespace.
+    fn hidden_heirs(&self, _deletes: Vec<TxnOp>) -> impl Future<Output = Result<Vec<PlanNote>, Self::Error>> + Send {
+        async { Ok(Vec::new()) }
+    }
 
     /// Says that all further reads are of descendants. The plan can do without those, and then has a warning.
     fn begin_descendants(&self) {}
@@ -115,6 +120,10 @@ impl<E> From<E> for Unplanned<E> {
 pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
     let (state, wanted) = want(source, wish).await?;
     let mut plan = source.compute(move || Plan::new(state, wanted, pace)).await;
+    let deletes = plan.one_delete_per_namespace();
+    if !deletes.is_empty() {
+        plan.notes.warnings.extend(source.hidden_heirs(deletes).await?);
+    }
     source.begin_descendants();
     for part in plan.unread_heirs().chunks(READS_MAX) {
         match load(source, &mut plan.state, part.to_vec()).await {
@@ -123,6 +132,16 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
         }
     }
     Ok(source.compute(move || plan.with_warnings()).await)
+}
+
+impl Plan {
+    fn one_delete_per_namespace(&self) -> Vec<TxnOp> {
+        let deletes = self.steps.iter().filter(|step| step.new.is_none());
+        let keys = BTreeMap::from_iter(deletes.map(|step| (&step.namespace, &step.key)));
+        keys.into_iter()
+            .map(|(namespace, key)| TxnOp::Delete { namespace: namespace.clone(), key: key.clone() })
+            .collect()
+    }
 }
 
 impl Wish {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Plan, Settings, Step};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::base::literal;
+use crate::model::mentions::mentioned_keys;
 use crate::wire::{Compare, Restore, TxnOp, TxnRequest};
 
 /// The size of a transaction that is encrypted and sent within the limit of a node.
@@ -103,8 +104,9 @@ impl Plan {
         self.route(&BTreeSet::new(), apart)
     }
 
-    /// Proposes the steps of the `reviewed` namespaces, and writes the others now.
+    /// Proposes the steps of the `reviewed` namespaces and those that depend on them, and writes the others now.
     pub fn route(&self, reviewed: &BTreeSet<&str>, apart: bool) -> Route {
+        let reviewed = &self.with_dependents(reviewed.clone());
         let [early, late] = self.settings_in_order();
         // Deletes may rely on a parent that could not be added first.
         let gains_late = late.iter().any(|(namespace, new)| {
@@ -116,7 +118,7 @@ impl Plan {
             match step.new {
                 None if gains_late => last.push(n),
                 _ if reviewed.contains(step.namespace.as_str()) => route.draft.push(n),
-                None if self.awaits_review(step, reviewed) => route.draft.push(n),
+                None if self.is_awaited(&step.namespace, &step.key, reviewed) => route.draft.push(n),
                 _ => direct.push(n),
             }
         }
@@ -135,8 +137,24 @@ impl Plan {
         route
     }
 
-    /// Whether an application would miss the key of a delete until a reviewed namespace has it.
-    fn awaits_review(&self, Step { namespace, key, .. }: &Step, reviewed: &BTreeSet<&str>) -> bool {
+    /// Adds the namespaces whose new values refer to a key that a reviewed namespace does not have yet.
+    fn with_dependents<'a>(&'a self, mut reviewed: BTreeSet<&'a str>) -> BTreeSet<&'a str> {
+        loop {
+            let refers_to_awaited = |step: &&Step| {
+                let mut keys = step.new.iter().flat_map(|new| mentioned_keys(&new.value));
+                keys.any(|key| self.is_awaited(&step.namespace, key, &reviewed))
+            };
+            let others = self.steps.iter().filter(|step| !reviewed.contains(step.namespace.as_str()));
+            let dependents = Vec::from_iter(others.filter(refers_to_awaited).map(|step| step.namespace.as_str()));
+            if dependents.is_empty() {
+                return reviewed;
+            }
+            reviewed.extend(dependents);
+        }
+    }
+
+    /// Whether a namespace or an heir would miss a key until a reviewed namespace has it.
+    fn is_awaited(&self, namespace: &str, key: &str, reviewed: &BTreeSet<&str>) -> bool {
         if reviewed.is_empty() {
             return false;
         }

@@ -60,6 +60,60 @@ fn a_large_commit_is_proposed_in_several_changes() {
 }
 
 #[test]
+fn values_wait_for_the_reviewed_key_that_they_refer_to() {
+    let (cluster, folder) = (with_keys(1), Folder::new());
+    let admin = User::admin(&cluster);
+    admin.put("base/host", "db");
+    admin.inherit("child", &["base"]).expect(201);
+    admin.put("child/url", "pg://${host}");
+    admin.send("PUT policies/base", json!({ "approvals": 1 })).expect(201);
+    folder.write("base.yaml", "dbhost: db\n");
+    folder.write("child.yaml", "url: pg://${dbhost}\n");
+    // With these, the plan exceeds one change request.
+    folder.write("other.yaml", &String::from_iter((0..512).map(|n| format!("k{n}: x\n"))));
+    admin.says(&folder.with("apply --prune --change main"), 0, "created change");
+    assert_eq!(admin.get("config/other/k0")["value"], "x");
+    assert_eq!(admin.get("config/child/url?resolve=true&effective=true")["value"], "pg://db");
+}
+
+#[test]
+fn deletes_warn_of_descendants_that_the_key_cannot_read() {
+    let (cluster, folder) = (with_keys(1), Folder::new());
+    let admin = User::admin(&cluster);
+    admin.put("base/domain", "example.org");
+    admin.inherit("base%2Feu", &["base"]).expect(201);
+    let team = User::with(&cluster, json!({ "name": "team", "grants": [{ "role": "writer", "prefix": "base" }] }));
+    let kinds = |request: Value| team.send("POST plans", request).expect(200).json()["warnings"][0]["kind"].clone();
+    let delete = json!({ "namespace": "base", "edits": [{ "key": "domain" }] });
+    assert_eq!(kinds(delete.clone()), Value::Null);
+
+    admin.inherit("prod", &["base/eu"]).expect(201);
+    assert_eq!(kinds(delete), "hidden-heirs");
+    assert_eq!(kinds(json!({ "check": [{ "delete": { "namespace": "base", "key": "domain" } }] })), "hidden-heirs");
+    assert_eq!(kinds(json!({ "check": [set("base", "domain", "example.com")] })), Value::Null);
+    folder.write("base.yaml", "other: x\n");
+    let printed = team.says(&folder.with("apply --prune --deny-warnings"), 3, "descendants that you may not read");
+    assert!(!printed.contains("prod"), "{printed}");
+    admin.says(&folder.with("apply --prune --deny-warnings"), 0, "");
+}
+
+#[test]
+fn recent_of_a_base_shows_the_problems_of_its_descendants() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("base/size", "0");
+    admin.put("unrelated/size", "1");
+    admin.inherit("shop", &["base"]).expect(201);
+    let mut report = json!({ "name": "web", "process": "1", "sequence": 1 });
+    let tag = admin.send("POST instances/shop?effective=true", report.clone()).expect(200).json()["tag"].clone();
+    (report["sequence"], report["seen"], report["rejected"]) =
+        (json!(2), tag.clone(), json!({ "tag": tag, "error": "no" }));
+    admin.send("POST instances/shop?effective=true&wait=0ms", report).expect(204);
+    admin.says("recent base", 0, "Wrong now where it is inherited:\n  shop: 1 of 1 instance rejects");
+    assert!(!admin.says("recent unrelated", 0, "").contains("Wrong now"));
+}
+
+#[test]
 fn a_namespace_with_required_keys_can_be_deleted() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);

@@ -30,7 +30,8 @@ impl Reading<'_> {
         }
         // `reviews/disarming.rs` checks this kind, which the node reads from another state.
         let found = items(&body["warnings"]).iter().filter(|note| !is_draft || note["kind"] != "disarms-revert");
-        let found = found.cloned().collect();
+        let found = found.filter(|note| note["kind"] != "hidden-heirs").cloned().collect();
+        self.check_hidden_heirs(ops, cuts)?;
         let operations = Vec::from_iter(ops.iter().cloned().map(|((namespace, key), content)| match content {
             Some(content) => TxnOp::set(namespace, key, pure::new_value(&content)),
             None => TxnOp::Delete { namespace, key },
@@ -42,6 +43,24 @@ impl Reading<'_> {
             Variables::default().check("its warnings", &json!(expected), &found)
         });
         checks.reduce(Result::or).expect("a namespace has some state during each request")
+    }
+
+    /// The node reads the descendants that the caller may not read from a state of their own.
+    fn check_hidden_heirs(&self, ops: &Ops, cuts: &[Cut]) -> Result<(), String> {
+        let mut named =
+            BTreeSet::from_iter(warnings_of(&self.told.body, "hidden-heirs").map(|it| text(&it["namespace"])));
+        let deleting =
+            ops.iter().filter(|(_, content)| content.is_none()).map(|((namespace, _), _)| namespace.as_str());
+        for namespace in BTreeSet::from_iter(deleting) {
+            let is_named = named.remove(namespace);
+            let has_hidden = |cut| self.state.descendants(namespace, cut).iter().any(|it| !self.caller.reads(it));
+            if !cuts.iter().any(|cut| has_hidden(cut) == is_named) {
+                return Err(format!(
+                    "it must warn exactly if {namespace} has descendants that its caller may not read"
+                ));
+            }
+        }
+        named.first().map_or(Ok(()), |namespace| Err(format!("it deletes nothing in {namespace}")))
     }
 
     /// All that the caller may read of the written namespaces and their relatives. A node reads only some of the keys.

@@ -205,7 +205,8 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
         Refused::Entries(error) if error.slug() == Some(Slug::SchemaViolation) && plan.notes.empties_namespace => {
             refusal(error).advise(match plan.direct(false).batches().count() {
                 1 => "To delete the namespace all the same, an admin of the policy can add --override REASON",
-                _ => "Delete the other entries first. Then an admin of the policy can add --override REASON",
+                _ => "It has too many entries for one transaction. First delete all but the required ones, for example with \
+                      `confman import --prune`. Then an admin of the policy can add --override REASON",
             })
         }
         Refused::Entries(error) => refusal(error),

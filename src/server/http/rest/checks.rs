@@ -30,12 +30,22 @@ pub(super) async fn warnings(
     let bytes = ops.iter().filter_map(TxnOp::value).map(|(value, _)| value.len()).sum();
     let Subject { ops, namespaces, keys } = state.host().compute(bytes, move || Subject::parse(ops)).await?;
     let excerpt = reader.excerpt(namespaces, keys).await?;
+    let mut hidden = hidden_heirs(reader, &ops).await?;
     let turn = state.checks().clone().acquire_owned().await;
     let check = move || {
         let _turn = turn;
         plan::check(ops, masked(excerpt), secrets)
     };
-    Ok(state.host().offload(Work::Compute, check).await)
+    let mut warnings = state.host().offload(Work::Compute, check).await;
+    warnings.append(&mut hidden);
+    Ok(warnings)
+}
+
+/// A warning for each namespace with a delete that reaches a descendant which the reader may not read.
+pub(super) async fn hidden_heirs(reader: &Reader<'_>, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Problem> {
+    let deleting = ops.iter().filter(|op| op.value().is_none()).filter_map(|op| Namespace::parse(op.name().0).ok());
+    let found = reader.with_hidden_descendants(deleting.collect()).await?;
+    Ok(found.iter().map(|namespace| plan::hidden_heirs(namespace.as_str())).collect())
 }
 
 /// The warnings of a draft. They are computed from what the response shows, so they tell nothing about a secret.

@@ -322,6 +322,10 @@ impl Source for Node<'_> {
         }
     }
 
+    async fn hidden_heirs(&self, deletes: Vec<wire::TxnOp>) -> Result<Vec<wire::PlanNote>, Problem> {
+        checks::hidden_heirs(&self.reader, &deletes).await
+    }
+
     async fn namespace(&self, path: &str) -> Result<Option<wire::Namespace>, Problem> {
         self.spend(0, 0)?;
         let (_, found, _) = self.reader.namespaces(path, PageRequest { limit: 1, cursor: None }).await?;

@@ -31,7 +31,7 @@ pub(super) mod lists;
 pub(super) mod locator;
 pub(super) mod read;
 pub(super) mod references;
-mod relatives;
+pub(super) mod relatives;
 pub(super) mod relay;
 pub(super) mod resources;
 pub(super) mod rpc;

@@ -1,5 +1,6 @@
 //! Reads of one namespace, in whichever group has it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -8,13 +9,14 @@ use super::Wanted;
 use super::excerpts::ExcerptQuery;
 use super::gateway::Gateway;
 use super::locator::Locator;
+use super::relatives::HiddenDescendants;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::effective;
 use crate::api::{ApiHandle, Moment, ReadAnswer, ReadError, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
 use crate::base::{GroupId, Level, LogId, Monotonic};
 use crate::keys::Excerpt;
-use crate::model::{ContentFilter, Entry, Key, Namespace};
+use crate::model::{ContentFilter, Entry, Grants, Key, Namespace};
 
 /// The next entries of a namespace, in byte order. It is sent between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,6 +113,27 @@ impl EntryReads {
                 self.gateway.ask(group, wanted, query.clone()).await
             })
             .await
+    }
+
+    /// Those of these namespaces that have a descendant which the grants may not read.
+    pub async fn with_hidden_descendants(
+        &self,
+        namespaces: BTreeSet<Namespace>,
+        grants: &Arc<Grants>,
+        wanted: &Wanted,
+    ) -> Result<BTreeSet<Namespace>, ReadError> {
+        let read = || async {
+            let mut found = BTreeSet::new();
+            for group in BTreeSet::from_iter(namespaces.iter().map(|namespace| self.groups.group_of(namespace))) {
+                // An older node does not know the request.
+                if self.groups.local(group).is_some() || self.groups.main().has_level(Level::REPAIRS).await? {
+                    let request = HiddenDescendants { of: namespaces.clone(), grants: grants.clone() };
+                    found.append(&mut self.gateway.ask(group, wanted, request).await?);
+                }
+            }
+            Ok(found)
+        };
+        self.groups.between_splits(read).await
     }
 
     /// One entry. See [`EntryReads::entries`].

@@ -1,7 +1,11 @@
 //! Finds the namespaces that inheritance connects with some others, as far as a caller may read them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::apply::model_view;
 use crate::host::StoreError;
 use crate::keys::StateView;
@@ -37,6 +41,49 @@ impl Relatives {
             }
         }
         Ok(Relatives { namespaces: found.into_values().collect(), is_complete })
+    }
+}
+
+/// Requests those of some namespaces that have a descendant which these grants may not read.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct HiddenDescendants {
+    pub of: BTreeSet<Namespace>,
+    pub grants: Arc<Grants>,
+}
+
+impl HiddenDescendants {
+    fn read(&self, view: &StateView) -> Result<BTreeSet<Namespace>, StoreError> {
+        let state = model_view(view);
+        let mut found = BTreeSet::new();
+        // These have only readable descendants.
+        let mut visible = BTreeSet::new();
+        'namespaces: for first in self.of.iter().filter(|namespace| view.owns(namespace)) {
+            let mut seen = BTreeSet::from([first.clone()]);
+            let mut open = vec![first.clone()];
+            while let Some(parent) = open.pop() {
+                for child in Inheritance::children_of(&state, &parent, usize::MAX)? {
+                    if !self.grants.allow(Role::Reader, &child) {
+                        found.insert(first.clone());
+                        continue 'namespaces;
+                    }
+                    if !visible.contains(&child) && seen.insert(child.clone()) {
+                        open.push(child);
+                    }
+                }
+            }
+            visible.append(&mut seen);
+        }
+        Ok(found)
+    }
+}
+
+impl Rpc for HiddenDescendants {
+    const KIND: RpcKind = RpcKind::HiddenDescendants;
+    type Response = BTreeSet<Namespace>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let view = on.replica.view()?;
+        on.replica.look(&view, move |view| Ok(Encoded::new(&self.read(view)?))).await
     }
 }
 

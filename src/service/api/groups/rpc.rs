@@ -77,6 +77,7 @@ pub(in crate::api) enum RpcKind {
     Explain,
     Examine,
     EarlierValues,
+    HiddenDescendants,
 }
 
 /// The place where an [`Rpc`] is executed.

@@ -21,6 +21,7 @@ use crate::api::groups::gateway::{Head, LastChange, RemoteWrite};
 use crate::api::groups::inherited::{AncestorsEver, InheritedBy};
 use crate::api::groups::lists::{NamespaceQuery, QuotaQuery};
 use crate::api::groups::read::LineageQuery;
+use crate::api::groups::relatives::HiddenDescendants;
 use crate::api::groups::relay::Relay;
 use crate::api::groups::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
 use crate::api::groups::state::GetState;
@@ -121,6 +122,7 @@ requests! {
         Explain(ExplainFailures),
         Examine(ExamineWrite),
         EarlierValues(GetEarlierValues),
+        HiddenDescendants(HiddenDescendants),
     }
 }
 
@@ -168,6 +170,7 @@ impl Question {
             Question::Explain(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Examine(request) => Box::new(BoundRpc { request, state: &() }),
             Question::EarlierValues(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::HiddenDescendants(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
         }
     }
@@ -302,6 +305,7 @@ mod pinned {
             pins.check::<<ExplainFailures as Rpc>::Response>("Response.Explain");
             pins.check::<<ExamineWrite as Rpc>::Response>("Response.Examine");
             pins.check::<<GetEarlierValues as Rpc>::Response>("Response.EarlierValues");
+            pins.check::<<HiddenDescendants as Rpc>::Response>("Response.HiddenDescendants");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

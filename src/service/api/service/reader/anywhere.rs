@@ -72,6 +72,15 @@ impl Reader<'_> {
         self.confirmed(self.services.entries.excerpt(&query, &self.wanted).await)
     }
 
+    /// Those of these namespaces that have a descendant which the client may not read. It learns no name of one.
+    pub async fn with_hidden_descendants(&self, of: BTreeSet<Namespace>) -> Result<BTreeSet<Namespace>, Refusal> {
+        of.iter().try_for_each(|namespace| self.require(namespace))?;
+        if of.is_empty() || self.grants().require(Role::Reader, None).is_ok() {
+            return Ok(BTreeSet::new());
+        }
+        self.confirmed(self.services.entries.with_hidden_descendants(of, self.grants(), &self.wanted).await)
+    }
+
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
     pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, Refusal> {
         self.require(namespace)?;
