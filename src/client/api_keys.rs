@@ -32,6 +32,13 @@ impl Client {
         self.must_read("/api/v1/me").await
     }
 
+    /// How people sign in. It stays JSON, because the released type lacks `sendAudience`.
+    #[cfg(feature = "program")]
+    #[doc(hidden)]
+    pub async fn sign_in_settings(&self) -> Result<serde_json::Value, Error> {
+        self.must_read("/api/v1/sign-in").await
+    }
+
     /// The addresses of the configuration.
     #[cfg(feature = "program")]
     #[doc(hidden)]

@@ -103,6 +103,17 @@ impl Operation<'_> {
         self.timeout / 2
     }
 
+    /// The result of an attempt for which the token source has no token.
+    fn without_token(&self, error: Error) -> Attempt {
+        let why = match error {
+            Error::Unavailable { why } => why,
+            // The error says nothing about the earlier attempt.
+            error if self.in_doubt.is_some() => error.to_string(),
+            error => return Attempt::Done(Err(error)),
+        };
+        Attempt::Retry(Retry { why, after: None, in_doubt: false, status: None })
+    }
+
     /// The error at the deadline.
     fn timed_out(self, mut reasons: Vec<String>) -> Error {
         reasons.dedup();
@@ -233,8 +244,15 @@ impl Client {
             let source = if base == first { String::new() } else { format!(" (the leader according to {first})") };
             format!("{base}{source}: {why}")
         };
+        let mut refused_token = None;
         for _ in 0..=REDIRECTS_MAX {
-            let key = self.key();
+            let key = match &self.inner.config.token_source {
+                None => self.key(),
+                Some(source) => match source(refused_token.clone()).await {
+                    Ok(token) => Some(token),
+                    Err(error) => return operation.without_token(error),
+                },
+            };
             let request = match self.request(operation, &path, key.as_ref()) {
                 Ok(request) => request,
                 Err(error) => return Attempt::Done(Err(error)),
@@ -249,9 +267,13 @@ impl Client {
             }
             if let Ok(response) = &outcome {
                 self.learn_version(response);
+                let is_refused = response.status() == StatusCode::UNAUTHORIZED;
+                if is_refused && self.inner.config.token_source.is_some() && refused_token.is_none() {
+                    refused_token = key;
+                    continue;
+                }
                 // Another key may have another principal, for which the idempotency key is new.
-                if response.status() == StatusCode::UNAUTHORIZED && operation.in_doubt.is_none() && self.renew_key(key)
-                {
+                if is_refused && operation.in_doubt.is_none() && self.renew_key(key) {
                     continue;
                 }
             }

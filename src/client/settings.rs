@@ -3,6 +3,9 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::Error;
+use crate::host::BoxFuture;
+
 /// The default timeout of an operation, including retries.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -13,6 +16,7 @@ pub struct ClientConfig {
     pub(super) addresses: Vec<String>,
     pub(super) key: Option<String>,
     pub(super) renew_key: Option<RenewKey>,
+    pub(super) token_source: Option<TokenSource>,
     pub(super) credentials: Credentials,
     pub(super) consistency: Consistency,
     pub(super) timeout: Duration,
@@ -20,6 +24,10 @@ pub struct ClientConfig {
 
 /// See [`ClientConfig::with_key_renewal`].
 type RenewKey = Arc<dyn Fn() -> Option<String> + Send + Sync + RefUnwindSafe>;
+
+/// See [`ClientConfig::with_token_source`].
+type TokenSource =
+    Arc<dyn Fn(Option<String>) -> BoxFuture<'static, Result<String, Error>> + Send + Sync + RefUnwindSafe>;
 
 /// The consistency of reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,6 +79,7 @@ impl ClientConfig {
             addresses: parsed,
             key: None,
             renew_key: None,
+            token_source: None,
             credentials: Credentials::ApiKey,
             consistency: Consistency::default(),
             timeout: TIMEOUT,
@@ -89,6 +98,13 @@ impl ClientConfig {
         renew: impl Fn() -> Option<String> + Send + Sync + RefUnwindSafe + 'static,
     ) -> ClientConfig {
         ClientConfig { renew_key: Some(Arc::new(renew)), ..self }
+    }
+
+    /// The client asks `source` for a token before each request, and sends that instead of an API key. After a 401, it
+    /// asks once more, and passes the refused token. It retries [`Error::Unavailable`] like the failure of a node.
+    #[doc(hidden)]
+    pub fn with_token_source(self, source: TokenSource) -> ClientConfig {
+        ClientConfig { token_source: Some(source), ..self }
     }
 
     /// Sends the API key as `Authorization: Bearer`. With `requests.followerWrites = "auto"`, followers then forward

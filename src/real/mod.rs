@@ -102,6 +102,8 @@ pub use peer_names::watch_resolver;
 pub use process::register_process_metrics;
 #[cfg(feature = "node")]
 pub use proxy::transport_by_proxy;
+#[cfg(feature = "program")]
+pub use proxy::transport_to_provider;
 #[cfg(feature = "node")]
 pub use read_only::{read_only_data_dir, read_only_folder};
 #[cfg(feature = "node")]

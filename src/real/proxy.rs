@@ -19,6 +19,14 @@ pub fn transport_by_proxy(options: &TlsOptions) -> io::Result<Arc<dyn Transport>
     Ok(Arc::new(ByProxy { tls: ClientTls::new(options)?, proxies: Matcher::from_env() }))
 }
 
+/// Like [`transport_by_proxy`], for a command that signs in. It trusts the authorities of the system and those in the file
+/// `authority`, and has no client certificate.
+#[cfg(feature = "program")]
+pub fn transport_to_provider(authority: Option<&std::path::Path>) -> io::Result<Arc<dyn Transport>> {
+    let tls = authority.map_or_else(ClientTls::of_system, ClientTls::of_system_and)?;
+    Ok(Arc::new(ByProxy { tls, proxies: Matcher::from_env() }))
+}
+
 struct ByProxy {
     tls: ClientTls,
     proxies: Matcher,

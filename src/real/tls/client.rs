@@ -52,6 +52,21 @@ impl ClientTls {
             Some(file) => authorities(file, &read(file)?)?,
             None => authorities_of_system()?,
         };
+        ClientTls::trusting(roots, options)
+    }
+
+    /// HTTPS with the authorities of the system and those in `file`, and without a client certificate.
+    #[cfg(feature = "program")]
+    pub(in crate::real) fn of_system_and(file: &std::path::Path) -> Result<ClientTls, TlsError> {
+        let mut roots = Arc::unwrap_or_clone(authorities(file, &read(file)?)?);
+        // The file is enough on a system without authorities.
+        if let Ok(system) = authorities_of_system() {
+            roots.roots.extend_from_slice(&system.roots);
+        }
+        ClientTls::trusting(Arc::new(roots), &TlsOptions::default())
+    }
+
+    fn trusting(roots: Arc<RootCertStore>, options: &TlsOptions) -> Result<ClientTls, TlsError> {
         let builder = ClientConfig::builder_with_provider(provider())
             .with_safe_default_protocol_versions()
             .expect("the provider supports all versions of TLS")
