@@ -30,7 +30,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use self::access::{key, keyring, profile, tls, whoami};
+use self::access::{key, keyring, profile, sso, tls, whoami};
 use self::applications::{instances, render, run, watch};
 use self::backups::{backup, inspect, restore};
 use self::bulk::{export, folder, import, promote};
@@ -143,10 +143,12 @@ enum Command {
     Cluster(members::Arguments),
     /// Split namespaces into Raft groups, and move those between nodes.
     Group(group::Arguments),
-    /// Save the addresses and the API key of a cluster.
+    /// Sign in to a cluster, with an API key or at its identity provider.
     Login(profile::Login),
     /// Remove a saved cluster.
     Logout(profile::Logout),
+    /// Print the token of your sign-in, for other programs.
+    Token(sso::TokenArguments),
     /// Show your principal, your grants and the cluster.
     Whoami(whoami::Arguments),
     /// Run one node.
@@ -228,6 +230,7 @@ pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
         Command::Cluster(arguments) => members::run(arguments),
         Command::Login(arguments) => profile::login(&arguments),
         Command::Logout(arguments) => profile::logout(&arguments),
+        Command::Token(arguments) => sso::print_token(&arguments),
         Command::Whoami(arguments) => whoami::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments, start_node),
         Command::Dev(arguments) => dev::run(&arguments),

@@ -3,6 +3,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
+//! | `sso/` | `confman login --sso` and `token`: the tokens of an identity provider |
 //! | `key.rs`, `keyring.rs` | `confman key` and `secrets` |
 //! | `revoke.rs`, `whoami.rs` | `confman key revoke` and `whoami` |
 //! | `secrets.rs` | random keys, secrets and names |
@@ -14,5 +15,6 @@ pub(super) mod keyring;
 pub(super) mod profile;
 mod revoke;
 pub(super) mod secrets;
+pub(super) mod sso;
 pub(super) mod tls;
 pub(super) mod whoami;

@@ -1,4 +1,5 @@
-//! `confman login` and `logout`: profiles. A profile has the addresses and the API key of a cluster.
+//! `confman login` and `logout`: profiles. A profile has the addresses and the API key of a cluster. After a sign-in at
+//! an identity provider it has no key, and `sso/` keeps its tokens.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -8,8 +9,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::sso::{self, Flow, Renewer};
 use crate::cli::connection::target::{ClusterChoice, Target};
-use crate::cli::connection::{self, ConnectionOptions, TlsFiles};
+use crate::cli::connection::{self, ConnectionOptions, Endpoints, TlsFiles};
 use crate::cli::{Failure, input, output};
 use crate::real::{Readers, replace_file};
 
@@ -28,6 +30,12 @@ pub(in crate::cli) struct Login {
     /// A file that contains the API key [default: CONFMAN_KEY, or the key is read from the terminal or standard input].
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
+    /// Sign in at the identity provider of the cluster, in the browser [env: BROWSER].
+    #[arg(long, conflicts_with = "key_file")]
+    sso: bool,
+    /// Sign in with a code, in a browser on any machine. Use this over ssh.
+    #[arg(long, requires = "sso")]
+    device: bool,
     #[command(flatten)]
     tls: TlsFiles,
 }
@@ -37,7 +45,13 @@ Checks the API key, and saves the addresses and the key as a profile. Later comm
 login, unless an option, an environment variable or a `confman dev` folder selects another cluster. Without --address,
 switches to an existing profile. Profiles are stored in ~/.config/confman/profiles.toml, which only you can read.
 
+With --sso, you sign in at the identity provider of the cluster, and need no API key. The tokens are stored in
+tokens.toml beside the profiles, and commands renew them. For the provider, --ca adds to the authorities
+of the system.
+
 Examples:
+  confman login --sso --address https://config-1:7400
+  confman login prod --sso --device
   confman login --address http://10.0.0.1:7400,http://10.0.0.2:7400
   confman login staging --address http://staging:7400 --key-file staging.key
   confman login staging
@@ -47,11 +61,18 @@ Examples:
 Exit codes: 0 success, 1 no such profile, 2 usage, 3 refused, 4 unavailable.";
 
 #[derive(clap::Args)]
-#[command(after_help = "Examples:\n  confman logout\n  confman logout staging")]
+#[command(after_help = LOGOUT_EXAMPLES)]
 pub(in crate::cli) struct Logout {
     /// The name of the profile [default: the one in use].
     name: Option<String>,
 }
+
+const LOGOUT_EXAMPLES: &str = "\
+After `confman login --sso`, it also removes the tokens, and asks the identity provider to revoke the refresh token.
+
+Examples:
+  confman logout
+  confman logout staging";
 
 /// The addresses and the API key of a cluster, and the files for HTTPS.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,7 +125,7 @@ impl Profiles {
     }
 }
 
-fn path() -> Result<PathBuf, Failure> {
+pub(super) fn path() -> Result<PathBuf, Failure> {
     Profiles::path().ok_or_else(|| Failure::invalid("cannot find the folder for profiles: HOME is not set"))
 }
 
@@ -128,36 +149,42 @@ pub(in crate::cli) fn find(name: Option<&str>) -> Result<Option<(String, Profile
 }
 
 pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
-    let Login { name, address, key_file, tls } = arguments;
+    let Login { name, address, key_file, sso, device, tls } = arguments;
     let path = path()?;
-    let mut profiles = Profiles::read(&path)?;
-    let known = profiles.profiles.get(name);
-    let profile = match known {
-        Some(known) if address.is_empty() && key_file.is_none() && tls.is_empty() => known.clone(),
+    let profiles = Profiles::read(&path)?;
+    let previous = profiles.profiles.get(name);
+    let known = previous.filter(|_| address.is_empty());
+    let mut profile = match known {
+        Some(known) if key_file.is_none() && tls.is_empty() => known.clone(),
+        Some(known) => Profile { tls: tls.or_environment(&known.tls).absolute(), ..known.clone() },
         None if address.is_empty() => return Err(unknown(name, &profiles)),
-        _ => {
-            let known = known.filter(|_| address.is_empty());
-            let own = known.map(|it| it.tls.clone()).unwrap_or_default();
-            let tls = tls.or_environment(&own).absolute();
-            let key = match known.filter(|_| key_file.is_none()) {
-                Some(known) => known.key.clone(),
-                None => match connection::given_key(key_file.as_deref())? {
-                    // A client certificate can replace the key.
-                    None if tls.has_certificate() => None,
-                    None => Some(read_key()?),
-                    given => given,
-                },
-            };
-            Profile {
-                addresses: known
-                    .map(|it| it.addresses.clone())
-                    .unwrap_or_else(|| address.iter().map(|it| it.trim().to_owned()).collect()),
-                key,
-                tls,
-            }
-        }
+        None => Profile {
+            addresses: address.iter().map(|it| it.trim().to_owned()).collect(),
+            key: None,
+            tls: tls.or_environment(&TlsFiles::default()).absolute(),
+        },
     };
-    let cluster = ConnectionOptions::of(&profile).run(async |client| Ok(client.cluster().await?))?;
+    let cluster = if *sso {
+        profile.key = None;
+        sso::sign_in(name, &profile, if *device { Flow::Device } else { Flow::Browser })?
+    } else if known.is_some() && key_file.is_none() {
+        match Renewer::of(name, &profile, &profile.tls, ConnectionOptions::default_timeout()?)? {
+            Some(renewer) => sso::check(Endpoints::of(&profile)?.with_renewer(renewer))?,
+            None => check_key(&profile)?,
+        }
+    } else {
+        profile.key = match connection::given_key(key_file.as_deref())? {
+            // A client certificate can replace the key.
+            None if profile.tls.has_certificate() => None,
+            None => Some(read_key()?),
+            given => given,
+        };
+        let cluster = check_key(&profile)?;
+        sso::sign_out(name, previous.unwrap_or(&profile))?;
+        cluster
+    };
+    // A sign-in takes minutes, in which another command may have changed the file.
+    let mut profiles = Profiles::read(&path)?;
     profiles.profiles.insert(name.clone(), profile);
     profiles.current = Some(name.clone());
     profiles.write(&path)?;
@@ -168,7 +195,12 @@ pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
         )),
         Err(_) => {}
     }
-    output::print(&format!("using cluster {} (profile {name})\n", cluster.cluster))
+    output::print(&format!("using cluster {cluster} (profile {name})\n"))
+}
+
+/// Asks the cluster whether it accepts the API key or the certificate. Returns its name.
+fn check_key(profile: &Profile) -> Result<String, Failure> {
+    ConnectionOptions::of(profile).run(async |client| Ok(client.cluster().await?.cluster))
 }
 
 /// The API key for a new profile, from the terminal or standard input.
@@ -183,11 +215,12 @@ fn read_key() -> Result<String, Failure> {
 
 pub(in crate::cli) fn logout(arguments: &Logout) -> Result<(), Failure> {
     let path = path()?;
-    let mut profiles = Profiles::read(&path)?;
+    let profiles = Profiles::read(&path)?;
     let name = arguments.name.clone().or(profiles.current.clone()).unwrap_or_else(|| NAME_DEFAULT.to_owned());
-    if profiles.profiles.remove(&name).is_none() {
-        return Err(unknown(&name, &profiles));
-    }
+    sso::sign_out(&name, profiles.profiles.get(&name).ok_or_else(|| unknown(&name, &profiles))?)?;
+    // The provider may have taken seconds, in which another command may have changed the file.
+    let mut profiles = Profiles::read(&path)?;
+    profiles.profiles.remove(&name);
     profiles.current = profiles.current.filter(|current| *current != name);
     profiles.write(&path)?;
     output::print(&format!("removed profile {name}\n"))

@@ -13,6 +13,11 @@ pub(in crate::cli) fn cluster_secret() -> Result<String, Failure> {
     random_hex::<32>()
 }
 
+/// A value that protects a sign-in, like the verifier of PKCE.
+pub(super) fn unguessable() -> Result<String, Failure> {
+    random_hex::<32>()
+}
+
 /// Enough random digits for a name that nobody uses, but not for a secret.
 pub(in crate::cli) fn name() -> Result<String, Failure> {
     random_hex::<4>()

@@ -131,9 +131,9 @@ fn receive(
     partial: &PartialFile,
 ) -> Result<String, Failure> {
     let given = Vec::from_iter(endpoints.addresses.iter().map(|it| it.trim_end_matches('/').to_owned()));
-    let mut download =
-        Download { endpoints, tls: endpoints.tls.load()?, partial, failures: Vec::new(), given_up: Vec::new() };
-    let mut ask = |nodes: &[String], is_linearizable| runtime.block_on(download.ask_in_turn(nodes, is_linearizable));
+    let tls = endpoints.tls.load()?;
+    let mut download = Download { runtime, endpoints, tls, partial, failures: Vec::new(), given_up: Vec::new() };
+    let mut ask = |nodes: &[String], is_linearizable| download.ask_in_turn(nodes, is_linearizable);
     let mut revision = ask(&given, true)?;
     // Without a survey, nothing says which node is the least stale.
     let mut members = given.clone();
@@ -156,6 +156,7 @@ fn receive(
 
 /// The attempts to get one backup.
 struct Download<'a> {
+    runtime: &'a Runtime,
     endpoints: &'a Endpoints,
     tls: Option<ClientTls>,
     partial: &'a PartialFile,
@@ -172,16 +173,16 @@ enum Transfer {
 
 impl Download<'_> {
     /// Asks one node after the other, until one has sent a whole backup. Returns its revision.
-    async fn ask_in_turn(&mut self, nodes: &[String], is_linearizable: bool) -> Result<Option<String>, Failure> {
+    fn ask_in_turn(&mut self, nodes: &[String], is_linearizable: bool) -> Result<Option<String>, Failure> {
         for base in nodes {
             if self.given_up.contains(base) {
                 continue;
             }
-            let Some(response) = self.begin(base, is_linearizable).await? else { continue };
+            let Some(response) = self.begin(base, is_linearizable)? else { continue };
             if !is_linearizable {
                 output::remark(&format!("warning: {}", Staleness::of(base, response.headers())));
             }
-            match write(response, self.partial).await? {
+            match self.runtime.block_on(write(response, self.partial))? {
                 Transfer::Complete { revision } => return Ok(Some(revision)),
                 Transfer::Interrupted { why } => {
                     output::remark(&format!("warning: {base} did not finish its backup: looking for another node"));
@@ -194,14 +195,22 @@ impl Download<'_> {
     }
 
     /// The response of a node that begins to send a backup.
-    async fn begin(&mut self, base: &str, is_linearizable: bool) -> Result<Option<Response<Incoming>>, Failure> {
-        match request_from(base, is_linearizable, self.endpoints, self.tls.as_ref()).await {
+    fn begin(&mut self, base: &str, is_linearizable: bool) -> Result<Option<Response<Incoming>>, Failure> {
+        let Download { runtime, endpoints, .. } = *self;
+        let request = |key: Option<&str>| {
+            runtime.block_on(request_from(base, is_linearizable, key, endpoints.timeout, self.tls.as_ref()))
+        };
+        let key = endpoints.credential(None)?;
+        let mut response = request(key.as_deref());
+        if endpoints.renewer.is_some() && response.as_ref().is_ok_and(|response| response.status() == 401) {
+            response = request(endpoints.credential(key.as_deref())?.as_deref());
+        }
+        let refusal = |response| runtime.block_on(refusal(&format!("{base}{PATH}"), response));
+        match response {
             Ok(response) if response.status() == 200 => return Ok(Some(response)),
             // A stale node may still accept a key that was revoked.
-            Ok(response) if matches!(response.status().as_u16(), 401 | 403) => {
-                return Err(refusal(&format!("{base}{PATH}"), response).await);
-            }
-            Ok(response) => self.failures.push(refusal(&format!("{base}{PATH}"), response).await),
+            Ok(response) if matches!(response.status().as_u16(), 401 | 403) => return Err(refusal(response)),
+            Ok(response) => self.failures.push(refusal(response)),
             Err(failure) => self.give_up(base, failure),
         }
         Ok(None)
@@ -216,18 +225,19 @@ impl Download<'_> {
 async fn request_from(
     base: &str,
     is_linearizable: bool,
-    endpoints: &Endpoints,
+    key: Option<&str>,
+    timeout: Duration,
     tls: Option<&ClientTls>,
 ) -> Result<Response<Incoming>, Failure> {
     let url = format!("{base}{PATH}");
     // The node has to give up on the majority long before this command gives up on the node.
-    let linearizable = format!("{PATH}?consistency=linearizable&timeout={}ms", (endpoints.timeout / 6).as_millis());
+    let linearizable = format!("{PATH}?consistency=linearizable&timeout={}ms", (timeout / 6).as_millis());
     let mut request = Request::get(if is_linearizable { &linearizable } else { PATH });
-    if let Some(key) = &endpoints.key {
+    if let Some(key) = key {
         request = request.header("x-api-key", key);
     }
     let request = request.body(Bytes::new()).map_err(|error| Failure::invalid(format!("invalid API key: {error}")))?;
-    let response = tokio::time::timeout(endpoints.timeout, real::begin_response(base, tls, request)).await;
+    let response = tokio::time::timeout(timeout, real::begin_response(base, tls, request)).await;
     response.unwrap_or_else(|_| Err("no response in time".to_owned())).map_err(|why| Failure {
         exit_code: UNAVAILABLE,
         ..Failure::failed(format!("{url}: {why}")).advise("Set --address to a running node, like http://10.0.0.1:7400")

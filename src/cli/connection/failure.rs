@@ -4,6 +4,7 @@
 //! in a sentence of its own: see `help/advice.rs`.
 
 use crate::cli::Failure;
+use crate::cli::access::sso;
 use crate::cli::review::policy;
 use crate::client::{Error, Refusal};
 use crate::real;
@@ -66,11 +67,15 @@ fn violations(error: &Error) -> Option<Vec<Violation>> {
 
 fn advice(error: &Error) -> Option<String> {
     let advice = match error {
+        Error::Refused(Refusal { problem: Some(problem), .. }) if problem.members.contains_key("signIn") => {
+            return None;
+        }
         Error::Refused(refusal) if refusal.status == 401 => {
             "Set the key with `confman login`, --key-file, CONFMAN_KEY or CONFMAN_KEY_FILE"
         }
         Error::Refused(Refusal { problem: Some(problem), .. }) => return advice_for(problem),
-        // These two texts are of this process, not of a node.
+        // These three texts are of this process, not of a node.
+        Error::Unavailable { why } if why.contains(sso::PROVIDER_IS_DOWN) => sso::PROVIDER_ADVICE,
         Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
             "Name the file with the authority of the cluster with --ca or CONFMAN_CA"
         }

@@ -6,6 +6,7 @@ pub(super) mod target;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use self::target::{ClusterChoice, Target};
 use crate::cli::access::profile::Profile;
+use crate::cli::access::sso::Renewer;
 use crate::cli::nodes::dev;
 use crate::cli::{Failure, input, output};
 use crate::client::{Client, ClientConfig, Consistency};
@@ -124,6 +126,10 @@ impl TlsFiles {
         }
     }
 
+    pub fn authority(&self) -> Option<&Path> {
+        self.ca.as_deref()
+    }
+
     pub fn has_certificate(&self) -> bool {
         self.client_cert.is_some()
     }
@@ -175,7 +181,7 @@ fn with_client<T>(
 }
 
 fn run_boxed<'a>(
-    Endpoints { addresses, key, key_file, tls, timeout, target }: Endpoints,
+    Endpoints { addresses, key, key_file, renewer, tls, timeout, target }: Endpoints,
     consistency: Consistency,
     work: Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, ()> + 'a>,
 ) -> Result<(), Failure> {
@@ -187,6 +193,9 @@ fn run_boxed<'a>(
     // A pipe cannot be read again.
     if let Some(file) = key_file.filter(|file| file.is_file()) {
         config = config.with_key_renewal(move || read_key(&file).ok());
+    }
+    if let Some(renewer) = renewer {
+        config = renewer.attach(config)?;
     }
     let system = |error: std::io::Error| Failure::unavailable(format!("cannot start the client: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(system)?;
@@ -302,12 +311,51 @@ impl ReadOptions {
 pub(super) struct Endpoints {
     pub addresses: Vec<String>,
     /// Not needed with a client certificate.
-    pub key: Option<String>,
+    key: Option<String>,
     /// Where the key is from.
     key_file: Option<PathBuf>,
+    /// The tokens of `confman login --sso`, which replace the key.
+    pub renewer: Option<Arc<Renewer>>,
     pub tls: TlsFiles,
     pub timeout: Duration,
     target: Target,
+}
+
+impl Endpoints {
+    /// The nodes of a profile that may not be saved yet, without an API key or a token.
+    pub fn of(profile: &Profile) -> Result<Endpoints, Failure> {
+        Ok(Endpoints {
+            addresses: profile.addresses.clone(),
+            key: None,
+            key_file: None,
+            renewer: None,
+            tls: profile.tls.clone(),
+            timeout: ConnectionOptions::default_timeout()?,
+            target: Target::choose(&profile.addresses, None, None)?,
+        })
+    }
+
+    pub fn with_token(self, token: &str) -> Endpoints {
+        Endpoints { key: Some(token.to_owned()), ..self }
+    }
+
+    pub fn with_renewer(self, renewer: Arc<Renewer>) -> Endpoints {
+        Endpoints { renewer: Some(renewer), ..self }
+    }
+
+    /// The API key or a valid token, for a request that does not use the client. A `refused` token is renewed. It blocks
+    /// the thread, so an asynchronous task must not call it.
+    pub fn credential(&self, refused: Option<&str>) -> Result<Option<String>, Failure> {
+        match &self.renewer {
+            Some(renewer) => Ok(Some(renewer.token(refused)?.jwt)),
+            None => Ok(self.key.clone()),
+        }
+    }
+
+    /// Runs work with a client.
+    pub fn run<T>(self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        with_client(self, Consistency::default(), work)
+    }
 }
 
 /// The output format.
@@ -374,11 +422,11 @@ impl ConnectionOptions {
                 (addresses, Some(admin_key), TlsFiles { ca: authority, ..TlsFiles::default() })
             }
             // CONFMAN_KEY may belong to another cluster, and must not be sent to this one.
-            ClusterChoice::Profile(_, Profile { addresses, key, tls })
-                if self.key.is_none() && self.key_file.is_none() =>
-            {
-                let tls = self.tls.or_environment(&tls);
-                return Ok(Endpoints { addresses, key, key_file: None, tls, timeout: self.timeout(timeout)?, target });
+            ClusterChoice::Profile(name, profile) if self.key.is_none() && self.key_file.is_none() => {
+                let (tls, timeout) = (self.tls.or_environment(&profile.tls), self.timeout(timeout)?);
+                let renewer = Renewer::of(&name, &profile, &tls, timeout)?;
+                let Profile { addresses, key, .. } = profile;
+                return Ok(Endpoints { addresses, key, key_file: None, renewer, tls, timeout, target });
             }
             ClusterChoice::Profile(_, Profile { addresses, tls, .. }) => (addresses, None, tls),
         };
@@ -392,7 +440,7 @@ impl ConnectionOptions {
             ));
         }
         let key_file = key_file(self.key_file.as_deref()).filter(|_| self.key.is_none());
-        Ok(Endpoints { addresses, key, key_file, tls, timeout: self.timeout(timeout)?, target })
+        Ok(Endpoints { addresses, key, key_file, renewer: None, tls, timeout: self.timeout(timeout)?, target })
     }
 
     pub fn target(&self) -> Result<Target, Failure> {
@@ -415,6 +463,11 @@ impl ConnectionOptions {
             tls: profile.tls.clone(),
             ..ConnectionOptions::default()
         }
+    }
+
+    /// The timeout of a command that lacks these options.
+    pub fn default_timeout() -> Result<Duration, Failure> {
+        ConnectionOptions::default().timeout(TIMEOUT_DEFAULT)
     }
 
     fn timeout(&self, default: Duration) -> Result<Duration, Failure> {

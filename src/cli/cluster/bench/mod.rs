@@ -137,8 +137,15 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let endpoints = connection.endpoints(TIMEOUT_DEFAULT)?;
     let is_encrypted = endpoints.addresses.iter().any(|address| address.starts_with("https://"));
     let tls = endpoints.tls.load()?;
-    let builds = Builds { tls: tls.clone(), key: endpoints.key.clone(), timeout: endpoints.timeout };
-    let credentials = endpoints.key.map(|key| format!("X-API-Key: {key}\r\n")).unwrap_or_default();
+    let key = endpoints.credential(None)?;
+    // The requests of the measurement are encoded once, so they keep their token.
+    if let Some(renewer) = &endpoints.renewer
+        && Duration::from_secs(renewer.token(None)?.remaining_s()) < arguments.warmup.saturating_add(arguments.duration)
+    {
+        output::note("warning: your token expires during the measurement: use an API key, or a shorter --duration");
+    }
+    let builds = Builds { tls: tls.clone(), key: key.clone(), timeout: endpoints.timeout };
+    let credentials = key.map(|key| format!("X-API-Key: {key}\r\n")).unwrap_or_default();
     let (report, warning) = connection.run_linearizable(async |client| {
         let cluster = client.survey().await?.cluster;
         if is_encrypted {
