@@ -66,6 +66,8 @@ async fn poll<T>(
                     "authorization_pending" => {}
                     "slow_down" => interval += INTERVAL_STEP,
                     "expired_token" => break,
+                    // Some providers forget a code when it expires.
+                    "invalid_grant" if Instant::now() + INTERVAL_MIN >= deadline => break,
                     _ => return Err(ProviderError::Refused(refusal).into()),
                 }
             }
@@ -122,6 +124,7 @@ mod tests {
         for (response, times, text) in [
             ("authorization_pending", vec![12, 24, 30], "has expired"),
             ("expired_token", vec![12], "has expired"),
+            ("invalid_grant", vec![12], "refused the sign-in: invalid_grant"),
             ("access_denied", vec![12], "refused the sign-in: access_denied"),
         ] {
             let (polled, error) = polls(Some(12), &[response]).await;
