@@ -144,11 +144,13 @@ fn redirect_query(head: &str) -> Option<Query> {
     (query.contains_key("code") || query.contains_key("error")).then_some(query)
 }
 
-async fn respond(mut stream: TcpStream, status: &str, text: &str) {
+async fn respond(mut stream: TcpStream, status: &str, text: &'static str) {
+    // Without an icon, the browser would ask for one after the port is closed.
+    let page = format!("<!doctype html><title>Confman</title><link rel=icon href=data:,><p>{text}");
     let response = format!(
-        "HTTP/1.1 {status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {}\r\n\
-         Cache-Control: no-store\r\nConnection: close\r\n\r\n{text}",
-        text.len()
+        "HTTP/1.1 {status}\r\nContent-Type: text/html; charset=utf-8\r\nContent-Length: {}\r\n\
+         Cache-Control: no-store\r\nConnection: close\r\n\r\n{page}",
+        page.len()
     );
     // The tab may be closed already.
     let _ = stream.write_all(response.as_bytes()).await;
