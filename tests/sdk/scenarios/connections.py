@@ -79,6 +79,15 @@ async def it_finds_a_dev_cluster_and_a_profile(t: Trial) -> None:
 
 
 @scenario("sdk")
+async def it_says_what_to_do_with_the_profile_of_a_sign_in(t: Trial) -> None:
+    (t.path / "confman").mkdir()
+    (t.path / "confman/profiles.toml").write_text('[profiles.work]\naddresses = ["http://127.0.0.1:1"]\n')
+    t.env = {"XDG_CONFIG_HOME": str(t.path), "CONFMAN_PROFILE": "work"}
+    advice = "CONFMAN_KEY_FILE" if "no-profiles" in t.adapter.traits else "confman token"
+    await t.fails("invalid", "CONFMAN_ADDRESS", advice)
+
+
+@scenario("sdk")
 async def it_verifies_and_shows_certificates(t: Trial) -> None:
     t.cluster = Cluster(t.cluster.binary, t.folder, 1)
     [host] = t.cluster.hosts

@@ -42,7 +42,10 @@ export class Connection {
     this.#keyFile = key ? undefined : absolute(keyFile);
     key = this.#keyFile ? readText(this.#keyFile) : key || target.key;
     if (key === undefined && !this.#tlsFiles.cert) {
-      const advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`";
+      const advice = target.isProfile
+        ? "a profile of `confman login --sso` works only for the commands. " +
+          "Set CONFMAN_ADDRESS, and set CONFMAN_KEY to an API key or to the output of `confman token`"
+        : "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`";
       throw new ConfmanError("invalid", `no API key for ${this.addresses.join(", ")}: ${advice}`);
     }
     this.key = key === undefined ? key : this.#checked(key);

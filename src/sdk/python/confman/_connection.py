@@ -42,6 +42,11 @@ class Connection:
         key = read_text(self._key_file) if self._key_file else key or target.key
         if key is None and not self._certificate:
             advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`"
+            if target.is_profile:
+                advice = (
+                    "a profile of `confman login --sso` works only for the commands. "
+                    "Set CONFMAN_ADDRESS, and set CONFMAN_KEY to an API key or to the output of `confman token`"
+                )
             raise ConfmanError("invalid", f"no API key for {', '.join(self.addresses)}: {advice}")
         self.key = None if key is None else self._checked(key)
         self.tls = self._load_tls()

@@ -40,6 +40,10 @@ final class Connection {
             key = checked(requireNonNullElse(givenKey, target.key()));
         } else if (tlsFiles.certificate() == null) {
             String advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`";
+            if (target.isProfile()) {
+                advice = "a profile of `confman login --sso` works only for the commands. Set CONFMAN_ADDRESS, "
+                        + "and set CONFMAN_KEY to an API key or to the output of `confman token`";
+            }
             throw new ConfmanException(Kind.INVALID, "no API key for " + addresses.get(0) + ": " + advice);
         }
 
