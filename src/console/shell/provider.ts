@@ -107,7 +107,13 @@ async function getToken(from: Attempt | Renewal, form: Record<string, string>): 
   const token = [tokens.access_token, tokens.id_token].find((it) =>
     [claims(it).aud].flat().includes(provider.audience),
   );
-  if (!token) throw new Error(`The identity provider has issued no token for the audience ${provider.audience}.`);
+  if (!token) {
+    const others = new Set([tokens.access_token, tokens.id_token].flatMap((it) => claims(it).aud ?? []));
+    throw new Error(
+      `The identity provider has issued no token for the audience ${provider.audience}. ` +
+        `Its tokens are for: ${[...others].join(", ") || "no audience"}. Check the setting auth.oidc.audience.`,
+    );
+  }
   const { exp = 0, iat = Date.now() / 1000 } = claims(token);
   const refresh = tokens.refresh_token ?? form.refresh_token;
   const due = Date.now() + (exp - iat) * 500;
