@@ -15,7 +15,7 @@ import axe from "axe-core";
 import { chromium } from "playwright-core";
 import { bundle } from "../build.mjs";
 
-const BINARY = process.env.CONFMAN_BIN ?? join(import.meta.dirname, "../../../target/release/confman");
+export const BINARY = process.env.CONFMAN_BIN ?? join(import.meta.dirname, "../../../target/release/confman");
 const PREFIX = "/tools/confman";
 /** To a browser, this is another cluster of the same origin. */
 export const OTHER_PREFIX = "/tools/other";
