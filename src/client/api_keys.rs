@@ -5,7 +5,9 @@ use http::Method;
 
 use super::call::Call;
 use super::{Client, Deleted, Error, path};
-use crate::wire::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, RotateApiKeyRequest};
+use crate::wire::{
+    ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, NewBackupKey, RotateApiKeyRequest,
+};
 
 const KEYS: &str = "/api/v1/keys";
 
@@ -18,6 +20,11 @@ impl Client {
     /// Creates an API key. The result is the only one that contains its secret.
     pub async fn create_api_key(&self, new: &CreateApiKeyRequest) -> Result<ApiKeySecret, Error> {
         self.change(Method::POST, KEYS.to_owned(), false, new).await
+    }
+
+    /// Creates an API key that can only download backups.
+    pub async fn create_backup_key(&self, new: &NewBackupKey) -> Result<ApiKeySecret, Error> {
+        self.change(Method::POST, "/api/v1/backup-keys".to_owned(), false, new).await
     }
 
     /// Gives an API key a new secret. The old one stays valid for `keep_old`, like `24h`. Without it, it becomes

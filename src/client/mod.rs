@@ -31,6 +31,7 @@ mod environments;
 mod error;
 mod exchange;
 mod feed;
+mod grants;
 mod groups;
 mod home;
 mod live;

@@ -35,6 +35,9 @@ impl Level {
     /// A node judges repairs from the history, and each namespace that requires stages has its own canaries. Secrets
     /// return by their revisions, and reports say since when a process fails.
     pub const REPAIRS: Level = Level(6);
+    /// The cluster has grants for tokens and the names of people, and API keys can be for backups only.
+    #[doc(hidden)]
+    pub const CLUSTER_GRANTS: Level = Level(6);
     /// The highest level that this version supports.
     pub const NEWEST: Level = Level::REPAIRS;
 

@@ -20,56 +20,102 @@ pub fn certificate_digest(subject: &str) -> [u8; 32] {
     Sha256::digest(format!("client certificate\n{subject}")).into()
 }
 
+/// What a section allows.
+#[derive(Clone, Copy)]
+enum Purpose {
+    Role(Role),
+    Backups,
+}
+
+/// The keys and client certificates of a file.
+#[derive(Default)]
+pub(super) struct Keys {
+    pub with_roles: Vec<ApiKey>,
+    /// See [`Interfaces::backup_keys`](super::Interfaces::backup_keys).
+    pub for_backups: Vec<ApiKey>,
+}
+
+impl Keys {
+    fn add(&mut self, key: ApiKey, purpose: Purpose) {
+        match purpose {
+            Purpose::Role(_) => self.with_roles.push(key),
+            Purpose::Backups => self.for_backups.push(key),
+        }
+    }
+
+    fn find(&self, sha256: &[u8; 32]) -> Option<&ApiKey> {
+        self.with_roles.iter().chain(&self.for_backups).find(|key| key.sha256 == *sha256)
+    }
+}
+
+impl Purpose {
+    fn name(self) -> &'static str {
+        match self {
+            Purpose::Role(Role::Reader) => "reader",
+            Purpose::Role(Role::Admin) => "admin",
+            Purpose::Backups => "backups",
+        }
+    }
+
+    fn role(self) -> Role {
+        match self {
+            Purpose::Role(role) => role,
+            Purpose::Backups => Role::Reader,
+        }
+    }
+}
+
 /// Reads all keys. Duplicate names and duplicate keys are errors, because only one of them would ever be used.
-pub(super) fn read(auth: &Section<'_, '_>) -> Vec<ApiKey> {
+pub(super) fn read(auth: &Section<'_, '_>) -> Keys {
     let sections = auth.sections("apiKeys");
     let certificates = read_certificates(auth);
     if sections.is_empty() && !auth.has("clientCertificates") && !auth.has("oidc") && !auth.has("issuers") {
         auth.reject("apiKeys", NO_KEYS);
     }
-    let mut keys = Vec::new();
+    let mut keys = Keys::default();
     let mut names = BTreeMap::new();
     for section in &sections {
-        let Some(key) = read_one(section) else { continue };
+        let Some((key, purpose)) = read_one(section) else { continue };
         if names.insert(key.name.clone(), ()).is_some() {
             section.reject("name", format!("is {:?}, which is used twice: each key needs a unique name", key.name));
         }
-        if let Some(other) = keys.iter().find(|other: &&ApiKey| other.sha256 == key.sha256) {
+        if let Some(other) = keys.find(&key.sha256) {
             let setting = if section.string("key").is_some() { "key" } else { "keySha256" };
             section.reject(setting, format!("is already the key of {:?}: create another one", other.name));
         }
-        let ApiKey { name, principal, role, secrets, .. } = &key;
-        let role = format!("{role:?}").to_lowercase();
+        let ApiKey { name, principal, secrets, .. } = &key;
+        let role = purpose.name();
         section.record_table(format!(
             "{{ name = {name:?}, principal = {principal:?}, role = {role:?}{}, (secret) }}",
             shown_rights(secrets)
         ));
-        keys.push(key);
+        keys.add(key, purpose);
     }
-    keys.extend(certificates);
+    keys.with_roles.extend(certificates.with_roles);
+    keys.for_backups.extend(certificates.for_backups);
     keys
 }
 
 /// Reads the client certificates that stand for an API key.
-fn read_certificates(auth: &Section<'_, '_>) -> Vec<ApiKey> {
+fn read_certificates(auth: &Section<'_, '_>) -> Keys {
     let rule = "it must be 1 to 128 visible ASCII characters, like \"ci.example.com\"";
-    let mut found: Vec<ApiKey> = Vec::new();
+    let mut found = Keys::default();
     for section in &auth.sections("clientCertificates") {
         let subject = section.required_string("subject", rule, is_name);
         let principal = section.checked_string("principal", rule, is_name);
-        let (role, secrets) = (read_role(section), read_rights(section));
-        let (Some(name), Some(role)) = (subject, role) else { continue };
+        let (purpose, secrets) = (read_purpose(section), read_rights(section));
+        let (Some(name), Some(purpose)) = (subject, purpose) else { continue };
         let sha256 = certificate_digest(&name);
-        if found.iter().any(|other| other.sha256 == sha256) {
+        if found.find(&sha256).is_some() {
             section.reject("subject", format!("is {name:?}, which is used twice: remove one of the sections"));
         }
         let principal = principal.unwrap_or_else(|| name.clone());
-        let shown = format!("{role:?}").to_lowercase();
+        let shown = purpose.name();
         section.record_table(format!(
             "{{ subject = {name:?}, principal = {principal:?}, role = {shown:?}{} }}",
             shown_rights(&secrets)
         ));
-        found.push(ApiKey { name, principal, role, sha256, secrets });
+        found.add(ApiKey { name, principal, role: purpose.role(), sha256, secrets }, purpose);
     }
     found
 }
@@ -78,12 +124,16 @@ fn is_name(text: &str) -> bool {
     (1..=128).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic())
 }
 
-fn read_role(section: &Section<'_, '_>) -> Option<Role> {
-    let role = section.choice("role", &[("reader", Role::Reader), ("admin", Role::Admin)]);
-    if role.is_none() && section.string("role").is_none() {
-        section.reject("role", "is missing: it must be one of reader, admin");
+fn read_purpose(section: &Section<'_, '_>) -> Option<Purpose> {
+    let all = [Purpose::Role(Role::Reader), Purpose::Role(Role::Admin), Purpose::Backups];
+    let purpose = section.choice("role", &all.map(|purpose| (purpose.name(), purpose)));
+    if purpose.is_none() && section.string("role").is_none() {
+        section.reject("role", "is missing: it must be one of reader, admin, backups");
     }
-    role
+    if matches!(purpose, Some(Purpose::Backups)) && section.has("secrets") {
+        section.reject("secrets", "conflicts with the role backups, which reads no entries: remove it");
+    }
+    purpose
 }
 
 /// Reads `secrets`: the namespaces whose secrets a client may read.
@@ -111,15 +161,16 @@ fn shown_rights(rights: &[Grant]) -> String {
     if prefixes.is_empty() { String::new() } else { format!(", secrets = {prefixes:?}") }
 }
 
-fn read_one(section: &Section<'_, '_>) -> Option<ApiKey> {
+fn read_one(section: &Section<'_, '_>) -> Option<(ApiKey, Purpose)> {
     let rule = "it must be 1 to 128 visible ASCII characters, like \"ci\" or \"dev@local\"";
     let name = section.required_string("name", rule, is_name);
     let principal = section.checked_string("principal", rule, is_name);
-    let role = read_role(section);
+    let purpose = read_purpose(section);
     let (sha256, secrets) = (read_secret(section), read_rights(section));
     let name = name?;
     let principal = principal.unwrap_or_else(|| name.clone());
-    Some(ApiKey { name, principal, role: role?, sha256: sha256?, secrets })
+    let purpose = purpose?;
+    Some((ApiKey { name, principal, role: purpose.role(), sha256: sha256?, secrets }, purpose))
 }
 
 fn read_secret(section: &Section<'_, '_>) -> Option<[u8; 32]> {

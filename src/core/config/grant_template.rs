@@ -1,5 +1,6 @@
 //! Grants that take segments of their namespace from the claims of a token, like `prod/{kubernetes.io.namespace}`.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::model::{Grant, Namespace, Role};
@@ -22,6 +23,25 @@ impl GrantTemplate {
             None => Some(Grant { prefix: None, role: *role }),
         };
         self.roles.iter().map(grant).collect()
+    }
+
+    /// The values that claims must have so that its namespaces cover this one. A claim that stands for a segment below
+    /// the namespace is missing.
+    pub fn values_for<'a>(&'a self, namespace: &'a Namespace) -> BTreeMap<&'a str, &'a str> {
+        let mut values = BTreeMap::new();
+        for pattern in self.roles.iter().filter_map(|(_, pattern)| pattern.as_deref()) {
+            let mut rest = pattern;
+            for segment in namespace.as_str().split('/') {
+                // The name of a claim can have a slash.
+                let end = if rest.starts_with('{') { rest.find('}').map(|end| end + 1) } else { rest.find('/') };
+                let (own, after) = rest.split_at(end.unwrap_or(rest.len()));
+                if let Some(claim) = own.strip_prefix('{').and_then(|own| own.strip_suffix('}')) {
+                    values.entry(claim).or_insert(segment);
+                }
+                rest = after.strip_prefix('/').unwrap_or(after);
+            }
+        }
+        values
     }
 }
 
@@ -63,6 +83,16 @@ fn expand<'a>(pattern: &str, claim: &dyn Fn(&str) -> Option<&'a str>) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_namespace_gives_the_values_of_its_claims() {
+        let values = |pattern: &str| {
+            let template = GrantTemplate { condition: None, roles: vec![(Role::Reader, Some(pattern.to_owned()))] };
+            format!("{:?}", template.values_for(&Namespace::parse("prod/shop/eu").unwrap()))
+        };
+        assert_eq!(values("prod/{team}"), r#"{"team": "shop"}"#);
+        assert_eq!(values("{https://a/b}/shop/{c}/{d}"), r#"{"c": "eu", "https://a/b": "prod"}"#);
+    }
 
     #[test]
     fn a_claim_stands_for_a_whole_segment() {

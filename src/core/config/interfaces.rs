@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::IssuerConfig;
 use super::section::Section;
+use super::{ApiKey, IssuerConfig};
 
 /// The settings of `[protocols]` and `[rollouts]`, of the identity providers, and of the sign-in.
 ///
@@ -21,6 +21,9 @@ pub struct Interfaces {
     /// All identity providers, including that of `[auth.oidc]`.
     #[doc(hidden)]
     pub issuers: Vec<IssuerConfig>,
+    /// The API keys and client certificates with the role `backups`. Their field `role` has no meaning.
+    #[doc(hidden)]
+    pub backup_keys: Vec<ApiKey>,
     pub rollouts: RolloutWaits,
     /// The setting `hooks.consoleUrl`.
     pub(crate) console_url: Option<String>,
@@ -61,6 +64,7 @@ impl Default for Interfaces {
             spring_needs_reviews: false,
             sign_in: None,
             issuers: Vec::new(),
+            backup_keys: Vec::new(),
             rollouts: RolloutWaits::default(),
             console_url: None,
         }
@@ -78,7 +82,14 @@ impl Interfaces {
     }
 }
 
-pub(super) fn read(top: &Section<'_, '_>, issuers: Vec<IssuerConfig>) -> Interfaces {
+/// The settings of `[auth]` for which `NodeConfig` has no field.
+#[derive(Default)]
+pub(super) struct Access {
+    pub issuers: Vec<IssuerConfig>,
+    pub backup_keys: Vec<ApiKey>,
+}
+
+pub(super) fn read(top: &Section<'_, '_>, Access { issuers, backup_keys }: Access) -> Interfaces {
     let (protocols, rollouts) = (top.section("protocols"), top.section("rollouts"));
     let is_on = |key| protocols.choice(key, &[("on", true), ("off", false)]).unwrap_or(true);
     Interfaces {
@@ -87,6 +98,7 @@ pub(super) fn read(top: &Section<'_, '_>, issuers: Vec<IssuerConfig>) -> Interfa
         spring_needs_reviews: protocols.choice("springSources", &[("all", false), ("reviewed", true)]).unwrap_or(false),
         sign_in: super::oidc::read_sign_in(top),
         issuers,
+        backup_keys,
         rollouts: RolloutWaits { leader: rollouts.duration("leaderWait"), node: rollouts.duration("nodeWait") },
         console_url: super::hooks::read_console_url(top),
     }

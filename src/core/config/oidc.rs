@@ -42,6 +42,8 @@ pub struct IssuerConfig {
     pub oidc: OidcConfig,
     /// The grants that are not in `oidc`, because their namespaces depend on the token.
     pub templates: Vec<GrantTemplate>,
+    /// The claims that grants of the cluster may match.
+    pub grant_claims: Vec<String>,
     /// Replaces the discovery.
     pub keys_url: Option<String>,
     pub token_file: Option<PathBuf>,
@@ -53,11 +55,17 @@ const MAIN: &str = "oidc";
 impl IssuerConfig {
     /// The issuer of `[auth.oidc]`.
     pub fn main(oidc: OidcConfig) -> IssuerConfig {
-        IssuerConfig { name: MAIN.to_owned(), oidc, templates: Vec::new(), keys_url: None, token_file: None }
+        let (templates, grant_claims) = (Vec::new(), Vec::new());
+        IssuerConfig { name: MAIN.to_owned(), oidc, templates, grant_claims, keys_url: None, token_file: None }
     }
 
     pub fn is_main(&self) -> bool {
         self.name == MAIN
+    }
+
+    /// Its table in the configuration file, which begins the names of its settings.
+    pub fn table(&self) -> &'static str {
+        if self.is_main() { "auth.oidc" } else { "auth.issuers" }
     }
 
     /// Where a fetch of its keys begins.
@@ -130,11 +138,16 @@ fn read_issuer(section: &Section<'_, '_>, folder: &Path) -> Option<IssuerConfig>
 /// Reads the settings that both tables have.
 fn read_provider(section: &Section<'_, '_>, table: &str, folder: &Path) -> Option<IssuerConfig> {
     let issuer = section.required_string("issuer", ISSUER_RULE, |url| is_safe_url(url) && !url.contains(['?', '#']));
-    let audience = section.required_string("audience", TEXT_RULE, is_text);
+    let audience = read_audience(section, table);
     let authority = section.checked_string("authority", "it must be a file in PEM format", |text| !text.is_empty());
     let principal_claim = text_or_default(section, "principalClaim");
-    if !section.has("grants") {
-        section.reject("grants", format!("is missing: without [[{table}.grants]], no token may do anything"));
+    let grant_claims = section.strings("grantClaims");
+    if !grant_claims.iter().all(|claim| is_text(claim)) {
+        section.reject("grantClaims", "must be a list of the names of claims, like [\"groups\"]");
+    }
+    if !section.has("grants") && !section.has("grantClaims") {
+        let why = format!("is missing: without [[{table}.grants]] or `grantClaims`, no token may do anything");
+        section.reject("grants", why);
     }
     let (mut grants, mut templates) = (Vec::new(), Vec::new());
     for template in section.sections("grants").iter().filter_map(read_grant) {
@@ -154,7 +167,19 @@ fn read_provider(section: &Section<'_, '_>, table: &str, folder: &Path) -> Optio
         principal_claim: principal_claim?,
         grants,
     };
-    Some(IssuerConfig { templates, ..IssuerConfig::main(oidc) })
+    Some(IssuerConfig { templates, grant_claims, ..IssuerConfig::main(oidc) })
+}
+
+/// The ID tokens of every provider have the id of the client as their audience, so that is the default.
+fn read_audience(section: &Section<'_, '_>, table: &str) -> Option<String> {
+    if table == "auth.oidc"
+        && !section.has("audience")
+        && let Some(client_id) = section.peek("clientId")
+    {
+        section.record_with_origin("audience", format!("{client_id:?}"), Origin::Default);
+        return Some(client_id);
+    }
+    section.required_string("audience", TEXT_RULE, is_text)
 }
 
 /// The grant of a role, and those of its rights to secrets.

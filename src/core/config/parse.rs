@@ -10,6 +10,7 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
 use super::auth;
+use super::interfaces::Access;
 use super::oidc;
 use super::section::{LoadContext, Section};
 use super::settings;
@@ -17,8 +18,8 @@ use super::sources::{Effective, Origin, Overrides, Sources};
 use super::tls;
 use super::units::{HostPort, format_duration};
 use super::{
-    FollowerWrites, HistoryConfig, HttpConfig, IssuerConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
-    RaftConfig, RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig,
+    FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig, RaftConfig,
+    RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
 use crate::base::{Level, NodeId};
 
@@ -76,7 +77,7 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         }
     };
     let top = Section::top(&context, document.get_ref());
-    let (node, issuers) = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read).unzip();
+    let (node, access) = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read).unzip();
     let log = top.checked_string("log", LOG_RULE, is_log_filter);
     let log = log.or_else(|| {
         let fallback = top.fallback("log")?;
@@ -84,7 +85,7 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         Some(fallback.to_owned())
     });
     let hooks = super::hooks::read(&top);
-    let interfaces = super::interfaces::read(&top, issuers.unwrap_or_default());
+    let interfaces = super::interfaces::read(&top, access.unwrap_or_default());
     let master_key_file = read_key_file(&top, file.parent().unwrap_or(Path::new("")), node.as_ref());
     let errors = context.errors();
     match (node, log) {
@@ -137,7 +138,7 @@ fn read_node(
     top: &Section<'_, '_>,
     folder: &Path,
     read: &dyn Fn(&Path) -> io::Result<String>,
-) -> Option<(NodeConfig, Vec<IssuerConfig>)> {
+) -> Option<(NodeConfig, Access)> {
     let cluster_rule = "it must be 1 to 64 characters of A-Z, a-z, 0-9, `.`, `_` and `-`, the same on all nodes";
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
     let is_valid = |text: &str| (1..=64).contains(&text.len()) && text.chars().all(plain);
@@ -162,7 +163,7 @@ fn read_node(
     let requests = read_requests(top);
     let monitoring = read_monitoring(top);
     let access = top.section("auth");
-    let (api_keys, issuers) = (auth::read(&access), oidc::read(&access, folder));
+    let (keys, issuers) = (auth::read(&access), oidc::read(&access, folder));
     let node = NodeConfig {
         cluster: cluster?,
         node,
@@ -176,10 +177,10 @@ fn read_node(
         upgrade,
         requests,
         monitoring,
-        api_keys,
+        api_keys: keys.with_roles,
         oidc: issuers.iter().find(|issuer| issuer.is_main()).map(|issuer| issuer.oidc.clone()),
     };
-    Some((node, issuers))
+    Some((node, Access { issuers, backup_keys: keys.for_backups }))
 }
 
 fn read_members(top: &Section<'_, '_>) -> Vec<MemberConfig> {

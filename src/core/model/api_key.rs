@@ -154,7 +154,10 @@ impl ApiKeyState {
         }
         let described = Description {
             expires_at: self.expires_at.map(|time| time.to_string()),
-            grants: self.grants.iter().map(ToString::to_string).collect(),
+            grants: match self.grants.is_empty() {
+                true => vec!["backups".to_owned()],
+                false => self.grants.iter().map(ToString::to_string).collect(),
+            },
             principal: &self.principal,
         };
         serde_json::to_string(&described).expect("texts always become JSON")

@@ -1,13 +1,18 @@
 //! Who may do what: roles on namespace prefixes. Everything that decides about access asks [`Grants`].
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+
+use crate::base::Level;
 
 use super::{InvalidName, Namespace, Op, RolloutStep, Step, Txn};
 
 /// The maximum number of grants of a key.
 pub const GRANTS_MAX: usize = 32;
+/// The same for a token with grants of the cluster. Each of its writes carries them into the log.
+pub const TOKEN_GRANTS_MAX: usize = 1024;
 
 /// What a key may do within a prefix. Each role up to admin includes those before it. Stored: the order is fixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -33,10 +38,15 @@ pub struct Grant {
 }
 
 /// The grants of a key. They add up. Sorted, and without grants that another one includes, so that equal rights are
-/// equal values. Decoding fails for a list that breaks a rule.
+/// equal values. Decoding fails for a list that is too long.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "Vec<Grant>")]
+#[serde(try_from = "EncodedGrants")]
 pub struct Grants(Vec<Grant>);
+
+/// From format level 6 on, it can be empty or longer than [`GRANTS_MAX`].
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct EncodedGrants(Vec<Grant>);
 
 /// A list with too few or too many grants.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -58,6 +68,17 @@ impl Role {
             Role::Publisher => "publisher",
             Role::Admin => "admin",
             Role::Secrets => "secrets",
+        }
+    }
+
+    /// A role includes only roles with a higher rank.
+    fn rank(self) -> u8 {
+        match self {
+            Role::Admin => 0,
+            Role::Publisher => 1,
+            Role::Writer => 2,
+            Role::Reader => 3,
+            Role::Secrets => 4,
         }
     }
 
@@ -90,19 +111,65 @@ impl TryFrom<Vec<Grant>> for Grants {
         if !(1..=GRANTS_MAX).contains(&grants.len()) {
             return Err(InvalidGrants(grants.len()));
         }
-        let mut kept: Vec<Grant> = Vec::new();
-        for grant in grants {
-            if !kept.iter().any(|other| other.includes(&grant)) {
-                kept.retain(|other| !grant.includes(other));
-                kept.push(grant);
-            }
-        }
-        kept.sort();
-        Ok(Grants(kept))
+        Ok(Grants::union(grants))
+    }
+}
+
+impl TryFrom<EncodedGrants> for Grants {
+    type Error = InvalidGrants;
+
+    fn try_from(EncodedGrants(grants): EncodedGrants) -> Result<Grants, InvalidGrants> {
+        if grants.len() > TOKEN_GRANTS_MAX { Err(InvalidGrants(grants.len())) } else { Ok(Grants::union(grants)) }
     }
 }
 
 impl Grants {
+    /// Any number of grants. The caller keeps to the limits.
+    #[doc(hidden)]
+    pub fn union(grants: impl IntoIterator<Item = Grant>) -> Grants {
+        let mut kept: Vec<Grant> = Vec::new();
+        // A grant comes after all that can include it: after those above it, and after the higher roles.
+        let mut sorted = Vec::from_iter(grants);
+        sorted.sort_by_key(|grant| (grant.prefix.as_ref().map_or(0, |it| it.as_str().len()), grant.role.rank()));
+        let mut seen = BTreeSet::<(String, Role)>::new();
+        for grant in sorted {
+            let own = grant.prefix.as_ref().map_or("", Namespace::as_str);
+            let above = own.match_indices('/').map(|(end, _)| &own[..end]);
+            let is_included = |prefix: &str| {
+                let mut roles = seen.range((prefix.to_owned(), Role::Reader)..=(prefix.to_owned(), Role::Secrets));
+                roles.any(|(_, role)| role.includes(grant.role))
+            };
+            if !above.chain(["", own]).any(is_included) {
+                seen.insert((own.to_owned(), grant.role));
+                kept.push(grant);
+            }
+        }
+        kept.sort();
+        Grants(kept)
+    }
+
+    /// No role on any namespace. An API key without grants is one for backups.
+    #[doc(hidden)]
+    pub fn none() -> Grants {
+        Grants(Vec::new())
+    }
+
+    #[doc(hidden)]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The lowest format level whose nodes can decode them.
+    pub(super) fn level(&self) -> Level {
+        if !(1..=GRANTS_MAX).contains(&self.0.len()) {
+            Level::CLUSTER_GRANTS
+        } else if self.secrets().next().is_some() {
+            Level::ENVIRONMENTS
+        } else {
+            Level::API_KEYS
+        }
+    }
+
     /// A role on everything.
     pub fn everywhere(role: Role) -> Grants {
         Grants(vec![Grant { prefix: None, role }])
@@ -140,8 +207,11 @@ impl Grants {
     }
 
     /// Fails if a key with these grants may not manage one with the grants `other`: each of those must be within a
-    /// prefix on which these have the role admin.
+    /// prefix on which these have the role admin. A key for backups requires that role on everything.
     pub fn require_management(&self, other: &Grants) -> Result<(), Missing> {
+        if other.is_empty() {
+            return self.require(Role::Admin, None);
+        }
         other.0.iter().try_for_each(|grant| self.require(Role::Admin, grant.prefix.as_ref()))
     }
 
@@ -226,6 +296,9 @@ impl fmt::Display for Grant {
 
 impl fmt::Display for Grants {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_empty() {
+            return f.write_str("no grants");
+        }
         let grants: Vec<String> = self.0.iter().map(Grant::to_string).collect();
         f.write_str(&grants.join(", "))
     }
@@ -273,7 +346,11 @@ mod tests {
         assert_eq!(Grants::try_from(Vec::new()), Err(InvalidGrants(0)));
         let many = vec![Grant { prefix: None, role: Role::Reader }; GRANTS_MAX + 1];
         assert_eq!(Grants::try_from(many), Err(InvalidGrants(GRANTS_MAX + 1)));
-        assert!(postcard::from_bytes::<Grants>(&[0]).is_err(), "decoding checks it too");
+        let decode = |count| {
+            let bytes = postcard::to_stdvec(&vec![Grant { prefix: None, role: Role::Reader }; count]).unwrap();
+            postcard::from_bytes::<Grants>(&bytes).is_ok()
+        };
+        assert_eq!([0, TOKEN_GRANTS_MAX, TOKEN_GRANTS_MAX + 1].map(decode), [true, true, false]);
     }
 
     #[test]
@@ -339,6 +416,7 @@ mod tests {
             let want = given.iter().any(covers);
             let grants = Grants::try_from(given).unwrap();
             prop_assert_eq!(grants.allow(role, &name), want);
+            prop_assert!(grants.iter().all(|one| grants.iter().filter(|other| other.includes(one)).count() == 1));
             let bytes = postcard::to_stdvec(&grants).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Grants>(&bytes), Ok(grants));
         }

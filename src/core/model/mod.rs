@@ -35,6 +35,7 @@ mod new_checks;
 mod once;
 mod op;
 mod outcome;
+mod people;
 #[cfg(test)]
 mod pinned;
 mod policy;
@@ -77,6 +78,7 @@ pub use denial::Denial;
 pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub use erasure::Erasure;
+pub use grants::TOKEN_GRANTS_MAX;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
 pub use hook::{Attempt, EndedHook, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl, SigningSecret};
 pub(crate) use inheritance::HeirPolicies;
@@ -95,6 +97,7 @@ pub use once::{
 };
 pub use op::{CursorKey, Op};
 pub use outcome::{Applied, Outcome};
+pub use people::{ClaimValue, ClusterGrant, PrincipalName};
 #[cfg(feature = "node")]
 pub use policy::Protection;
 pub use policy::{

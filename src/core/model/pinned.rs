@@ -84,6 +84,8 @@ fn resources() {
         check_bodies::<Connection>(pins);
         check_bodies::<ConnectionCount>(pins);
         check_bodies::<RuleSources>(pins);
+        check_bodies::<super::ClusterGrant>(pins);
+        check_bodies::<super::PrincipalName>(pins);
         for kind in ResourceKind::all() {
             pins.require(&format!("Body.{}", kind.byte));
         }

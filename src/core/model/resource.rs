@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::connections::{Connection, ConnectionCount, RuleSources};
 use super::repair::RevertMark;
 use super::{
-    Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, Digest, EndedHook, Erasure, FailedChange, Grants,
-    HeirPolicies, HeirRules, Hook, Inheritance, Keyring, Missing, Namespace, Op, OpenChange, Policy, Requester, Role,
-    Routes, View, codec,
+    Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, ClusterGrant, Digest, EndedHook, Erasure,
+    FailedChange, Grants, HeirPolicies, HeirRules, Hook, Inheritance, Keyring, Missing, Namespace, Op, OpenChange,
+    Policy, PrincipalName, Requester, Role, Routes, View, codec,
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
@@ -37,6 +37,8 @@ static KINDS: &[Declared] = &[
     declared::<Connection>(),
     declared::<ConnectionCount>(),
     declared::<RuleSources>(),
+    declared::<ClusterGrant>(),
+    declared::<PrincipalName>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

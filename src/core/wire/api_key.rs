@@ -89,6 +89,7 @@ pub struct RotateApiKeyRequest {
 pub struct ApiKey {
     pub name: String,
     pub principal: String,
+    /// A key for backups has none.
     pub grants: Vec<Grant>,
     pub created_at: String,
     pub created_by: String,

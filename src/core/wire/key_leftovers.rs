@@ -14,6 +14,10 @@ pub struct KeyLeftovers {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["payments-ci"]])))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub created_keys: Vec<String>,
+    /// The grants of the cluster that it or one of those keys has set last.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [["payments"]])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub grants: Vec<String>,
     /// The hooks that it has set last.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["chat"]])))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -39,6 +43,7 @@ impl KeyLeftovers {
             }
         };
         add(&self.created_keys, "keys stay valid", "or one of them has created", "revoke");
+        add(&self.grants, "grants stay", "or a key that it has created has set", "delete");
         add(&self.hooks, "hooks stay", "has set", "delete");
         add(&self.scheduled_changes, "changes stay scheduled", "has written or published", "reject");
         add(&self.rollouts, "rollouts continue", "has written or published", "abort");

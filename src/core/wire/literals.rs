@@ -23,6 +23,12 @@ macro_rules! fields {
 const NO_PAGE: Pagination = Pagination { limit: 0, has_more: false, next_cursor: None };
 
 fields! {
+    AccessList { namespace, items, complete }
+    ClusterGrant { name, issuer, claim, value, grants, secrets, expires_at, inactive, revision, updated_at, updated_by }
+    NamespaceAccess { source, role, reads_secrets }
+    NamesRequest { principals }
+    NewBackupKey { name, principal, expires_at }
+    SetGrantRequest { issuer, claim, value, grants, secrets, expires_at }
     AbortRequest { reason }
     AdvanceRequest { rollout, stage }
     AppliedValues { tag, revision, rollout, for_ms }

@@ -5,6 +5,7 @@
 //!
 //! The OpenAPI document is made from these types: their doc comments are its descriptions, written for clients.
 
+mod access;
 mod api_key;
 #[cfg(feature = "program")]
 mod arguments;
@@ -50,6 +51,10 @@ mod value;
 mod watch;
 pub(crate) mod whole;
 
+pub use access::{
+    AccessList, ClusterGrant, GrantSource, Identity, Names, NamesRequest, NamespaceAccess, NewBackupKey,
+    SetGrantRequest,
+};
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
 pub use basic_entry::{Entry, NewValue, SetRequest};

@@ -57,6 +57,10 @@ pub(super) type Handler = fn(HttpState, Call) -> BoxFuture<'static, Result<Respo
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Access {
     Open,
+    /// Any valid credential.
+    Anyone,
+    /// An admin on everything, or a key for backups.
+    Backups,
     /// The role on the namespace in the path.
     Namespace(Role),
     /// The role on the parent of the namespace in the path. A namespace of one segment has no parent, and requires the
@@ -217,6 +221,8 @@ impl Access {
     pub fn role(self) -> Option<Role> {
         match self {
             Access::Open => None,
+            Access::Anyone => Some(Role::Reader),
+            Access::Backups => Some(Role::Admin),
             Access::Namespace(role)
             | Access::AboveNamespace(role)
             | Access::Somewhere(role)
@@ -229,6 +235,8 @@ impl Access {
     pub fn describe(self) -> String {
         match self {
             Access::Open => "none".to_owned(),
+            Access::Anyone => "any, or a key for backups".to_owned(),
+            Access::Backups => "admin on everything, or a key for backups".to_owned(),
             Access::Namespace(role) => format!("{} on the namespace", role.as_str()),
             Access::AboveNamespace(role) => {
                 format!("{} on the namespace above, or on everything if there is none", role.as_str())

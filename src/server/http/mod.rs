@@ -148,7 +148,8 @@ impl HttpState {
 
     /// Has an effect only before the first request.
     pub fn set_interfaces(&self, interfaces: Interfaces) {
-        self.0.interfaces.get_or_init(|| interfaces);
+        let interfaces = self.0.interfaces.get_or_init(|| interfaces);
+        self.reload_backup_keys(interfaces.backup_keys.clone());
     }
 
     fn interfaces(&self) -> &Interfaces {
@@ -167,6 +168,12 @@ impl HttpState {
     /// Replaces the API keys of the configuration file.
     pub fn reload_keys(&self, keys: Vec<ApiKey>) {
         self.0.keys.replace(keys);
+        self.publish_key_set();
+    }
+
+    /// Replaces those of them that are for backups.
+    pub(crate) fn reload_backup_keys(&self, keys: Vec<ApiKey>) {
+        self.0.keys.replace_for_backups(keys);
         self.publish_key_set();
     }
 

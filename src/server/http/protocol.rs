@@ -17,7 +17,9 @@ use super::{HttpState, consul, spring};
 use crate::api::{Caller, Hidden, Reader, Refusal};
 use crate::config::Interfaces;
 use crate::host::{AnyVisitor, BoxFuture};
+use crate::http::request::auth::Authorize;
 use crate::model::Entry;
+use crate::model::Role;
 use crate::wire::Slug;
 
 pub(super) struct Protocol {
@@ -92,12 +94,18 @@ pub(super) async fn serve(
                 context.disclosed.mark();
             }
         }
-        let caller = if route.is_open { None } else { Some(admit::caller(state, &parts).await?) };
+        let is_write = !parts.method.is_safe();
+        let reads = |caller: &Caller| caller.require_somewhere(Role::Reader);
+        let caller = if route.is_open { None } else { Some(admit::caller(state, &parts, is_write, reads).await?) };
         let (path, query) = decoded?;
         let (headers, visitor) = (parts.headers, parts.extensions.remove());
         // Freed now, and not when thousands of waits end.
         drop((parts.uri, parts.extensions));
-        (route.handler)(state.clone(), Visit { context, headers, body, visitor, path, query, caller }).await
+        let visit = Visit { context, headers, body, visitor, path, query, caller: caller.clone() };
+        match (route.handler)(state.clone(), visit).await {
+            Err(refusal) if !is_write => Err(Box::pin(state.confirm_refusal(caller.as_deref(), refusal)).await),
+            outcome => outcome,
+        }
     };
     outcome.await.unwrap_or_else(protocol.refuse)
 }

@@ -19,9 +19,9 @@ use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
 use super::rest::config::ENTRY;
 use super::rest::{
-    api_keys, audit, backup, changes, cluster, config, debug, diff, groups, health, hooks, identity, instances, list,
-    members, metrics, namespaces, past, plans, policies, quotas, recent, rollouts, search, secrets, tickets, txn,
-    watch,
+    access, api_keys, audit, backup, changes, cluster, config, debug, diff, grants, groups, health, hooks, identity,
+    instances, list, members, metrics, namespaces, past, plans, policies, quotas, recent, rollouts, search, secrets,
+    tickets, txn, watch,
 };
 use super::{HttpState, console, consul, openapi, protocol, swagger};
 use crate::host::BoxFuture;
@@ -65,6 +65,11 @@ pub(super) static GROUPS: &[Group] = &[
         "Keys",
         "API keys of the cluster, each with grants on namespaces.",
         &[api_keys::ENDPOINTS, identity::ENDPOINTS],
+    ),
+    group(
+        "Grants",
+        "What the tokens of people may do, and who has access to a namespace.",
+        &[grants::ENDPOINTS, access::ENDPOINTS],
     ),
     group("Secrets", "The keys that encrypt secrets.", &[secrets::ENDPOINTS]),
     group("Audit", "The audit log: one event for each change, chained by hash.", &[audit::ENDPOINTS]),

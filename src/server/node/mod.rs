@@ -335,6 +335,12 @@ impl Node {
         self.http.reload_keys(keys);
     }
 
+    /// Replaces the API keys for backups.
+    #[doc(hidden)]
+    pub fn reload_backup_keys(&self, keys: Vec<ApiKey>) {
+        self.http.reload_backup_keys(keys);
+    }
+
     /// Replaces the master keys.
     pub fn reload_master_keys(&self, keys: MasterKeys) {
         self.services.main().vault().set_master_keys(keys);

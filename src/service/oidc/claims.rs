@@ -1,14 +1,14 @@
 //! From the claims of a token to a principal and its grants.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
 use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::TokenError;
+use super::{FileGrant, TokenError};
 use crate::base::WallTime;
-use crate::config::{ClaimGrant, GrantTemplate};
-use crate::model::{Grant, Grants};
+use crate::config::{ClaimGrant, GrantTemplate, IssuerConfig};
+use crate::model::{GRANTS_MAX, Grants};
 
 pub(super) type Claims = Map<String, Value>;
 
@@ -17,18 +17,29 @@ const CLAIMS_OF_WORDS: &[&str] = &["scope", "scp"];
 
 /// The longest `sub` (OpenID Connect Core 1.0, section 2).
 const NAME_CHARS_MAX: usize = 255;
+/// The number of audiences that a message names.
+const QUOTED_MAX: usize = 4;
 
-/// Fails unless a claim is this text, or a list of texts that has it. An error calls the claim `noun`.
-pub(super) fn require(claims: &Claims, name: &str, noun: &str, wanted: &str) -> Result<(), TokenError> {
+/// Fails unless a claim is this text, or a list of texts that has it. `table` and `key` name the setting that wants it.
+pub(super) fn require(claims: &Claims, name: &str, (table, key): (&str, &str), wanted: &str) -> Result<(), TokenError> {
     let texts = match claims.get(name) {
         Some(text @ Value::String(_)) => std::slice::from_ref(text),
         Some(Value::Array(texts)) if texts.iter().all(Value::is_string) => texts,
         _ => return Err(TokenError::Invalid(format!("it has no valid claim {name}"))),
     };
     if texts.iter().all(|text| text != wanted) {
-        return Err(TokenError::Invalid(format!("its {noun} is not {wanted}")));
+        let own = Vec::from_iter(texts.iter().filter_map(Value::as_str).take(QUOTED_MAX).map(quoted)).join(" or ");
+        return Err(TokenError::Invalid(format!(
+            "its {key} is not {wanted}: to accept it, set {table}.{key} to {}",
+            if own.is_empty() { "one that the provider sends" } else { &own }
+        )));
     }
     Ok(())
+}
+
+/// A value of a claim for a message, on one line and of a limited length.
+pub(super) fn quoted(text: &str) -> String {
+    format!("{:?}", String::from_iter(text.chars().take(NAME_CHARS_MAX)))
 }
 
 /// When the token expires. Fails if that is over, or if it is not valid yet.
@@ -53,47 +64,44 @@ pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result
 
 /// The author of what the client changes. It begins with the name of the issuer, so a client that can choose its own
 /// name cannot pretend to be the principal of an API key or of another issuer.
-pub(super) fn principal(claims: &Claims, claim: &str, issuer: &str) -> Result<String, TokenError> {
+pub(super) fn principal(claims: &Claims, issuer: &IssuerConfig) -> Result<String, TokenError> {
+    let (claim, table) = (&issuer.oidc.principal_claim, issuer.table());
     let found = find(claims, claim).ok_or_else(|| {
         let of_email = if claim == "email" { " that the provider has verified" } else { "" };
-        TokenError::Invalid(format!("it has no claim {claim}{of_email}"))
+        TokenError::Invalid(format!("it has no claim {claim}{of_email}: {table}.principalClaim can name another one"))
     })?;
     let is_name =
         |name: &&str| (1..=NAME_CHARS_MAX).contains(&name.chars().count()) && !name.contains(char::is_control);
     let name = found.as_str().filter(is_name).ok_or_else(|| {
         TokenError::Invalid(format!("its claim {claim} is not a text of 1 to {NAME_CHARS_MAX} characters"))
     })?;
-    Ok(format!("{issuer}:{name}"))
+    Ok(format!("{}:{name}", issuer.name))
 }
 
-/// All grants that the claims have.
-pub(super) fn grants(
-    claims: &Claims,
-    rules: &[ClaimGrant],
-    templates: &[GrantTemplate],
-    principal: &str,
-) -> Result<Grants, TokenError> {
-    let has = |name: &str, value: &str| {
-        find(claims, name).is_some_and(|claim| has_value(claim, value, CLAIMS_OF_WORDS.contains(&name)))
-    };
-    let fixed = rules.iter().filter(|rule| has(&rule.claim, &rule.value)).map(|rule| rule.grant.clone());
-    let expanded = templates
-        .iter()
-        .filter(|template| template.condition.as_ref().is_none_or(|(name, value)| has(name, value)))
-        .filter_map(|template| template.grants(&|name| find(claims, name)?.as_str()));
-    let found: BTreeSet<Grant> = fixed.chain(expanded.flatten()).collect();
-    if found.is_empty() {
-        return Err(TokenError::NoGrants(principal.to_owned()));
+/// The sections of the configuration file that apply to the claims.
+pub(super) fn file_grants(claims: &Claims, rules: &[ClaimGrant], templates: &[GrantTemplate]) -> Vec<FileGrant> {
+    let has = |name: &str, value: &str| values(claims, name).iter().any(|own| own == value);
+    let mut found = FileGrant::of_rules(rules.iter().filter(|rule| has(&rule.claim, &rule.value)));
+    for template in templates.iter().filter(|it| it.condition.as_ref().is_none_or(|(name, value)| has(name, value))) {
+        found.extend(FileGrant::of_template(template, &|name| find(claims, name)?.as_str()));
     }
-    // Who is in many groups may have more grants than are allowed, of which most are within others.
-    let is_needed = |one: &&Grant| !found.iter().any(|other| other != *one && other.includes(one));
-    let needed: Vec<Grant> = found.iter().filter(is_needed).cloned().collect();
-    Grants::try_from(needed).map_err(|error| TokenError::Invalid(format!("it has too many grants: {error}")))
+    found
+}
+
+/// Their sum. Who is in many groups may have more grants than are allowed, of which most are within others.
+pub(super) fn all_grants(sections: &[FileGrant]) -> Result<Grants, TokenError> {
+    let all = Grants::union(sections.iter().flat_map(|section| section.grants.iter().cloned()));
+    match all.iter().count() {
+        count if count > GRANTS_MAX => Err(TokenError::Invalid(format!(
+            "it has too many grants: the configuration file may give it {GRANTS_MAX}, not {count}. Use grants of the cluster"
+        ))),
+        _ => Ok(all),
+    }
 }
 
 /// Finds a claim. The name `a.b` means the claim `a.b`, or else the member `b` of the claim `a`. An email address that the
 /// provider has not verified is ignored, because anybody can register with it.
-fn find<'a>(claims: &'a Claims, name: &str) -> Option<&'a Value> {
+pub(super) fn find<'a>(claims: &'a Claims, name: &str) -> Option<&'a Value> {
     let is_unverified = |verified: &Value| *verified == false || *verified == "false";
     if name == "email" && claims.get("email_verified").is_some_and(is_unverified) {
         return None;
@@ -104,13 +112,16 @@ fn find<'a>(claims: &'a Claims, name: &str) -> Option<&'a Value> {
     })
 }
 
-fn has_value(claim: &Value, wanted: &str, is_of_words: bool) -> bool {
-    match claim {
-        Value::String(text) => text == wanted || (is_of_words && text.split(' ').any(|word| word == wanted)),
-        Value::Array(values) => values.iter().any(|value| value.as_str() == Some(wanted)),
-        Value::Bool(value) => value.to_string() == wanted,
-        Value::Number(number) => number.to_string() == wanted,
-        Value::Null | Value::Object(_) => false,
+/// The values of a claim that a grant can match.
+pub(super) fn values<'a>(claims: &'a Claims, name: &str) -> Vec<Cow<'a, str>> {
+    match find(claims, name) {
+        Some(Value::String(text)) if CLAIMS_OF_WORDS.contains(&name) => {
+            text.split(' ').chain([text.as_str()]).map(Cow::from).collect()
+        }
+        Some(Value::String(text)) => vec![text.into()],
+        Some(Value::Array(values)) => values.iter().filter_map(Value::as_str).map(Cow::from).collect(),
+        Some(plain @ (Value::Bool(_) | Value::Number(_))) => vec![plain.to_string().into()],
+        Some(Value::Null | Value::Object(_)) | None => Vec::new(),
     }
 }
 
@@ -119,7 +130,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::{Namespace, Role};
+    use crate::config::OidcConfig;
+    use crate::model::{Grant, Namespace, Role};
+
+    fn grants(claims: &Claims, rules: &[ClaimGrant]) -> Result<Grants, TokenError> {
+        all_grants(&file_grants(claims, rules, &[]))
+    }
+
+    fn naming(claim: &str) -> IssuerConfig {
+        let (issuer, audience, principal_claim) = (String::new(), String::new(), claim.to_owned());
+        IssuerConfig::main(OidcConfig { issuer, audience, authority: None, principal_claim, grants: Vec::new() })
+    }
 
     fn claims(of: Value) -> Claims {
         of.as_object().expect("claims are an object").clone()
@@ -148,20 +169,21 @@ mod tests {
         ] {
             let grant = Grant { prefix: Namespace::parse("a").ok(), role: Role::Writer };
             let rule = ClaimGrant { claim: claim.to_owned(), value: value.to_owned(), grant };
-            assert_eq!(grants(&claims, &[rule], &[], "oidc:x").is_ok(), want, "{claim} {value}");
+            assert_eq!(!file_grants(&claims, &[rule], &[]).is_empty(), want, "{claim} {value}");
         }
     }
 
     #[test]
     fn only_a_name_becomes_a_principal() {
-        let of = |value: Value| principal(&claims(json!({"sub": value})), "sub", "oidc").ok();
+        let of = |value: Value| principal(&claims(json!({"sub": value})), &naming("sub")).ok();
         assert_eq!(of(json!("ann")).as_deref(), Some("oidc:ann"));
         assert_eq!(of(json!("repo:a/b:ref:My branch")).as_deref(), Some("oidc:repo:a/b:ref:My branch"));
         for bad in [json!(""), json!("a\nb"), json!(7), json!(null), json!("x".repeat(256))] {
             assert_eq!(of(bad.clone()), None, "{bad}");
         }
-        let email =
-            |verified| principal(&claims(json!({"email": "a@b.example", "email_verified": verified})), "email", "oidc");
+        let email = |verified| {
+            principal(&claims(json!({"email": "a@b.example", "email_verified": verified})), &naming("email"))
+        };
         assert_eq!((email(true).is_ok(), email(false).is_ok()), (true, false));
         let rule = ClaimGrant {
             claim: "email".to_owned(),
@@ -169,13 +191,8 @@ mod tests {
             grant: Grant { prefix: None, role: Role::Admin },
         };
         let granted = |verified: Value| {
-            grants(
-                &claims(json!({"email": "a@b.example", "email_verified": verified})),
-                std::slice::from_ref(&rule),
-                &[],
-                "oidc:x",
-            )
-            .is_ok()
+            let claims = claims(json!({"email": "a@b.example", "email_verified": verified}));
+            !file_grants(&claims, std::slice::from_ref(&rule), &[]).is_empty()
         };
         assert_eq!([granted(json!(true)), granted(json!(false)), granted(json!("false"))], [true, false, false]);
     }
@@ -191,10 +208,10 @@ mod tests {
             (0..40).map(|n| rule(format!("g{n}"), Role::Writer, Some(format!("team-{n}")))).collect();
         let groups: Vec<String> = (0..40).map(|n| format!("g{n}")).collect();
         let claims = claims(json!({ "groups": groups }));
-        let refused = grants(&claims, &rules, &[], "oidc:x").expect_err("too many").to_string();
-        assert_eq!(refused, "it has too many grants: a key has 1 to 32 grants, not 40");
+        let refused = grants(&claims, &rules).expect_err("too many").to_string();
+        assert!(refused.starts_with("it has too many grants: the configuration file may give it 32, not 40"));
         rules.push(rule("g0".to_owned(), Role::Admin, None));
-        assert_eq!(grants(&claims, &rules, &[], "oidc:x").expect("one is enough").to_string(), "admin on everything");
+        assert_eq!(grants(&claims, &rules).expect("one is enough").to_string(), "admin on everything");
     }
 
     #[test]

@@ -10,13 +10,15 @@
 //! | `keys.rs` | the keys of the provider |
 //! | `key_file.rs` | their copy in the data directory |
 //! | `signature.rs` | signatures |
-//! | `claims.rs` | from the claims of a token to a principal and its grants |
+//! | `claims.rs` | from the claims of a token to a principal and the grants of the configuration file |
+//! | `person.rs` | its name, and the values that grants of the cluster can match |
 
 mod claims;
 #[cfg(any(test, feature = "testing"))]
 pub mod fake;
 mod key_file;
 mod keys;
+mod person;
 mod signature;
 #[cfg(test)]
 mod tests;
@@ -33,6 +35,7 @@ use serde_json::Value;
 
 use self::claims::Claims;
 use self::keys::SigningKeys;
+pub use self::person::{FileGrant, Person};
 use self::token::Token;
 pub use self::token::is_token;
 use crate::base::{WallTime, sha256};
@@ -62,6 +65,7 @@ pub struct IdentityProvider {
 struct Rules {
     grants: Arc<[ClaimGrant]>,
     templates: Arc<[GrantTemplate]>,
+    grant_claims: Arc<[String]>,
     /// Equal for equal rules of the same provider, on all nodes.
     digest: u64,
 }
@@ -70,10 +74,15 @@ struct Rules {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub principal: String,
+    /// Those of the configuration file. They can be empty if grants of the cluster may match the token.
     pub grants: Arc<Grants>,
     pub expires_at: WallTime,
     /// A digest of the rules that gave it its grants.
     rules: u64,
+    /// Older nodes decode sessions too, so a ticket has this after the session.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub person: Arc<Person>,
 }
 
 /// Why a token is refused. `Display` continues a sentence about the token.
@@ -82,7 +91,10 @@ pub enum TokenError {
     #[error("{0}")]
     Invalid(String),
     /// It is valid, and its principal has no grants.
-    #[error("no grant of [[auth.{table}.grants]] is for {0}", table = table_of(.0))]
+    #[error(
+        "no grant of [[auth.{table}.grants]] is for {0}. Grants of the cluster need the setting auth.{table}.grantClaims",
+        table = table_of(.0)
+    )]
     NoGrants(String),
     #[error("the keys of the identity provider are not available")]
     NoKeys,
@@ -95,19 +107,20 @@ fn table_of(principal: &str) -> &'static str {
 
 /// The provider that a token names in its claim `iss`. Only that provider's keys may verify it.
 pub fn provider_of<'a>(token: &str, all: &[&'a IdentityProvider]) -> Result<&'a IdentityProvider, TokenError> {
-    #[derive(Deserialize)]
-    struct Unverified {
-        iss: String,
-    }
-    // The verification checks the issuer too.
-    if let [only] = all {
-        return Ok(only);
-    }
     let payload = token.split('.').nth(1).and_then(|part| URL_SAFE_NO_PAD.decode(part).ok());
-    let claims = payload.and_then(|json| serde_json::from_slice(&json).ok());
-    let Unverified { iss } = claims.ok_or_else(|| TokenError::Invalid("it has no valid claim iss".to_owned()))?;
-    let found = all.iter().copied().find(|provider| provider.config().issuer == iss);
-    found.ok_or_else(|| TokenError::Invalid("its issuer is in neither [auth.oidc] nor [[auth.issuers]]".to_owned()))
+    let unverified: Option<Claims> = payload.and_then(|json| serde_json::from_slice(&json).ok());
+    let issuer = unverified.as_ref().and_then(|claims| claims.get("iss")?.as_str());
+    match (issuer, all) {
+        (Some(issuer), _) => all.iter().copied().find(|provider| provider.config().issuer == issuer).ok_or_else(|| {
+            let issuer = claims::quoted(issuer);
+            TokenError::Invalid(format!(
+                "its issuer is {issuer}: to accept it, set auth.oidc.issuer to that, or add it to [[auth.issuers]]"
+            ))
+        }),
+        // The verification says what is wrong with it.
+        (None, [only]) => Ok(only),
+        (None, _) => Err(TokenError::Invalid("it has no valid claim iss".to_owned())),
+    }
 }
 
 /// Providers sign other things with the same keys, like logouts (RFC 8725, section 3.11; RFC 9068, section 2.1).
@@ -122,13 +135,19 @@ impl Rules {
         let mut parts: Vec<String> =
             grants.iter().map(|ClaimGrant { claim, value, grant }| format!("{claim}\n{value}\n{grant}")).collect();
         parts.extend(config.templates.iter().map(GrantTemplate::to_string));
+        parts.extend(config.grant_claims.iter().map(|claim| format!("grantClaims\n{claim}")));
         parts.sort();
         // `[auth.oidc]` keeps the digest that older versions give it.
         parts.extend((!config.is_main()).then(|| config.name.clone()));
         parts.push(format!("{issuer}\n{audience}\n{principal_claim}"));
         let hash = sha256(&[parts.join("\n\n").as_bytes()]);
         let digest = u64::from_be_bytes(*hash.first_chunk().expect("a SHA-256 digest has 32 bytes"));
-        Rules { grants: grants.as_slice().into(), templates: config.templates.as_slice().into(), digest }
+        Rules {
+            grants: grants.as_slice().into(),
+            templates: config.templates.as_slice().into(),
+            grant_claims: config.grant_claims.as_slice().into(),
+            digest,
+        }
     }
 }
 
@@ -185,6 +204,26 @@ impl IdentityProvider {
         &self.issuer.oidc
     }
 
+    /// Its settings, with the grants of the last reload.
+    #[doc(hidden)]
+    pub fn current_config(&self) -> IssuerConfig {
+        let Rules { grants, templates, grant_claims, .. } = self.rules();
+        let oidc = OidcConfig { grants: grants.to_vec(), ..self.config().clone() };
+        IssuerConfig { oidc, templates: templates.to_vec(), grant_claims: grant_claims.to_vec(), ..self.issuer.clone() }
+    }
+
+    /// What its principals begin with.
+    #[doc(hidden)]
+    pub fn name(&self) -> &str {
+        &self.issuer.name
+    }
+
+    /// Whether grants of the cluster may match this claim.
+    #[doc(hidden)]
+    pub fn has_grant_claim(&self, claim: &str) -> bool {
+        self.rules().grant_claims.iter().any(|listed| listed == claim)
+    }
+
     /// The issuer, and its token endpoint once that is known.
     pub fn urls_for_browsers(&self) -> Vec<String> {
         [self.config().issuer.clone()].into_iter().chain(self.keys.token_endpoint()).collect()
@@ -219,9 +258,13 @@ impl IdentityProvider {
         let claims = self.verify(token).await?;
         let (rules, now) = (self.rules(), self.host.clock.wall());
         let expires_at = claims::expiry(&claims, now, LEEWAY)?;
-        let principal = claims::principal(&claims, &self.config().principal_claim, &self.issuer.name)?;
-        let grants = Arc::new(claims::grants(&claims, &rules.grants, &rules.templates, &principal)?);
-        let session = Session { principal, grants, expires_at, rules: rules.digest };
+        let principal = claims::principal(&claims, &self.issuer)?;
+        let person = Person::new(&claims, &self.issuer.name, &rules);
+        if person.file_grants.is_empty() && !person.follows_cluster() {
+            return Err(TokenError::NoGrants(principal));
+        }
+        let grants = Arc::new(claims::all_grants(&person.file_grants)?);
+        let session = Session { principal, grants, expires_at, rules: rules.digest, person: Arc::new(person) };
         let mut sessions = self.sessions();
         if sessions.len() >= SESSIONS_MAX {
             sessions.retain(|_, (_, until)| now < *until);
@@ -252,8 +295,8 @@ impl IdentityProvider {
         }
         let claims =
             token.claims().ok_or_else(|| invalid("it is damaged, or has an extension that is not supported"))?;
-        claims::require(&claims, "iss", "issuer", &self.config().issuer)?;
-        claims::require(&claims, "aud", "audience", &self.config().audience)?;
+        claims::require(&claims, "iss", (self.issuer.table(), "issuer"), &self.config().issuer)?;
+        claims::require(&claims, "aud", (self.issuer.table(), "audience"), &self.config().audience)?;
         // A logout token need not have a type (OpenID Connect Back-Channel Logout 1.0, section 2.4).
         if claims.get("events").is_some_and(Value::is_object) {
             return Err(invalid("it reports an event, like a logout"));

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use super::Steps;
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::{Space, space_of};
+use super::{People, Steps};
 use crate::base::{GroupId, WallTime};
 use crate::host::{Batch, StoreError, StoreView};
 use crate::model::{ApiKeyName, ApiKeyState, SecretHash};
@@ -46,12 +46,13 @@ pub fn decode(value: &[u8]) -> Result<ApiKeyState, RowError> {
 pub struct ApiKeys {
     by_name: OrdMap<ApiKeyName, Arc<ApiKeyState>>,
     by_secret: OrdMap<SecretHash, Arc<ApiKeyState>>,
+    people: People,
 }
 
 impl ApiKeys {
     /// Reads them from a store.
     pub fn load(group: GroupId, store_name: &str, view: &dyn StoreView) -> Result<ApiKeys, StoreError> {
-        let mut keys = ApiKeys::default();
+        let mut keys = ApiKeys { people: People::load(group, store_name, view)?, ..ApiKeys::default() };
         let mut steps = Steps::new(Space::ApiKeys.range(group));
         loop {
             let rows = steps.next(view, usize::MAX)?;
@@ -67,9 +68,12 @@ impl ApiKeys {
     /// Applies a commit.
     pub fn change(&mut self, group: GroupId, batch: &Batch) {
         for (row_key, row) in &batch.puts_and_removals {
-            if space_of(group, row_key) == Some(Space::ApiKeys) {
-                self.set(group, row_key, row.as_ref()).expect("a row that this node has just encoded can be decoded");
-            }
+            let changed = match space_of(group, row_key) {
+                Some(Space::ApiKeys) => self.set(group, row_key, row.as_ref()),
+                Some(Space::Resources) => self.people.set(group, row_key, row.as_ref()),
+                _ => Ok(()),
+            };
+            changed.expect("a row that this node has just encoded can be decoded");
         }
     }
 
@@ -103,8 +107,14 @@ impl ApiKeys {
         self.by_name.values()
     }
 
-    /// The next time after this log time at which a secret ceases to be valid.
+    /// What the holders of tokens may do, and their names.
+    #[doc(hidden)]
+    pub fn people(&self) -> &People {
+        &self.people
+    }
+
+    /// The next time after this log time at which a secret or a grant ceases to be valid.
     pub fn next_end(&self, log_time: WallTime) -> Option<WallTime> {
-        self.iter().flat_map(|key| key.ends()).filter(|end| *end > log_time).min()
+        self.iter().flat_map(|key| key.ends()).chain(self.people.ends()).filter(|end| *end > log_time).min()
     }
 }

@@ -51,6 +51,7 @@ pub mod namespace_changes;
 pub mod namespace_history;
 pub mod namespaces;
 mod past;
+mod people;
 #[cfg(test)]
 mod pinned;
 pub mod quotas;
@@ -77,6 +78,7 @@ pub use excerpt::{Excerpt, ExcerptKeys, ExcerptReader};
 pub use floor::history_bytes;
 pub use heirs::HeirsByAncestor;
 pub use past::{DiffPage, Difference, HistoryPage};
+pub use people::{NamedGrant, People};
 pub use record::RowError;
 pub use referrers::ReferrerIndex;
 pub use scan::Steps;

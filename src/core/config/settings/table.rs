@@ -362,9 +362,10 @@ pub static SETTINGS: &[Setting] = &[
     .reloads(),
     setting(
         "auth.apiKeys.role",
-        Form::OneOf(&["reader", "admin"]),
+        Form::OneOf(&["reader", "admin", "backups"]),
         Required,
-        "A `reader` can read. An `admin` can also write, and read the audit log of all namespaces.",
+        "A `reader` can read. An `admin` can also write, and read the audit log of all namespaces. `backups` can only \
+         download [backups](backup.md).",
     )
     .reloads(),
     setting("auth.apiKeys.secrets", Form::Text, Other("none"), "The namespaces whose [secrets](environments.md#secrets) a reader may read, like `[\"prod/shop\"]`. `*` is all.")
@@ -400,7 +401,7 @@ pub static SETTINGS: &[Setting] = &[
     .reloads(),
     setting(
         "auth.clientCertificates.role",
-        Form::OneOf(&["reader", "admin"]),
+        Form::OneOf(&["reader", "admin", "backups"]),
         Required,
         "What the client may do, as for an API key.",
     )
@@ -417,7 +418,7 @@ pub static SETTINGS: &[Setting] = &[
     setting(
         "auth.oidc.audience",
         Form::Text,
-        Other("required with `auth.oidc.issuer`"),
+        Other("`auth.oidc.clientId`. Without that, it is required"),
         "The name of this cluster at the provider. Tokens without it in their claim `aud` are refused.",
     ),
     setting(
@@ -436,7 +437,7 @@ pub static SETTINGS: &[Setting] = &[
         "auth.oidc.clientId",
         Form::Text,
         Other("none"),
-        "The id of a public client at the provider. With it, people can sign in to the console there.",
+        "The id of a public client at the provider. With it, people can sign in there, in the console and with the commands.",
     ),
     setting("auth.oidc.scope", Form::Text, Value("openid profile email"), "The scopes that the console asks for."),
     setting(
@@ -445,6 +446,14 @@ pub static SETTINGS: &[Setting] = &[
         Value("off"),
         "Whether the console sends `audience` as a parameter of the sign-in. Auth0 needs it; some providers refuse it.",
     ),
+    setting(
+        "auth.oidc.grantClaims",
+        Form::Text,
+        Other("none"),
+        "The claims that [grants of the cluster](access.md#grants-for-people) may match, like `[\"groups\"]`. List only \
+         claims that users cannot choose.",
+    )
+    .reloads(),
     setting(
         "auth.oidc.grants.claim",
         Form::Text,
@@ -499,6 +508,7 @@ pub static SETTINGS: &[Setting] = &[
         "A file with a bearer token, which is read for each fetch of the keys. The token is sent only to the origin of \
          `keysUrl`, or without that to the origin of `issuer`.",
     ),
+    setting("auth.issuers.grantClaims", Form::Text, Other("none"), "As `auth.oidc.grantClaims`.").reloads(),
     setting("auth.issuers.grants.claim", Form::Text, CLAIM_REQUIRED, AS_FOR_OIDC).reloads(),
     setting("auth.issuers.grants.value", Form::Text, VALUE_REQUIRED, AS_FOR_OIDC).reloads(),
     setting("auth.issuers.grants.role", Form::OneOf(&["reader", "writer", "publisher", "admin"]), Required, AS_FOR_OIDC)

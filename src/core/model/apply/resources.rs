@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::{ChangeDetails, Transition};
 use crate::model::resource::{Declared, declaration, require_all};
 use crate::model::{
-    Action, Change, ClusterEvent, Denial, Hook, Key, Namespace, Outcome, Policy, Record, Resource, ResourceId,
-    ResourceOp, Scope, View,
+    Action, Change, ClusterEvent, ClusterGrant, Denial, Grants, Hook, Key, Namespace, Outcome, Policy, Record,
+    Resource, ResourceId, ResourceOp, Scope, View,
 };
 
 /// The number of patterns in each list of an audit event.
@@ -75,9 +75,14 @@ impl<V: View> Transition<'_, V> {
         let schemas = (kind.byte == Policy::KIND.byte && self.has_teams()).then(|| changed_schemas(before, after));
         self.notes.detail =
             new.as_ref().or(old.as_ref()).map(|(detail, _)| detail.clone() + &schemas.unwrap_or_default());
+        // The event of a grant describes it, so only who reads all its namespaces may see the event.
+        let namespace = match kind.byte == ClusterGrant::KIND.byte {
+            true => common_prefix_of_grants(before, after),
+            false => record.namespaces.first().cloned(),
+        };
         self.record(ChangeDetails {
             action: Action::Resource { kind: kind.byte, verb: after.is_none().into() },
-            namespace: record.namespaces.first(),
+            namespace: namespace.as_ref(),
             key: Key::parse(&record.id.name).ok().filter(|_| kind.scope != Scope::Tree).as_ref(),
             old_digest: old.map(|(_, digest)| digest),
             new_digest: new.map(|(_, digest)| digest),
@@ -89,6 +94,11 @@ impl<V: View> Transition<'_, V> {
         let (updated_at, updated_by) = (self.effects.log_time, self.command.actor.clone());
         Record { id, namespaces, revision: self.at, updated_at, updated_by, body }
     }
+}
+
+fn common_prefix_of_grants(before: Option<&Record>, after: Option<&Record>) -> Option<Namespace> {
+    let both = Vec::from_iter(before.into_iter().chain(after).map(Record::body::<ClusterGrant>));
+    Grants::union(both.iter().flat_map(|it| it.grants.iter().cloned())).common_prefix()
 }
 
 /// Continues the `detail` of a policy with the patterns whose schemas differ.

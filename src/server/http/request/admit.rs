@@ -147,9 +147,8 @@ pub(crate) async fn serve(
         _ if relayed.is_some() && read::is_routed(endpoint) => None,
         _ if ticket.is_some() || is_opened => None,
         access => {
-            let caller = self::caller(state, &parts).await?;
-            authorize(access, &caller, &params)?;
-            Some(caller)
+            let is_write = matches!(endpoint.effect, Effect::Write | Effect::Administer);
+            Some(self::caller(state, &parts, is_write, |caller| authorize(access, caller, &params)).await?)
         }
     };
     let media_type = if endpoint.access == Access::Open { "" } else { media_type(endpoint, &parts.headers)? };
@@ -199,6 +198,7 @@ pub(crate) async fn serve(
     if endpoint.discloses {
         context.disclosed.mark();
     }
+    let sender = caller.clone();
     let call = Call {
         context,
         method,
@@ -218,18 +218,27 @@ pub(crate) async fn serve(
         None if is_read => read::serve(endpoint, state, call, redirect).await,
         None => (endpoint.handler)(state.clone(), call).await,
     };
+    let outcome = match outcome {
+        Err(refusal) if is_read => Err(Box::pin(state.confirm_refusal(sender.as_deref(), refusal)).await),
+        outcome => outcome,
+    };
     if state.groups().splits() == 0 { outcome } else { Ok(session::add(state, session, outcome.into_response())) }
 }
 
-/// Authenticates a request, and counts it against the rate of its principal.
-pub(crate) async fn caller(state: &HttpState, parts: &Parts) -> Result<Arc<Caller>, Problem> {
+/// Authenticates a request, counts it against the rate of its principal, and checks its grants.
+pub(crate) async fn caller(
+    state: &HttpState,
+    parts: &Parts,
+    is_write: bool,
+    check: impl Fn(&Caller) -> Result<(), Problem>,
+) -> Result<Arc<Caller>, Problem> {
     let caller = match certified(state, parts) {
         Some(caller) => state.confirm(&caller).map(|()| caller)?,
         None => state.authenticate(&parts.headers).await?,
     };
     // Only authenticated requests count. Otherwise anybody could use up the rate of a principal.
     state.rates().admit(&caller, state.host().clock.now())?;
-    Ok(caller)
+    state.admit(caller, is_write, check).await
 }
 
 /// The media type that the client prefers among those of the endpoint.
@@ -244,7 +253,9 @@ fn media_type(endpoint: &Endpoint, headers: &HeaderMap) -> Result<&'static str, 
 /// Fails if the grants of the key do not allow the request.
 fn authorize(access: Access, caller: &Caller, params: &Params) -> Result<(), Problem> {
     match access {
-        Access::Open => Ok(()),
+        Access::Open | Access::Anyone => Ok(()),
+        Access::Backups if caller.may_take_backups() => Ok(()),
+        Access::Backups => caller.require(Role::Admin, None),
         Access::Namespace(role) => match namespace_of(params) {
             Ok(namespace) => caller.require(role, Some(&namespace)),
             // The handler reports what is wrong with the namespace.

@@ -16,7 +16,7 @@ use crate::host::CertificateNames;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
 use crate::model::{ApiKeyState, Grant, Grants, Missing, Namespace, Role, SecretHash};
-use crate::oidc::{self, Session, TokenError};
+use crate::oidc::{self, TokenError};
 use crate::wire::Slug;
 
 pub(crate) const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
@@ -31,32 +31,50 @@ limits! {
 pub(crate) const SECRET_PREFIX: &str = "cfm_";
 
 /// The keys in the configuration file of this node.
-pub struct KeyRing(RwLock<KnownKeys>);
+pub struct KeyRing {
+    with_roles: RwLock<KnownKeys>,
+    for_backups: RwLock<KnownKeys>,
+}
 
 /// Each key, with whom it stands for.
-type KnownKeys = Arc<[(ApiKey, Arc<Caller>)]>;
+type KnownKeys = Vec<(ApiKey, Arc<Caller>)>;
 
 impl KeyRing {
     pub fn new(keys: Vec<ApiKey>) -> KeyRing {
-        let ring = KeyRing(RwLock::new(Arc::new([])));
+        let ring = KeyRing { with_roles: RwLock::default(), for_backups: RwLock::default() };
         ring.replace(keys);
         ring
     }
 
-    /// From now on these keys are known, and no others.
+    /// From now on these keys with roles are known, and no others.
     pub fn replace(&self, keys: Vec<ApiKey>) {
         let with_caller = |key: ApiKey| {
             let caller = Arc::new(caller_of_file(&key));
             (key, caller)
         };
-        *self.0.write().expect("no holder of this lock can panic") = keys.into_iter().map(with_caller).collect();
+        *self.with_roles.write().expect("no holder of this lock can panic") =
+            keys.into_iter().map(with_caller).collect();
+    }
+
+    /// The same for the keys for backups.
+    pub(crate) fn replace_for_backups(&self, keys: Vec<ApiKey>) {
+        let with_caller = |key: ApiKey| {
+            let proof = Proof::KeyInFile { name: key.name.clone(), sha256: key.sha256 };
+            let caller = Arc::new(Caller::new(&key.principal, Arc::new(Grants::none()), proof));
+            (key, caller)
+        };
+        *self.for_backups.write().expect("no holder of this lock can panic") =
+            keys.into_iter().map(with_caller).collect();
     }
 
     /// A digest of the whole set, in no order: equal sets have equal digests.
     pub fn digest(&self) -> u64 {
         let mut each: Vec<[u8; 32]> = Vec::new();
-        for (key, _) in self.current().iter() {
+        for (key, caller) in self.current() {
             let mut hash = Sha256::new();
+            if caller.rights.is_empty() {
+                hash.update("backups");
+            }
             hash.update(key.sha256);
             hash.update([key.role as u8]);
             hash.update(key.principal.as_bytes());
@@ -71,9 +89,11 @@ impl KeyRing {
     /// Compares with all keys, in a time that tells nothing of which or how near.
     fn find(&self, sha256: &SecretHash) -> Option<Arc<Caller>> {
         let mut found = None;
-        for (key, caller) in self.0.read().expect("no holder of this lock can panic").iter() {
-            if bool::from(key.sha256.ct_eq(sha256)) {
-                found = Some(caller.clone());
+        for list in [&self.with_roles, &self.for_backups] {
+            for (key, caller) in list.read().expect("no holder of this lock can panic").iter() {
+                if bool::from(key.sha256.ct_eq(sha256)) {
+                    found = Some(caller.clone());
+                }
             }
         }
         found
@@ -94,8 +114,10 @@ impl KeyRing {
         has_credentials(headers) && credentials(headers).all(is_known)
     }
 
-    fn current(&self) -> KnownKeys {
-        self.0.read().expect("no holder of this lock can panic").clone()
+    /// All keys, each with whom it stands for.
+    pub(crate) fn current(&self) -> Vec<(ApiKey, Arc<Caller>)> {
+        let lists = [&self.with_roles, &self.for_backups];
+        lists.iter().flat_map(|list| list.read().expect("no holder of this lock can panic").to_vec()).collect()
     }
 }
 
@@ -112,10 +134,6 @@ fn caller_of_file(ApiKey { name, principal, role, sha256, secrets }: &ApiKey) ->
 fn caller_of_cluster(key: &ApiKeyState, sha256: &SecretHash) -> Caller {
     let proof = Proof::KeyInCluster { name: key.name.clone(), sha256: *sha256 };
     Caller::new(&key.principal, Arc::new(key.grants.clone()), proof)
-}
-
-pub(crate) fn caller_of_token(session: Session) -> Caller {
-    Caller::new(&session.principal.clone(), session.grants.clone(), Proof::Token(session))
 }
 
 /// The checks of a [`Caller`] that fail with the problem for its client.
@@ -167,12 +185,10 @@ impl HttpState {
         }
         let found = self.find_key(&sha256);
         match std::str::from_utf8(secret) {
-            Ok(token) if found.is_none() && oidc::is_token(secret) && self.issuers().next().is_some() => {
+            Ok(token) if found.is_none() && oidc::is_token(secret) => {
                 let provider = oidc::provider_of(token, &Vec::from_iter(self.issuers())).map_err(refused_token)?;
-                Box::pin(provider.session(token, sha256))
-                    .await
-                    .map(|session| Some(Arc::new(caller_of_token(session))))
-                    .map_err(refused_token)
+                let session = Box::pin(provider.session(token, sha256)).await.map_err(refused_token)?;
+                Ok(Some(self.caller_of_token(session)))
             }
             _ => Ok(found),
         }
@@ -183,16 +199,20 @@ impl HttpState {
         if let Some(found) = self.find_key(sha256) {
             return Ok(Some(found));
         }
-        // Another node may have created the key a moment ago.
-        let _place = self.0.new_key_waits.try_acquire().map_err(|_| cannot_ask())?;
-        let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT.get()), ..Freshness::default() };
-        match Box::pin(self.api().fresh(&freshness)).await {
+        match self.learn_new_access().await {
             Ok(()) => Ok(self.find_key(sha256)),
             Err(ReadError::NoLeader) => {
                 Err(no_leader("this node does not know the API key, or the key has expired by its clock"))
             }
-            Err(_) => Err(cannot_ask()),
+            Err(_) => Err(cannot_ask("the API key")),
         }
+    }
+
+    /// Catches up before a refusal, because another node may have created a key or a grant a moment ago.
+    pub(super) async fn learn_new_access(&self) -> Result<(), ReadError> {
+        let _place = self.0.new_key_waits.try_acquire().map_err(|_| ReadError::Overloaded)?;
+        let freshness = Freshness { linearizable: true, timeout: Some(NEW_KEY_WAIT.get()), ..Freshness::default() };
+        Box::pin(self.main().fresh(&freshness)).await
     }
 
     /// The key with this digest.
@@ -217,7 +237,14 @@ impl Credentials for HttpState {
             }),
             Proof::Token(session) => self.issuers().any(|provider| provider.is_valid(session)),
         };
-        match caller.proof {
+        match &caller.proof {
+            Proof::Token(session) if is_valid && session.person.follows_cluster() => {
+                match self.main().rights_of(session).all {
+                    now if now == caller.rights => Ok(()),
+                    now if now.is_empty() => Err(Ended::AllGrants),
+                    _ => Err(Ended::Grants),
+                }
+            }
             _ if is_valid => Ok(()),
             Proof::Token(_) => Err(Ended::Token),
             _ => Err(Ended::Key),
@@ -230,6 +257,14 @@ impl From<Ended> for Problem {
         match ended {
             Ended::Key => unknown_key(),
             Ended::Token => challenged("the token has expired, or its grants have changed: get a new one"),
+            Ended::Grants => {
+                let detail =
+                    "this request had no effect, because the grants of its token have just changed: send it again";
+                Problem::new(Slug::Overloaded, detail).retry_later()
+            }
+            Ended::AllGrants => {
+                Problem::new(Slug::Forbidden, "the last grant of this token was deleted, or has expired")
+            }
             Ended::Certificate => challenged("the client certificate has expired: connect again with a new one"),
         }
     }
@@ -283,8 +318,8 @@ fn refused_token(error: TokenError) -> Problem {
     }
 }
 
-fn cannot_ask() -> Problem {
-    let detail = "this node does not know the API key, and cannot ask the other nodes now";
+pub(super) fn cannot_ask(unknown: &str) -> Problem {
+    let detail = format!("this node does not know {unknown}, and cannot ask the other nodes now");
     Problem::new(Slug::Overloaded, detail)
         .rest_advice(": try again after the time in Retry-After, or use another node")
         .retry_later()

@@ -12,4 +12,5 @@ pub(super) mod rate;
 pub(super) mod read;
 pub(super) mod relay;
 pub(super) mod session;
+mod token_grants;
 pub(super) mod write;

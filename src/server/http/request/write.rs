@@ -7,6 +7,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 
 use super::query::{HOP, Query};
 use super::{auth, conditional, session};
+use crate::api::Credentials;
 use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level};
@@ -151,6 +152,13 @@ pub(crate) async fn execute(
     submission: Submission,
     on_follower: OnFollower,
 ) -> Result<Applied, Problem> {
+    if !submission.is_dry_run {
+        state.note_name(caller, &context.request_id).await;
+    }
+    // Apply does not check the grants of a token, and the body of the request may have taken long.
+    if caller.has_token_that_follows_cluster() {
+        state.confirm(caller)?;
+    }
     let (is_once, actor, request_id) = (submission.is_once(), caller.principal.clone(), context.request_id.clone());
     let written = WriteSummary::of(submission.op(), submission.is_dry_run, &caller.rights);
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };

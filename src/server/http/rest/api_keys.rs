@@ -3,8 +3,9 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::key_leftovers;
-use crate::base::{LogId, WallTime, literal};
+use super::grant_forms::{parse_expiry, parse_grants, roles};
+use super::{key_leftovers, resources};
+use crate::base::{Level, LogId, literal};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
@@ -14,7 +15,7 @@ use crate::http::request::body;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ApiKeyName, ApiKeyState, Applied, Grant, Grants, Namespace, NewApiKey, Op, Outcome, Role};
+use crate::model::{ApiKeyName, ApiKeyState, Applied, Grants, NewApiKey, Op, Outcome, Role};
 use crate::wire::{self, ApiKeyList, ApiKeySecret, KeyLeftovers, RotateApiKeyRequest, Slug};
 
 const KEYS: &str = "/api/v1/keys";
@@ -46,6 +47,19 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         ..administers("POST", KEYS, MANAGES, |s, c| Box::pin(create(s, c)))
     },
     Endpoint {
+        id: "createBackupKey",
+        summary: "Create an API key for backups",
+        description: "It can download backups, and has no grants. A backup has all values except the secrets in plain \
+                      text. The key is listed, rotated and revoked like any other, by an admin on everything.",
+        body: &[json::<wire::NewBackupKey>()],
+        answers: &[answer(201, "The key, with its secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
+        problems: &[Slug::ApiKeyExists, Slug::UpgradeInProgress],
+        discloses: true,
+        ..administers("POST", "/api/v1/backup-keys", Access::Everything(Role::Admin), |s, c| {
+            Box::pin(create_for_backups(s, c))
+        })
+    },
+    Endpoint {
         id: "getApiKey",
         summary: "Get an API key",
         description: "Without its secret.",
@@ -56,7 +70,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getApiKeyLeftovers",
         summary: "List what revoking an API key leaves behind",
-        description: "The keys, hooks, scheduled changes and rollouts of its principal in all groups, as far as the \
+        description: "The keys, grants, hooks, scheduled changes and rollouts of its principal in all groups, as far as the \
                       request may read them.",
         answers: &[answer(200, "What stays in effect.", &[json::<KeyLeftovers>()])],
         problems: &[Slug::NotFound],
@@ -103,7 +117,10 @@ async fn leftovers(state: HttpState, call: Call) -> Result<Response, Problem> {
     let found = state.api().api_keys()?;
     let managed = Vec::from_iter(found.value.iter().filter(|key| manages(&call, key)).map(|key| of_wire(key)));
     let key = managed.iter().find(|key| key.name == name.as_str()).ok_or_else(|| absent(found.applied))?;
-    let left = key_leftovers::of_key(&call.reader(&state), key, &managed).await?;
+    let mut left = key_leftovers::of_key(&call.reader(&state), key, &managed).await?;
+    let created = managed.iter().filter(|key| left.created_keys.contains(&key.name));
+    let principals = Vec::from_iter(created.chain([key]).map(|key| key.principal.as_str()));
+    left.grants = key_leftovers::grants(found.value.people(), call.caller(), &principals);
     Ok(shape::json(StatusCode::OK, found.applied, &left))
 }
 
@@ -111,27 +128,34 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let example = r#"{"name":"payments-ci","grants":[{"role":"writer","prefix":"teams/payments"}]}"#;
     let asked: wire::NewApiKey = body::json(state.host(), &call.headers, body, example).await?;
+    let grants = parse_grants(asked.grants, &asked.secrets)?;
+    let (name, principal, expires_at) = (asked.name, asked.principal, asked.expires_at);
+    create_with(state, call, literal!(wire::NewBackupKey { name, principal, expires_at }), grants).await
+}
+
+async fn create_for_backups(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let body = std::mem::take(&mut call.body);
+    let asked = body::json(state.host(), &call.headers, body, r#"{"name":"nightly"}"#).await?;
+    // An older leader could not decode the key.
+    resources::require(&state, Level::CLUSTER_GRANTS).await?;
+    create_with(state, call, asked, Grants::none()).await
+}
+
+async fn create_with(
+    state: HttpState,
+    call: Call,
+    asked: wire::NewBackupKey,
+    grants: Grants,
+) -> Result<Response, Problem> {
     let name = ApiKeyName::parse(&asked.name).map_err(|error| Problem::invalid(error.to_string()))?;
     let principal = asked.principal.unwrap_or(asked.name);
     // The same rule as in configuration files.
     if !(1..=128).contains(&principal.len()) || !principal.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(Problem::invalid("a principal is 1 to 128 visible ASCII characters, like ci@example.org"));
     }
-    let mut grants = asked.grants.into_iter().map(grant).collect::<Result<Vec<_>, _>>()?;
-    // The right alone allows nothing.
-    for prefix in if grants.is_empty() { &[][..] } else { &asked.secrets } {
-        grants.push(
-            Grant::of_secrets(prefix)
-                .map_err(|error| Problem::invalid(format!("invalid prefix in secrets: {error}")))?,
-        );
-    }
-    let grants = Grants::try_from(grants).map_err(|error| Problem::invalid(error.to_string()))?;
-    let expires_at = asked.expires_at.map(|text| {
-        let time = WallTime::parse(&text).filter(|time| *time > state.host().clock.wall());
-        time.ok_or_else(|| Problem::invalid("expiresAt is a time in the future, like 2030-01-02T03:04:05Z"))
-    });
+    let expires_at = parse_expiry(&state, asked.expires_at.as_deref())?;
     let secret = Secret::new(&state);
-    let new = NewApiKey { name, principal, grants, expires_at: expires_at.transpose()?, secret: secret.hash };
+    let new = NewApiKey { name, principal, grants, expires_at, secret: secret.hash };
     if call.caller().grants.require(Role::Admin, None).is_err() {
         may_have_principal(&state, &call.caller().grants, &new).await?;
     }
@@ -186,11 +210,12 @@ async fn revoke(state: HttpState, call: Call) -> Result<Response, Problem> {
     let name = name(&call)?;
     let principal = state.api().api_keys().ok().and_then(|keys| Some(keys.value.get(&name)?.principal.clone()));
     // A revocation must not wait for other groups, so its response cannot name the changes.
-    let hooks = match principal {
-        Some(principal) => key_leftovers::hooks(&call.reader(&state), &principal).await.unwrap_or_default(),
-        None => Vec::new(),
-    };
-    let warnings = literal!(KeyLeftovers { hooks, ..KeyLeftovers::default() }).warnings(name.as_str());
+    let mut left = KeyLeftovers::default();
+    if let (Some(principal), Ok(keys)) = (principal, state.api().api_keys()) {
+        left.grants = key_leftovers::grants(keys.value.people(), call.caller(), &[&principal]);
+        left.hooks = key_leftovers::hooks(&call.reader(&state), &principal).await.unwrap_or_default();
+    }
+    let warnings = left.warnings(name.as_str());
     let context = call.context.clone();
     let applied = change(&state, call, Op::RevokeApiKey { name }).await?;
     match applied.outcome {
@@ -238,32 +263,6 @@ impl Secret {
     fn show(self, status: StatusCode, revision: LogId, key: &ApiKeyState) -> Response {
         shape::json(status, Some(revision), &ApiKeySecret { api_key: of_wire(key), secret: self.text })
     }
-}
-
-fn grant(grant: wire::Grant) -> Result<Grant, Problem> {
-    let prefix = grant.prefix.as_deref().map(Namespace::parse).transpose();
-    let prefix = prefix.map_err(|error| Problem::invalid(format!("invalid prefix of a grant: {error}")))?;
-    let role = match grant.role {
-        wire::Role::Reader => Role::Reader,
-        wire::Role::Writer => Role::Writer,
-        wire::Role::Publisher => Role::Publisher,
-        wire::Role::Admin => Role::Admin,
-    };
-    Ok(Grant { prefix, role })
-}
-
-pub(crate) fn roles(grants: &Grants) -> Vec<wire::Grant> {
-    let grant = |grant: &Grant| wire::Grant {
-        role: match grant.role {
-            Role::Reader => wire::Role::Reader,
-            Role::Writer => wire::Role::Writer,
-            Role::Publisher => wire::Role::Publisher,
-            Role::Admin => wire::Role::Admin,
-            Role::Secrets => unreachable!("it is not among the roles"),
-        },
-        prefix: grant.prefix.as_ref().map(Namespace::to_string),
-    };
-    grants.roles().iter().map(grant).collect()
 }
 
 fn of_wire(key: &ApiKeyState) -> wire::ApiKey {

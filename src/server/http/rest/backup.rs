@@ -14,7 +14,7 @@ use crate::http::endpoint::{Access, Endpoint, Header, Media, answer, reads};
 use crate::http::request::admit::Call;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ClusterAction, ClusterEvent, Role};
+use crate::model::{ClusterAction, ClusterEvent};
 use crate::wire::Slug;
 
 /// The media type of a backup. Its format is specific to Confman, and has checksums.
@@ -41,7 +41,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         shape::WARNING,
     ])],
     problems: &[Slug::StorageFull],
-    ..reads("/api/v1/backup", Access::Everything(Role::Admin), |s, c| Box::pin(get(s, c)))
+    ..reads("/api/v1/backup", Access::Backups, |s, c| Box::pin(get(s, c)))
 }];
 
 pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {

@@ -3,28 +3,41 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::api_keys;
+use super::access;
+use super::grant_forms::{roles, secrets};
 use crate::api::Proof;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
+use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;
-use crate::wire;
+use crate::wire::{self, NamesRequest};
+
+const PRINCIPALS_MAX: usize = 1000;
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "getMe",
         summary: "Show who you are",
-        description: "The principal and the grants of the API key, the certificate or the token of this request.",
-        answers: &[answer(200, "The caller.", &[json::<wire::Me>()])],
-        ..local("GET", "/api/v1/me", Access::Somewhere(Role::Reader), |_, c| Box::pin(me(c)))
+        description: "The principal and the grants of the API key, the certificate or the token of this request. A token \
+                      without grants is 403.",
+        answers: &[answer(200, "The caller.", &[json::<wire::Identity>()])],
+        ..local("GET", "/api/v1/me", Access::Anyone, |s, c| Box::pin(me(s, c)))
+    },
+    Endpoint {
+        id: "findNames",
+        summary: "Find the readable names of principals",
+        description: "Each is from the token with which the principal has last written. It changes nothing.",
+        body: &[json::<NamesRequest>()],
+        answers: &[answer(200, "The names that this node knows.", &[json::<wire::Names>()])],
+        ..local("POST", "/api/v1/names", Access::Somewhere(Role::Reader), |s, c| Box::pin(names(s, c)))
     },
     Endpoint {
         id: "getSignIn",
         summary: "Show how to sign in",
-        description: "The identity provider for browsers, if `auth.oidc.clientId` is set. API keys are always accepted.",
+        description: "The identity provider for people, if `auth.oidc.clientId` is set. API keys are always accepted.",
         answers: &[answer(200, "The ways to sign in.", &[json::<SignIn>()])],
         ..local("GET", "/api/v1/sign-in", Access::Open, |s, _| Box::pin(sign_in(s)))
     },
@@ -42,16 +55,39 @@ struct SignIn {
     send_audience: Option<bool>,
 }
 
-async fn me(call: Call) -> Result<Response, Problem> {
+async fn me(state: HttpState, call: Call) -> Result<Response, Problem> {
     let caller = call.caller();
-    let key = match &caller.proof {
-        Proof::KeyInFile { name, .. } => Some(name.clone()),
-        Proof::KeyInCluster { name, .. } => Some(name.to_string()),
-        Proof::Token(_) => None,
-    };
-    let secrets = caller.rights.secrets().map(str::to_owned).collect();
-    let me = wire::Me { principal: caller.principal.clone(), key, grants: api_keys::roles(&caller.grants), secrets };
+    let mut me = wire::Identity::default();
+    me.principal = caller.principal.clone();
+    (me.grants, me.secrets) = (roles(&caller.rights), secrets(&caller.rights));
+    match &caller.proof {
+        Proof::KeyInFile { name, .. } => me.key = Some(name.clone()),
+        Proof::KeyInCluster { name, .. } => me.key = Some(name.to_string()),
+        Proof::Token(session) => {
+            let (person, rights) = (&session.person, state.main().rights_of(session));
+            me.name = person.name.clone();
+            me.sources.extend(rights.of_cluster.iter().map(|named| access::of_cluster_grant(named)));
+            me.sources.extend(person.file_grants.iter().map(|section| access::of_file_grant(&person.issuer, section)));
+            me.ignored_grants = rights.ignored;
+        }
+    }
     Ok(shape::json(StatusCode::OK, None, &me))
+}
+
+async fn names(state: HttpState, mut call: Call) -> Result<Response, Problem> {
+    let body = std::mem::take(&mut call.body);
+    let asked: NamesRequest = body::json(state.host(), &call.headers, body, r#"{"principals":["oidc:1"]}"#).await?;
+    if asked.principals.len() > PRINCIPALS_MAX {
+        return Err(Problem::invalid(format!("a request has at most {PRINCIPALS_MAX} principals")));
+    }
+    let keys = state.api().api_keys()?.value;
+    let mut found = wire::Names::default();
+    for principal in asked.principals {
+        if let Some(name) = keys.people().name_of(&principal) {
+            found.names.insert(principal, name.to_owned());
+        }
+    }
+    Ok(shape::json(StatusCode::OK, None, &found))
 }
 
 async fn sign_in(state: HttpState) -> Result<Response, Problem> {

@@ -1,10 +1,11 @@
-//! Finds the hooks and the changes that stay in effect when an API key is revoked, as far as the caller may read them.
+//! Finds the grants, the hooks and the changes that stay in effect when an API key is revoked, as far as the caller may read them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{EventFilter, Found, PageRequest, Reader, Refusal, ResourceFilter};
+use crate::api::{Caller, EventFilter, Found, PageRequest, Reader, Refusal, ResourceFilter};
 use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::base::{WallTime, literal};
+use crate::keys::People;
 use crate::model::{ChangeRequest, ChangeState, Hook, Namespace};
 use crate::wire::{ApiKey, KeyLeftovers};
 
@@ -24,6 +25,13 @@ pub(super) async fn of_key(reader: &Reader<'_>, key: &ApiKey, all: &[ApiKey]) ->
         }
     }
     Ok(left)
+}
+
+/// The grants of the cluster that one of these principals has set last, and that the caller may manage.
+pub(super) fn grants(people: &People, caller: &Caller, principals: &[&str]) -> Vec<String> {
+    let own = people.grants().filter(|named| principals.contains(&named.set_by.as_str()));
+    let managed = own.filter(|named| caller.grants.require_management(&named.grant.grants).is_ok());
+    managed.map(|named| named.name.clone()).collect()
 }
 
 /// The hooks that a principal has set last. Only group 0 is asked.

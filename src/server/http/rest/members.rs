@@ -192,7 +192,7 @@ pub(crate) async fn transfer(state: HttpState, mut call: Call) -> Result<Respons
 /// Changes the members. A follower forwards the request to the leader, or returns a redirect to it.
 async fn change(state: &HttpState, call: Call, change: MemberChange) -> Result<Changed, Problem> {
     let (force, hop) = (call.query.is_true("force")?, call.query.hop()?);
-    if call.caller().has_key_in_cluster() {
+    if call.caller().follows_cluster() {
         // The log entry of the change does not contain the API key, so apply cannot check it. This node first catches
         // up, so that it knows whether the key was revoked.
         let freshness = Freshness { linearizable: true, ..Freshness::default() };

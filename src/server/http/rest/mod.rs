@@ -1,5 +1,6 @@
 //! The endpoints of the REST API, each with its handler. `routes` has the table of all.
 
+pub(super) mod access;
 pub(super) mod api_keys;
 pub(super) mod audit;
 pub(super) mod backup;
@@ -12,6 +13,8 @@ mod current;
 pub(super) mod debug;
 pub(super) mod diff;
 pub(super) mod file;
+mod grant_forms;
+pub(super) mod grants;
 pub(super) mod groups;
 pub(super) mod health;
 pub(super) mod hooks;

@@ -12,12 +12,12 @@ use crate::base::WallTime;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
-use crate::http::request::auth;
-use crate::http::request::auth::caller_of_token;
+use crate::http::request::auth::{self, Authorize};
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;
+use crate::oidc::Session;
 use crate::wire::{Slug, WatchTicket};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
@@ -48,17 +48,27 @@ pub(crate) fn given<'a>(headers: &HeaderMap, query: Option<&'a str>) -> Option<&
 }
 
 /// Whom a ticket stands for: 32 bytes are the hash of an API key, by which all nodes know it. The expiry of a client
-/// certificate follows it. Other nodes do not know a token, so its session comes with 32 zeros before it.
+/// certificate follows it. Other nodes do not know a token, so its session comes with 32 zeros before it, and its person after it.
 fn holder(caller: &Caller) -> Bytes {
     match &caller.proof {
         Proof::KeyInFile { sha256, .. } | Proof::KeyInCluster { sha256, .. } => {
             sha256.iter().copied().chain(caller.until.into_iter().flat_map(|until| until.0.to_be_bytes())).collect()
         }
         Proof::Token(session) => {
-            let encoded = postcard::to_extend(session, vec![0; 32]).expect("a session can be encoded");
+            let encoded =
+                postcard::to_extend(&(session, &session.person), vec![0; 32]).expect("a session can be encoded");
             encoded.into()
         }
     }
+}
+
+/// Older nodes send no person.
+fn decode_session(bytes: &[u8]) -> Option<Session> {
+    let (mut session, rest) = postcard::take_from_bytes::<Session>(bytes).ok()?;
+    if !rest.is_empty() {
+        session.person = postcard::from_bytes(rest).ok()?;
+    }
+    Some(session)
 }
 
 /// Redeems a ticket, and returns whom it stands for.
@@ -70,16 +80,15 @@ pub(crate) async fn take(state: &HttpState, ticket: &str) -> Result<Arc<Caller>,
             let until = Some(WallTime(until.try_into().map_or(0, u64::from_be_bytes)));
             state.find_key(sha256).map(|caller| Arc::new(Caller { until, ..Caller::clone(&caller) }))
         }
-        Some((_, session)) => postcard::from_bytes(session).ok().map(|session| Arc::new(caller_of_token(session))),
+        Some((_, session)) => decode_session(session).map(|session| state.caller_of_token(session)),
         None => None,
     };
-    if let Some(caller) = &key {
-        state.confirm(caller)?;
-    }
-    key.ok_or_else(|| {
+    let caller = key.ok_or_else(|| {
         auth::challenged(
             "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer",
         )
         .rest_advice(". POST /api/v1/watch/ticket gives a new one")
-    })
+    })?;
+    state.confirm(&caller)?;
+    state.admit(caller, false, |caller| caller.require_somewhere(Role::Reader)).await
 }

@@ -96,7 +96,8 @@ fn every_endpoint_stays_within_the_grants() {
             let grants = grants(kind);
             let namespace = Namespace::parse("a").expect("a namespace");
             let is_open = match endpoint.access {
-                Access::Open => true,
+                Access::Open | Access::Anyone => true,
+                Access::Backups => grants.require(Role::Admin, None).is_ok(),
                 Access::Namespace(role) => grants.allow(role, &namespace),
                 Access::AboveNamespace(role) => grants.require(role, namespace.parent().as_ref()).is_ok(),
                 Access::Somewhere(role) => grants.allow_somewhere(role),

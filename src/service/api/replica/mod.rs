@@ -18,6 +18,7 @@ pub(super) mod cluster;
 mod codec;
 mod events;
 mod metrics;
+mod people;
 #[cfg(test)]
 mod pinned;
 pub(super) mod prepare;

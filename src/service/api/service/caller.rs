@@ -42,6 +42,10 @@ pub trait Credentials: Sync {
 pub enum Ended {
     Key,
     Token,
+    /// The token is valid, and grants of the cluster have changed its rights.
+    Grants,
+    /// The same, and it has no rights left.
+    AllGrants,
     Certificate,
 }
 
@@ -53,6 +57,23 @@ impl Caller {
 
     pub fn has_key_in_cluster(&self) -> bool {
         matches!(self.proof, Proof::KeyInCluster { .. })
+    }
+
+    /// Whether the state of group 0 decides what it may do.
+    pub fn follows_cluster(&self) -> bool {
+        self.has_key_in_cluster() || self.has_token_that_follows_cluster()
+    }
+
+    pub fn has_token_that_follows_cluster(&self) -> bool {
+        matches!(&self.proof, Proof::Token(session) if session.person.follows_cluster())
+    }
+
+    pub fn may_take_backups(&self) -> bool {
+        self.is_for_backups() || self.grants.require(Role::Admin, None).is_ok()
+    }
+
+    fn is_for_backups(&self) -> bool {
+        self.rights.is_empty() && !matches!(self.proof, Proof::Token(_))
     }
 
     /// What apply checks a write against. `None` if this node decides alone.
@@ -67,6 +88,7 @@ impl Caller {
     /// Says that a request requires a grant with this role, and what the caller has instead.
     pub fn lacks(&self, role: Role, grant: &str) -> String {
         match &self.proof {
+            _ if self.is_for_backups() => format!("requires {grant}: this API key can only download backups"),
             // Configuration files have two roles.
             Proof::KeyInFile { name, .. } => {
                 format!("requires role {}: the API key '{name}' has the role reader", Caller::role_in_files(role))

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Reader, Refusal};
+use super::{Client, Reader, Refusal};
 use crate::api::groups::excerpts::ExcerptQuery;
 use crate::api::{
     AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Feed, Filter, Found, Match, Moment,
@@ -301,7 +301,9 @@ impl Reader<'_> {
 
     /// A backup has the secrets of hooks, and the key of cursors.
     pub async fn backup(&self) -> Result<Backup, Refusal> {
-        self.require_role(Role::Admin, None)?;
+        if !matches!(self.client, Client::Own(caller, _) if caller.may_take_backups()) {
+            self.require_role(Role::Admin, None)?;
+        }
         self.disclosed.mark();
         self.confirmed(self.services.backups.backup(&self.wanted).await)
     }

@@ -121,18 +121,18 @@ impl<'a> Reader<'a> {
         Reader { wanted: Cow::Owned(wanted), replica: None, ..*self }
     }
 
-    /// Whether group 0 must be current, whichever group is read. Only it knows whether a key was revoked.
+    /// Whether group 0 must be current, whichever group is read. Only it knows whether a key or a grant has ended.
     pub fn needs_newest_keys(&self) -> bool {
-        self.wanted.linearizable && self.has_key_in_cluster()
+        self.wanted.linearizable && self.follows_cluster()
     }
 
     /// What group 0 must have applied before a read of another group.
     pub fn of_main(&self, group: GroupId) -> Freshness<'static> {
-        self.wanted.of_main(group, self.has_key_in_cluster())
+        self.wanted.of_main(group, self.follows_cluster())
     }
 
-    fn has_key_in_cluster(&self) -> bool {
-        matches!(self.client, Client::Own(caller, _) if caller.has_key_in_cluster())
+    fn follows_cluster(&self) -> bool {
+        matches!(self.client, Client::Own(caller, _) if caller.follows_cluster())
     }
 
     /// The roles of the client.

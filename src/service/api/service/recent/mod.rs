@@ -74,7 +74,7 @@ impl RecentFilter {
                 selected.push(grant);
             }
         }
-        Grants::try_from(selected).ok()
+        Some(Grants::union(selected)).filter(|selected| !selected.is_empty())
     }
 }
 
