@@ -163,6 +163,8 @@ enum Command {
     Inspect(inspect::Arguments),
     /// Create, list, rotate and revoke API keys.
     Key(key::Arguments),
+    /// Give roles to the people who sign in, and list who has access to a namespace.
+    Grant(access::grant::Arguments),
     /// Create and rotate the master keys that encrypt secrets.
     Secrets(keyring::Arguments),
     /// Create certificates for HTTPS and for TLS between nodes.
@@ -236,6 +238,7 @@ pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
         Command::Restore(arguments) => restore::run(arguments),
         Command::Inspect(arguments) => inspect::run(arguments),
         Command::Key(arguments) => key::run(&arguments),
+        Command::Grant(arguments) => access::grant::run(arguments),
         Command::Tls(arguments) => tls::run(&arguments),
         Command::Config(arguments) => configuration::run(&arguments),
         Command::Completions(arguments) => completions::run(&arguments),

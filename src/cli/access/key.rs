@@ -4,11 +4,12 @@ use clap::{Subcommand, ValueEnum};
 use sha2::{Digest, Sha256};
 
 use super::{revoke, secrets};
+use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
 use crate::cli::terminal::times;
-use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, Role};
+use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, NewBackupKey, Role};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -20,11 +21,16 @@ pub(in crate::cli) struct Arguments {
 const EXAMPLES: &str = "\
 A grant is ROLE:PREFIX. It covers the namespace PREFIX and all namespaces below it; a ROLE alone covers everything.
 Roles: reader; writer, which also sets and deletes; publisher, which also approves reviewed changes; admin, which also
-manages API keys.
+manages API keys and grants.
+
+Reviews tell people apart by their principals. A key with a principal of its own counts as another person, so whoever
+creates keys can approve as somebody else. People should use `confman login --sso`, or a key with their --principal.
 
 Examples:
   confman key create payments-ci --grant writer:teams/payments --grant reader:shared --expires 90d
   confman key create shop --grant reader:prod/shop --secrets prod/shop
+  confman key create nightly --backups
+  confman key create ann-laptop --grant writer:teams/payments --principal oidc:6620a351
   confman key list
   confman key rotate payments-ci --keep-old 24h
   confman key revoke payments-ci
@@ -40,14 +46,18 @@ enum Command {
         /// The name of the key.
         name: String,
         /// What the key may do: ROLE:PREFIX, or ROLE for everything. Can be repeated: grants add up.
-        #[arg(long = "grant", value_name = "GRANT", required = true, value_parser = grant)]
+        #[arg(long = "grant", value_name = "GRANT", required_unless_present = "backups", value_parser = grant)]
         grants: Vec<Grant>,
+        /// Make a key that can download backups, and nothing else. A backup has all values that are not secrets. Needs
+        /// an admin on everything.
+        #[arg(long, conflicts_with_all = ["grants", "secrets"])]
+        backups: bool,
         /// Let the key read the secrets of this namespace and of all below it, or of all with '*'. Can be repeated. An admin
         /// can read them anyway.
         #[arg(long, value_name = "PREFIX")]
         secrets: Vec<String>,
-        /// The principal, which the audit log shows as the author. Another one than the name needs an admin on everything
-        /// [default: the name].
+        /// The principal, which the audit log shows as the author. Give a personal key the principal that
+        /// `confman whoami` shows its owner. Another one than the name needs an admin on everything [default: the name].
         #[arg(long)]
         principal: Option<String>,
         /// When the key expires: a duration like 90d, or a time like '2030-01-02 19:16' [default: never].
@@ -71,7 +81,7 @@ enum Command {
         #[command(flatten)]
         connection: ConnectionOptions,
     },
-    /// Revoke an API key of the cluster, and name its keys, hooks, scheduled changes and rollouts, which stay.
+    /// Revoke an API key of the cluster, and name its keys, grants, hooks, scheduled changes and rollouts, which stay.
     Revoke {
         /// The name of the key.
         name: String,
@@ -86,7 +96,7 @@ enum Command {
         /// The principal, which the audit log shows as the author [default: the name].
         #[arg(long)]
         principal: Option<String>,
-        /// The role: a reader reads, an admin also writes.
+        /// The role: a reader reads, an admin also writes, and `backups` only downloads backups.
         #[arg(long, value_enum, default_value = "admin")]
         role: RoleArgument,
     },
@@ -96,12 +106,13 @@ enum Command {
 enum RoleArgument {
     Reader,
     Admin,
+    Backups,
 }
 
 const ROLES: [(&str, Role); 4] =
     [("reader", Role::Reader), ("writer", Role::Writer), ("publisher", Role::Publisher), ("admin", Role::Admin)];
 
-fn grant(text: &str) -> Result<Grant, String> {
+pub(super) fn grant(text: &str) -> Result<Grant, String> {
     let (name, prefix) = text.split_once(':').map_or((text, None), |(name, prefix)| (name, Some(prefix)));
     let role = ROLES.iter().find(|(known, _)| *known == name).map(|(_, role)| *role);
     // An empty prefix is probably an unset variable, and must not become a grant on everything.
@@ -114,11 +125,16 @@ fn grant(text: &str) -> Result<Grant, String> {
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
-        Command::Create { name, grants, secrets, principal, expires, connection } => {
+        Command::Create { name, grants, backups, secrets, principal, expires, connection } => {
             let format = connection.format()?;
             let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
-            let new = NewApiKey { name, principal, grants, secrets: secrets.clone(), expires_at: expires.clone() };
-            let created = connection.run(async |client| Ok(client.create_key(&new).await?))?;
+            let created = if *backups {
+                let new = literal!(NewBackupKey { name, principal, expires_at: expires.clone() });
+                connection.run(async |client| Ok(client.create_backup_key(&new).await?))?
+            } else {
+                let new = NewApiKey { name, principal, grants, secrets: secrets.clone(), expires_at: expires.clone() };
+                connection.run(async |client| Ok(client.create_key(&new).await?))?
+            };
             show_secret(&created, "created", format)
         }
         Command::List { connection } => {
@@ -152,12 +168,18 @@ fn show_secret(key: &ApiKeySecret, what: &str, format: Format) -> Result<(), Fai
 
 const HEADING: &[&str] = &["NAME", "GRANTS", "PRINCIPAL", "CREATED", "EXPIRES"];
 
+pub(super) fn role_name(role: Role) -> &'static str {
+    ROLES.iter().find(|(_, known)| *known == role).map_or("", |(name, _)| name)
+}
+
 /// Like `writer:shop secrets:shop/prod`.
 pub(super) fn grant_names(grants: &[Grant], secrets: &[String]) -> String {
-    let name_of = |role: Role| ROLES.iter().find(|(_, known)| *known == role).map_or("", |(name, _)| name);
+    if grants.is_empty() && secrets.is_empty() {
+        return "backups".to_owned();
+    }
     let grants = grants.iter().map(|grant| match &grant.prefix {
-        Some(prefix) => format!("{}:{prefix}", name_of(grant.role)),
-        None => name_of(grant.role).to_owned(),
+        Some(prefix) => format!("{}:{prefix}", role_name(grant.role)),
+        None => role_name(grant.role).to_owned(),
     });
     Vec::from_iter(grants.chain(secrets.iter().map(|prefix| format!("secrets:{prefix}")))).join(" ")
 }
@@ -172,6 +194,7 @@ fn describe(key: &str, name: &str, principal: Option<&str>, role: RoleArgument) 
     let role = match role {
         RoleArgument::Reader => "reader",
         RoleArgument::Admin => "admin",
+        RoleArgument::Backups => "backups",
     };
     let digest = hex::encode(Sha256::digest(key.as_bytes()));
     let principal = toml::Value::from(principal.unwrap_or(name));

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `profile.rs` | `confman login` and `logout`: saved clusters |
 //! | `key.rs`, `keyring.rs` | `confman key` and `secrets` |
+//! | `grant.rs` | `confman grant` |
 //! | `revoke.rs`, `whoami.rs` | `confman key revoke` and `whoami` |
 //! | `secrets.rs` | random keys, secrets and names |
 //! | `tls.rs`, `authority.rs` | `confman tls new`; a certificate authority in a folder |
 
 pub(super) mod authority;
+pub(super) mod grant;
 pub(super) mod key;
 pub(super) mod keyring;
 pub(super) mod profile;

@@ -2,12 +2,13 @@
 
 use serde::Serialize;
 
+use super::grant::{holder, origin};
 use super::key::grant_names;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::connection::target::ClusterChoice;
 use crate::cli::output::{self, one_line};
-use crate::wire::Me;
+use crate::wire::{self, GrantSource};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -17,7 +18,7 @@ pub(in crate::cli) struct Arguments {
 }
 
 const EXAMPLES: &str = "\
-Asks the cluster whose API key, token or client certificate you use. It prints no secret.
+Asks the cluster whose API key, token or client certificate you use, and where its grants come from. It prints no secret.
 
 Examples:
   confman whoami
@@ -28,8 +29,10 @@ Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 #[derive(Serialize)]
 struct Identity {
     #[serde(flatten)]
-    me: Me,
-    cluster: String,
+    me: wire::Identity,
+    /// A key for backups may not read it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cluster: Option<String>,
     addresses: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     profile: Option<String>,
@@ -42,21 +45,34 @@ pub(in crate::cli) fn run(Arguments { connection }: &Arguments) -> Result<(), Fa
         ClusterChoice::Addresses(_) | ClusterChoice::Dev(_) => None,
     };
     let identity = connection.run(async |client| {
-        let me = client.me().await?;
-        let cluster = client.cluster().await?.cluster;
+        let me = client.identity().await?;
+        let cluster = if me.grants.is_empty() { None } else { Some(client.cluster().await?.cluster) };
         Ok(Identity { me, cluster, addresses: client.given_addresses(), profile })
     })?;
     output::print_result(format, &identity, &text(&identity))
 }
 
 fn text(Identity { me, cluster, addresses, profile }: &Identity) -> String {
-    let lines = [
+    let mut lines = vec![
         ("principal", Some(me.principal.clone())),
+        ("name", me.name.clone()),
         ("key", me.key.clone()),
         ("grants", Some(grant_names(&me.grants, &me.secrets))),
-        ("cluster", Some(cluster.clone())),
+    ];
+    lines.extend(me.sources.iter().map(|source| ("source", Some(source_line(source)))));
+    if !me.ignored_grants.is_empty() {
+        lines.push(("ignored, because the token has too many grants", Some(me.ignored_grants.join(" "))));
+    }
+    lines.extend([
+        ("cluster", cluster.clone()),
         ("addresses", Some(addresses.join(","))),
         ("profile", profile.clone()),
-    ];
+    ]);
     lines.into_iter().filter_map(|(name, value)| Some(format!("{name}: {}\n", one_line(&value?)))).collect()
+}
+
+fn source_line(source: &GrantSource) -> String {
+    let grants = grant_names(&source.grants, &source.secrets);
+    let until = source.expires_at.as_ref().map(|time| format!(", until {time}")).unwrap_or_default();
+    format!("{} gives {grants} to {}{until}", origin(source), holder(source))
 }

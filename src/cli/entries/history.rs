@@ -136,6 +136,7 @@ pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
     connection.run(async |client| {
         let refused = |error| or_not_found(error, || not_found(namespace, key));
         let pages = for_output(client.clone(), format).revisions(namespace, key)?;
+        listing.show_names("BY", &client);
         let printed = listing.print_pages(pages, *limit, row, refused).await;
         below::note_if_missing(&client, namespace, printed).await
     })?;

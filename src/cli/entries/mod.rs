@@ -268,12 +268,13 @@ pub(super) fn list(arguments: &List) -> Result<(), Failure> {
     options.run(async |client| {
         let mut pages = for_output(resolving(inheriting(client.clone(), *own), *resolve), format)
             .entries(namespace, prefix, labels)?;
+        listing.show_names("BY", &client);
         while let Some(page) = pages.next_page().await? {
             output::note_withheld(&page.withheld);
             if *resolve {
                 references::note_left(&Vec::from_iter(page.items.iter().cloned().map(Entry::from)));
             }
-            listing.print(page.items, row)?;
+            listing.print_page(page.items, row).await?;
         }
         if listing.is_empty && client.namespace(namespace).await?.is_none() {
             output::note(&format!("namespace not found: {namespace}"));

@@ -8,6 +8,7 @@ use crate::cli::bulk::plan::{self, Made, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::{self, Purpose};
+use crate::cli::terminal::names;
 use crate::cli::terminal::times;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client};
@@ -113,7 +114,8 @@ async fn author(client: &Client, event: &AuditEvent) -> String {
         None => None,
     };
     let published = change.filter(|change| change.published_revision.as_ref() == Some(&event.revision));
-    published.map_or_else(|| event.actor.clone(), |change| change.author)
+    let author = published.map_or_else(|| event.actor.clone(), |change| change.author);
+    names::find(client, [&author]).await.show(&author)
 }
 
 /// Offers a person to include the secrets that a plan has skipped.

@@ -19,7 +19,7 @@ const HEADINGS: &[(&str, &str, &[&str])] = &[
     ("Applications", "applications", &["run", "render", "instances", "watch"]),
     ("Namespaces", "namespaces", &["namespaces", "quota"]),
     ("Review and audit", "review", &["change", "policy", "recent", "audit", "hook"]),
-    ("Access and encryption", "access", &["login", "logout", "whoami", "key", "secrets", "tls"]),
+    ("Access and encryption", "access", &["login", "logout", "whoami", "key", "grant", "secrets", "tls"]),
     ("Cluster", "cluster", &["status", "debug", "cluster", "group", "bench"]),
     ("Nodes", "nodes", &["dev", "serve", "config"]),
     ("Backups", "backups", &["backup", "restore", "inspect"]),

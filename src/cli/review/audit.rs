@@ -89,6 +89,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             Some(heir) if *effective => client.effective_audit(heir),
             namespace => client.audit(namespace),
         };
+        listing.show_names("ACTOR", &client);
         listing.print_pages(filters.apply(pages?), *limit, row, with_advice).await?;
         if listing.is_empty && filters.is_any_set() {
             output::note("no event matches the filters");

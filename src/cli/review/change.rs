@@ -263,6 +263,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let mut listing = Listing::new(connection.format()?, heading);
             connection.run_linearizable(async |client| {
                 let pages = client.list_changes(namespace.as_deref().unwrap_or_default(), *state);
+                listing.show_names("AUTHOR", &client);
                 listing.print_pages(pages, None, row, Failure::from).await
             })?;
             listing.end()
@@ -271,7 +272,8 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let format = connection.format()?;
             let (canaries, change) = connection.run_linearizable(async |client| {
                 let change = fetch(&client, id).await?;
-                Ok((follow::canaries(&client, &change).await, change))
+                let canaries = follow::canaries(&client, &change).await;
+                Ok((canaries, if format == Format::Text { text::with_names(&client, change).await } else { change }))
             })?;
             output::print_result(format, &change, &text::describe(&change, &canaries))
         }
@@ -298,7 +300,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 fn approve(decision: &Decision) -> Result<(), Failure> {
     let Decision { id, options, .. } = decision;
-    let change = options.run(async |client| fetch(&client, id).await);
+    let change = options.run(async |client| Ok(text::with_names(&client, fetch(&client, id).await?).await));
     let digest = decision.digest("Approve", change, &[])?;
     step(options, id, ChangeAction::Approve { digest })
 }

@@ -8,6 +8,7 @@ use crate::base::{WallTime, literal};
 use crate::cli::Failure;
 use crate::cli::connection::{Format, ReadOptions};
 use crate::cli::output::{self, Screen, Tone, count, one_line};
+use crate::cli::terminal::names;
 use crate::cli::terminal::times;
 use crate::client::{Client, Error, RecentRequest};
 use crate::real::time_zone;
@@ -82,6 +83,9 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
         if excess.is_some() || request.cursor.is_none() {
             all.items.truncate(excess.unwrap_or(usize::MAX));
             all.pagination.has_more = excess.is_some();
+            if format == Format::Text {
+                add_names(client, &mut all).await;
+            }
             return Ok(all);
         }
         let page = client.recent(&request).await?;
@@ -91,6 +95,13 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
         all.missing.sort();
         all.missing.dedup();
     }
+}
+
+/// Puts the names of the authors into a list that becomes text.
+async fn add_names(client: &Client, list: &mut RecentList) {
+    let of_problems = list.problems.iter_mut().flat_map(|problem| problem.writes.iter_mut().chain(&mut problem.after));
+    let authors = list.items.iter_mut().chain(of_problems).map(|row| row.author.as_mut().unwrap_or(&mut row.actor));
+    names::add(client, authors.collect()).await;
 }
 
 fn text(list: &RecentList, arguments: &Arguments) -> String {

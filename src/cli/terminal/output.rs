@@ -8,10 +8,12 @@ use rustix::event::{PollFd, PollFlags, poll};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::names;
 use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::base::with_short_quotes;
 use crate::cli::Failure;
 use crate::cli::connection::Format;
+use crate::client::Client;
 use crate::client::{Error, Pages};
 use crate::real::output::STDERR;
 
@@ -210,29 +212,34 @@ pub(in crate::cli) struct Listing {
     screen: Screen,
     format: Format,
     heading: &'static [&'static str],
+    /// The column with principals, and the client that knows their names.
+    authors: Option<(usize, Client)>,
     pub is_empty: bool,
 }
 
 impl Listing {
     pub fn new(format: Format, heading: &'static [&'static str]) -> Listing {
-        Listing { screen: Screen::stdout(), format, heading, is_empty: true }
+        Listing { screen: Screen::stdout(), format, heading, authors: None, is_empty: true }
+    }
+
+    /// Shows the names of the principals in a column of the pages. In a pipe, the column stays as programs know it, and
+    /// the name follows at the end of the line.
+    pub fn show_names(&mut self, column: &str, client: &Client) {
+        let position = self.heading.iter().position(|heading| *heading == column).expect("the listing has the column");
+        self.authors = Some((position, client.clone()));
     }
 
     pub fn print<T: Serialize>(&mut self, items: Vec<T>, row: impl Fn(T) -> Vec<Cell>) -> Result<(), Failure> {
         if items.is_empty() {
             return Ok(());
         }
-        let is_first = std::mem::take(&mut self.is_empty);
         match self.format {
             Format::Json => {
-                let start = if is_first { "[" } else { ",\n" };
+                let start = if std::mem::take(&mut self.is_empty) { "[" } else { ",\n" };
                 let items: Vec<String> = items.iter().map(json).collect();
                 print(&format!("{start}{}", items.join(",\n")))
             }
-            Format::Text => {
-                let rows: Vec<_> = items.into_iter().map(row).collect();
-                print_painted(&self.screen.table(if is_first { self.heading } else { &[] }, &rows))
-            }
+            Format::Text => self.print_rows(&Vec::from_iter(items.into_iter().map(row))),
         }
     }
 
@@ -251,9 +258,39 @@ impl Listing {
             note_withheld(&page.withheld);
             page.items.truncate(left);
             left -= page.items.len();
-            self.print(page.items, &row)?;
+            self.print_page(page.items, &row).await?;
         }
         Ok(())
+    }
+
+    /// Like [`Listing::print`], with the names of [`Listing::show_names`].
+    pub async fn print_page<T: Serialize>(
+        &mut self,
+        items: Vec<T>,
+        row: impl Fn(T) -> Vec<Cell>,
+    ) -> Result<(), Failure> {
+        let Some((column, client)) = self.authors.as_ref().filter(|_| self.format == Format::Text) else {
+            return self.print(items, row);
+        };
+        let mut rows = Vec::from_iter(items.into_iter().map(row));
+        let names = names::find(client, rows.iter().map(|row| &row[*column].0)).await;
+        for row in &mut rows {
+            let (principal, _) = &mut row[*column];
+            if self.screen.is_terminal {
+                *principal = names.show(principal);
+            } else if let Some(name) = names.names.get(principal) {
+                row.push(plain(name));
+            }
+        }
+        self.print_rows(&rows)
+    }
+
+    fn print_rows(&mut self, rows: &[Vec<Cell>]) -> Result<(), Failure> {
+        if rows.is_empty() {
+            return Ok(());
+        }
+        let is_first = std::mem::take(&mut self.is_empty);
+        print_painted(&self.screen.table(if is_first { self.heading } else { &[] }, rows))
     }
 
     pub fn end(self) -> Result<(), Failure> {

@@ -5,6 +5,8 @@ use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::output::count;
 use crate::cli::review::stages;
 use crate::cli::terminal::diff;
+use crate::cli::terminal::names;
+use crate::client::Client;
 use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, FullEntry, InheritedValue, Instance, Labels, ValueType};
 
 /// The number of descendants that an entry names. The JSON has more.
@@ -63,6 +65,16 @@ pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
     }
     let colon = if facts.is_empty() { "" } else { ": " };
     format!("{did} change {}{colon}{}\n", change.id, facts.join(", "))
+}
+
+/// The change with the names of its people, for [`describe`].
+pub(super) async fn with_names(client: &Client, mut change: ChangeRequest) -> ChangeRequest {
+    let mut principals = vec![&mut change.author];
+    principals.extend(change.approvals.iter_mut().map(|approval| &mut approval.principal));
+    principals.extend(change.comments.iter_mut().map(|comment| &mut comment.author));
+    principals.extend(change.edited.iter_mut().map(|edited| &mut edited.by));
+    names::add(client, principals).await;
+    change
 }
 
 /// Everything that a reviewer needs.
