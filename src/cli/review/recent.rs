@@ -9,6 +9,7 @@ use crate::base::{WallTime, literal};
 use crate::cli::Failure;
 use crate::cli::connection::{Format, ReadOptions};
 use crate::cli::output::{self, Screen, Tone, count, one_line};
+use crate::cli::terminal::names;
 use crate::cli::terminal::times;
 use crate::client::{Client, Error, RecentRequest};
 use crate::plan::Source;
@@ -90,8 +91,9 @@ async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProbl
     if heirs.is_empty() {
         return Ok(Vec::new());
     }
-    let mut problems =
-        client.recent(&literal!(RecentRequest { limit: Some(1), ..RecentRequest::default() })).await?.problems;
+    let mut all = client.recent(&literal!(RecentRequest { limit: Some(1), ..RecentRequest::default() })).await?;
+    add_names(client, &mut all).await;
+    let mut problems = all.problems;
     let is_of_heir = |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| heirs.contains(it.as_str()));
     problems.retain(|problem| problem.change.is_none() && is_of_heir(problem));
     Ok(problems)
@@ -117,6 +119,9 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
         if excess.is_some() || request.cursor.is_none() {
             all.items.truncate(excess.unwrap_or(usize::MAX));
             all.pagination.has_more = excess.is_some();
+            if format == Format::Text {
+                add_names(client, &mut all).await;
+            }
             return Ok(all);
         }
         let page = client.recent(&request).await?;
@@ -126,6 +131,13 @@ async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<
         all.missing.sort();
         all.missing.dedup();
     }
+}
+
+/// Puts the names of the authors into a list that becomes text.
+async fn add_names(client: &Client, list: &mut RecentList) {
+    let of_problems = list.problems.iter_mut().flat_map(|problem| problem.writes.iter_mut().chain(&mut problem.after));
+    let authors = list.items.iter_mut().chain(of_problems).map(|row| row.author.as_mut().unwrap_or(&mut row.actor));
+    names::add(client, authors.collect()).await;
 }
 
 fn text(list: &RecentList, of_heirs: &[RecentProblem], arguments: &Arguments) -> String {
