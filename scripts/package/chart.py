@@ -13,7 +13,7 @@ FOLDER = Path(__file__).resolve().parent / "kubernetes"
 CHART = FOLDER / "chart"
 MANIFESTS = {
     "confman.yaml": "Three nodes. The Secret `confman` has node.toml, the secret, the master key and the certificates.",
-    "backup.yaml": "Nightly backups. The Secret `confman-backup` has an API key and the certificate authority.",
+    "backup.yaml": "Nightly backups. The Secret `confman-backup` has a key for backups and the certificate authority.",
     "restore.yaml": "A pod to restore a backup in. Apply it only while no node runs.",
 }
 DIGEST = "# Digest: "

@@ -148,14 +148,17 @@ def check_kubernetes(root, out):
     settings = dict(re.findall(r'name: (CONFMAN_\w+), value: "?([^"}]+)', manifest))
     with Cluster(folder, settings, "confman-{}.confman-nodes") as cluster:
         cluster.wait_until_ready("https")
-        check_backup_job(cluster)
-        check_restore(cluster, read(f"{root}/src/docs/packages.md"))
+        page = read(f"{root}/src/docs/packages.md")
+        check_backup_job(cluster, page)
+        check_restore(cluster, page)
 
 
-def check_backup_job(cluster):
+def check_backup_job(cluster, page):
+    """Runs the job with the key that the page creates, while the first node is down."""
     backups = f"{cluster.folder}/backups"
     job = read(f"{cluster.folder}/backup.yaml").replace("/backups", backups).replace("/access", cluster.folder)
-    job = job.replace("//confman:", f"//{cluster.addresses[0]}:")
+    for id, address in zip("123", cluster.addresses):
+        job = job.replace(f"//confman-{id}.confman-nodes:", f"//{address}:")
     settings = [f"{name}={value}" for name, value in re.findall(r'name: (\w+), value: "?([^"}]+)', job)]
     script = re.search(r"- \|\n(.*?) env:", job, re.S)[1]
     command = ["env", "-i", f"PATH={cluster.folder}/..:{os.defpath}", *settings, "sh", "-ec", script]
@@ -164,7 +167,11 @@ def check_backup_job(cluster):
     write(old, "")
     os.utime(old, (0, 0))
     expect(not succeeds(command) and os.path.exists(old), "a job without its key must fail, and delete nothing")
-    write(f"{cluster.folder}/key", cluster.key)
+    create = re.search(r"\./confman (key create backup .*?) --address", page)[1].split()
+    options = ["--address", f"https://{cluster.addresses[0]}:7400", "--ca", f"{cluster.folder}/authority.pem"]
+    created = run(cluster.binary, *create, *options, "--key", cluster.key)
+    write(f"{cluster.folder}/key", re.search(r"^cfm_\w+$", created, re.M)[0])
+    cluster.stop_first()
     run(*command)
     [new] = os.listdir(backups)
     run(cluster.binary, "inspect", f"{backups}/{new}")

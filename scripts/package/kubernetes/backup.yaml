@@ -1,4 +1,4 @@
-# Nightly backups. The Secret `confman-backup` has an API key and the certificate authority.
+# Nightly backups. The Secret `confman-backup` has a key for backups and the certificate authority.
 # Generated from the Helm chart by scripts/package/chart.py.
 
 apiVersion: v1
@@ -56,7 +56,8 @@ spec:
                   confman backup "/backups/confman-`date -u +%Y%m%dT%H%M%S`.backup"
                   find /backups -maxdepth 1 -name '*confman-*.backup*' -mtime +30 -delete
               env:
-                - {name: CONFMAN_ADDRESS, value: "https://confman:7400"}
+                # A key for backups cannot list the nodes.
+                - {name: CONFMAN_ADDRESS, value: "https://confman-1.confman-nodes:7400,https://confman-2.confman-nodes:7400,https://confman-3.confman-nodes:7400"}
                 - {name: CONFMAN_KEY_FILE, value: /access/key}
                 - {name: CONFMAN_CA, value: /access/authority.pem}
                 - {name: TMPDIR, value: /backups}
@@ -72,4 +73,4 @@ spec:
               persistentVolumeClaim: {claimName: confman-backup}
             - name: access
               secret: {secretName: confman-backup, defaultMode: 0440}
-# Digest: a03b4d801aa05dfa
+# Digest: 9c180359866d8c62

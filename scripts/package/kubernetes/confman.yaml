@@ -127,4 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
-# Digest: ad2758d928947dcc
+# Digest: c7f1daa3ecb58cbf

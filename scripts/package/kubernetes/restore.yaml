@@ -55,4 +55,4 @@ spec:
       persistentVolumeClaim: {claimName: data-confman-1}
     - name: backups
       persistentVolumeClaim: {claimName: confman-backup}
-# Digest: 04caead5a0d236b8
+# Digest: 91e8f8d74c2aa9a4

@@ -32,7 +32,7 @@ backup:
   enabled: false
   schedule: "30 2 * * *"
   keepDays: 30
-  # The Secret with `key`, an API key of an admin, and `authority.pem`. You create it.
+  # The Secret with `key`, from `confman key create backup --backups`, and `authority.pem`. You create it.
   secretName: confman-backup
   resources:
     requests: {cpu: 100m, memory: 256Mi}

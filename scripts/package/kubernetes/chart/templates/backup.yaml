@@ -1,4 +1,8 @@
 {{- if .Values.backup.enabled }}
+{{- $nodes := list }}
+{{- range until (int .Values.replicas) }}
+{{- $nodes = append $nodes (printf "https://confman-%d.confman-nodes:7400" (add $.Values.firstId .)) }}
+{{- end }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -40,7 +44,8 @@ spec:
                   confman backup "/backups/confman-`date -u +%Y%m%dT%H%M%S`.backup"
                   find /backups -maxdepth 1 -name '*confman-*.backup*' -mtime +{{ .Values.backup.keepDays }} -delete
               env:
-                - {name: CONFMAN_ADDRESS, value: "https://confman:7400"}
+                # A key for backups cannot list the nodes.
+                - {name: CONFMAN_ADDRESS, value: {{ join "," $nodes | quote -}} }
                 - {name: CONFMAN_KEY_FILE, value: /access/key}
                 - {name: CONFMAN_CA, value: /access/authority.pem}
                 - {name: TMPDIR, value: /backups}
