@@ -45,6 +45,11 @@ pub(super) fn examine<'a>(
         for (_, left) in canaries.iter().filter(|(_, canary)| canary.record.fate().is_some_and(Fate::is_departure)) {
             habit_of_others.vanished = habit_of_others.vanished.max(left.record.habit.vanished);
         }
+        // In a stage of 100 %, only canaries can show a new instance what is usual.
+        let number = examiner.attempt.progress.stage.number;
+        let records = canaries.iter().map(|(_, canary)| canary.record);
+        let first_choice = records.filter(|it| it.retirement.is_none() && it.added_in != Some(number));
+        habit_of_others.vanished = habit_of_others.vanished.max(median(first_choice.map(|it| it.habit.vanished)));
         let examiner = Examiner {
             habit_of_others,
             expects_restarts: canaries
@@ -59,6 +64,13 @@ pub(super) fn examine<'a>(
         cohort.expects_restarts = examiner.expects_restarts;
     }
     cohorts
+}
+
+/// The lower one of an even number, and 0 of none.
+fn median(rates: impl Iterator<Item = u32>) -> u32 {
+    let mut all = Vec::from_iter(rates);
+    all.sort_unstable();
+    all.get(all.len().saturating_sub(1) / 2).copied().unwrap_or_default()
 }
 
 impl<'a> Cohort<'a> {
@@ -86,12 +98,8 @@ impl<'a> Cohort<'a> {
     fn habit_of_others(&self, rollout: LogId) -> Endings {
         let present = self.other_processes().filter(|processes| processes.reports().any(|report| report.is_fresh()));
         let habits = Vec::from_iter(present.map(|processes| Turnover::of(processes).habit(processes, rollout)));
-        let median = |of: fn(&Endings) -> u32| {
-            let mut all = Vec::from_iter(habits.iter().map(of));
-            all.sort_unstable();
-            all.get(all.len().saturating_sub(1) / 2).copied().unwrap_or_default()
-        };
-        Endings { vanished: median(|habit| habit.vanished), restarted: median(|habit| habit.restarted) }
+        let vanished = median(habits.iter().map(|habit| habit.vanished));
+        Endings { vanished, restarted: median(habits.iter().map(|habit| habit.restarted)) }
     }
 
     fn silence(&self, canaries: &[(&Processes, Canary)], examiner: &Examiner<'_>) -> Silence {

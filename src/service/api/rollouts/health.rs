@@ -141,7 +141,7 @@ impl<'a> Examiner<'a> {
         if processes.gone_for().is_some_and(|ago| ago < RESTART_WAIT.get())
             && let Some(last) = processes.newest()
             && self.wants_restart_of(last, &waited)
-            && !self.has_left_again(canary, last)
+            && !self.has_left_again(canary, processes, last)
         {
             return Health::Restarting;
         }
@@ -200,9 +200,12 @@ impl<'a> Examiner<'a> {
     }
 
     /// Whether the log has a restart and a goodbye after this report. Then the node with the later reports is gone.
-    fn has_left_again(&self, canary: &Canary, last: &Report) -> bool {
+    fn has_left_again(&self, canary: &Canary, processes: &Processes, last: &Report) -> bool {
+        let Some(left_ago) = canary.left_at.map(|at| self.ago(at)) else { return false };
         let has_restarted = canary.record.since.is_some_and(|since| self.ago(since) <= last.age + JITTER.get());
-        has_restarted && canary.left_at.is_some_and(|at| self.ago(at) + JITTER.get() < last.age)
+        // A goodbye is recorded late if a silent worker still seems to run.
+        let is_late = processes.reports().any(|it| it.end.is_none() && it.vanished_ago() < left_ago + 2 * JITTER.get());
+        has_restarted && !is_late && left_ago + JITTER.get() < last.age
     }
 
     /// The time of a canary begins again after such a restart. That is not a setback.

@@ -132,6 +132,11 @@ impl Report {
         self.end.is_none() && self.age > self.wait() + VANISHED_AFTER.get()
     }
 
+    /// How long a silent process has counted as vanished.
+    pub(super) fn vanished_ago(&self) -> Duration {
+        self.age.saturating_sub(self.wait() + VANISHED_AFTER.get())
+    }
+
     /// The process had run for at least this long when it made the report.
     pub(super) fn lifetime(&self) -> Duration {
         self.applied.as_ref().map_or(Duration::ZERO, |applied| applied.time).max(self.history.lifetime)

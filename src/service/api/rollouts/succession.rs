@@ -66,7 +66,12 @@ impl<'a> Succession<'a> {
 /// Whether no process of a canary runs the change, and no recycled worker is about to.
 fn only_waits(examined: &Examined<'_>) -> bool {
     let has_turnover = Turnover::of(examined.processes).recycles || examined.record.habit != Endings::default();
-    examined.health == Health::NeedsRestart && !has_turnover && examined.processes.running().all(Report::needs_restart)
+    // A process that was killed for its restart seems to run for some seconds, also after its successor has left.
+    let has_tried = examined.processes.reports().any(|report| report.rollout().is_some() && !report.needs_restart());
+    examined.health == Health::NeedsRestart
+        && !has_turnover
+        && !has_tried
+        && examined.processes.running().all(Report::needs_restart)
 }
 
 /// The instances whose first poll is still open. They have a new name, or have made way earlier.

@@ -38,6 +38,8 @@ pub(super) struct Windows {
     of_others: BTreeMap<InstanceId, Requests>,
     /// The last known rate of the other instances. A stage of 100 % has none of them.
     rate_of_others: Option<f64>,
+    /// The number of requests that this rate is from.
+    requests_of_others: u64,
     /// The newest window is first.
     closed: VecDeque<Window>,
 }
@@ -123,6 +125,7 @@ impl Windows {
         let others = typical(self.of_others.values().copied());
         if others.total() >= 10 || others.failed > 0 {
             self.rate_of_others = Some(likely_max(others));
+            self.requests_of_others = others.total();
         }
         let open = self.open_window(usual);
         let mut recent = open.sample;
@@ -130,6 +133,10 @@ impl Windows {
         if is_long_enough && (recent.requests.total() >= REQUESTS_MIN.get() || recent.is_bad()) {
             // An outage that has ended for the canaries explains no later failures.
             self.rate_of_others = self.rate_of_others.map(|rate| rate.min(likely_max(recent.requests) + MARGIN_MIN));
+            // One failure among a few requests must not excuse the canaries for the rest of a stage of 100 %.
+            if self.of_others.is_empty() && self.requests_of_others < REQUESTS_MIN.get() {
+                self.rate_of_others = None;
+            }
             self.closed.push_front(open);
             self.closed.truncate(WINDOWS.get());
             self.opened_at = Some(now);

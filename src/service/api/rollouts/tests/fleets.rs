@@ -348,6 +348,18 @@ fn the_past_of_a_canary_outlasts_the_early_loss_of_its_reports() {
 }
 
 #[test]
+fn a_new_instance_has_the_habit_of_the_canaries() {
+    let mut world = World::new(2, 100).with_parents();
+    let end = world.run(|world| {
+        if world.time == START + 5 {
+            world.start(2);
+        }
+        world.end(None, Some(0), |it| it.age == 14);
+    });
+    assert_eq!((&*end, world.reached.len()), ("pass", 3));
+}
+
+#[test]
 fn canaries_that_do_not_read_a_key_cannot_stand_in_for_one_that_waits() {
     for has_gone in [false, true] {
         let mut world = World::new(4, 100);

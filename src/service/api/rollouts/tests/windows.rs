@@ -66,3 +66,15 @@ fn harm_is_found_and_noise_is_not() {
     assert!(small.iter().all(|count| *count >= STAGES * 3 / 4));
     assert_eq!(large, [STAGES; 3]);
 }
+
+#[test]
+fn one_failure_of_a_job_excuses_no_later_failures() {
+    let usual = Requests { ok: 990, failed: 10 };
+    let mut windows = Windows::default();
+    windows.add_other(&instance(1).id, Requests { ok: 4, failed: 1 });
+    let mut findings = (0..8).map(|window| {
+        windows.add_canary(&instance(0).id, Requests { ok: 75, failed: 25 }, windows::past(usual, usual));
+        windows.judge(at(10 * window), seconds(10), usual)
+    });
+    assert!(findings.any(|finding| matches!(finding, Finding::Harmful { .. })));
+}
