@@ -71,7 +71,7 @@ impl User<'_> {
     }
 
     /// Runs a command with this key. Returns its exit code, and all that it has printed.
-    fn run(&self, words: &str, input: &str) -> (i32, String) {
+    pub fn run(&self, words: &str, input: &str) -> (i32, String) {
         let mut command = command(&binary(), self.cluster, words);
         command.env("CONFMAN_KEY", &self.key).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().expect("the program starts");

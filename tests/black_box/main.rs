@@ -25,6 +25,7 @@ mod docs;
 mod environments;
 mod formats;
 mod golden;
+mod grants;
 mod groups;
 mod guidance;
 mod history;

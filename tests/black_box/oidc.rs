@@ -168,11 +168,23 @@ secrets = ["prod/{{kubernetes.io.namespace}}"]
     };
     assert_eq!(
         get(&cluster, "me", &people).json(),
-        json!({ "principal": "oidc:ann", "grants": [{ "role": "writer", "prefix": "teams/payments" }], "secrets": [] })
+        json!({
+            "principal": "oidc:ann", "grants": [{ "role": "writer", "prefix": "teams/payments" }], "secrets": [],
+            "sources": [{
+                "kind": "file-grant", "issuer": "oidc", "claims": ["groups=payments"],
+                "grants": [{ "role": "writer", "prefix": "teams/payments" }],
+            }],
+        })
     );
     assert_eq!(
         get(&cluster, "me", &pods).json(),
-        json!({ "principal": "pods:ann", "grants": [{ "role": "reader", "prefix": "prod/shop" }], "secrets": ["prod/shop"] })
+        json!({
+            "principal": "pods:ann", "grants": [{ "role": "reader", "prefix": "prod/shop" }], "secrets": ["prod/shop"],
+            "sources": [{
+                "kind": "file-grant", "issuer": "pods", "claims": ["kubernetes.io.namespace=shop"],
+                "grants": [{ "role": "reader", "prefix": "prod/shop" }], "secrets": ["prod/shop"],
+            }],
+        })
     );
     assert_eq!(["config/prod%2Fshop", "config/prod%2Fbank"].map(|path| get(&cluster, path, &pods).status), [200, 403]);
     let sign_in = get(&cluster, "sign-in", &people).json();

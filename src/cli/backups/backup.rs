@@ -47,10 +47,10 @@ Examples:
   confman backup /backups/prod-$(date +%F).backup --address http://10.0.0.1:7400
   confman backup - | gzip > prod.backup.gz
 
-Requires an admin key. Any running node can create a backup. --timeout applies to the start of the transfer only. The
-backup contains the state of one revision: all values, the history and the audit log. The cluster accepts writes in the
-meantime. Protect the file like the data itself. `confman inspect FILE` verifies it, `confman restore` creates a new
-cluster from it.";
+Requires a key for backups, or that of an admin. Any running node can create a backup. --timeout applies to the start of
+the transfer only. The backup contains the state of one revision: all values, the history and the audit log. The cluster
+accepts writes in the meantime. Protect the file like the data itself. `confman inspect FILE` verifies it, `confman
+restore` creates a new cluster from it.";
 
 pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { file, force, connection } = arguments;

@@ -43,7 +43,7 @@ impl KeyLeftovers {
             }
         };
         add(&self.created_keys, "keys stay valid", "or one of them has created", "revoke");
-        add(&self.grants, "grants stay", "or a key that it has created has set", "delete");
+        add(&self.grants, "grants stay", "or its keys have set", "delete");
         add(&self.hooks, "hooks stay", "has set", "delete");
         add(&self.scheduled_changes, "changes stay scheduled", "has written or published", "reject");
         add(&self.rollouts, "rollouts continue", "has written or published", "abort");

@@ -118,7 +118,9 @@ fn no_sign_in() -> Failure {
 /// Asks the cluster whether it accepts the token. Returns its name, or its addresses if the token has no grants.
 pub(super) fn check(endpoints: Endpoints) -> Result<String, Failure> {
     let ask = async |client: &Client| -> Result<String, Error> {
-        output::remark(&format!("signed in as {}", output::one_line(&client.me().await?.principal)));
+        let me = client.identity().await?;
+        let person = me.name.map_or(me.principal.clone(), |name| format!("{name} ({})", me.principal));
+        output::remark(&format!("signed in as {}", output::one_line(&person)));
         Ok(client.cluster().await?.cluster)
     };
     endpoints.run(async |client| match ask(&client).await {

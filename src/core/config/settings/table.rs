@@ -439,12 +439,12 @@ pub static SETTINGS: &[Setting] = &[
         Other("none"),
         "The id of a public client at the provider. With it, people can sign in there, in the console and with the commands.",
     ),
-    setting("auth.oidc.scope", Form::Text, Value("openid profile email"), "The scopes that the console asks for."),
+    setting("auth.oidc.scope", Form::Text, Value("openid profile email"), "The scopes that a sign-in asks for."),
     setting(
         "auth.oidc.sendAudience",
         Form::OneOf(&["on", "off"]),
         Value("off"),
-        "Whether the console sends `audience` as a parameter of the sign-in. Auth0 needs it; some providers refuse it.",
+        "Whether a sign-in sends `audience` as a parameter. Auth0 needs it; some providers refuse it.",
     ),
     setting(
         "auth.oidc.grantClaims",
