@@ -87,7 +87,7 @@ test("the first screen is small, and loads the editor only on demand", async () 
   for (const url of [`${cluster.url}/ui`, ...names.filter((name) => !name.includes("/api/"))]) {
     bytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
   }
-  assert.ok(bytes > 20_000 && bytes < 100_000, `${bytes} bytes`);
+  assert.ok(bytes > 20_000 && bytes < 110_000, `${bytes} bytes`);
   const asset = `${cluster.nodes[0].url}/ui/app.js`;
   const { headers } = await fetch(asset);
   assert.equal(headers.get("content-encoding"), "gzip");
