@@ -9,6 +9,14 @@ export interface components {
             /** @example The error rate has doubled */
             reason: string;
         };
+        /** @description Who can read or change a namespace. */
+        AccessList: {
+            /** @description False unless the request has the role admin on everything. Others see only what they may manage. */
+            complete: boolean;
+            /** @description The keys and grants that are in effect. */
+            items: components["schemas"]["NamespaceAccess"][];
+            namespace: components["schemas"]["NamespacePath"];
+        };
         /** @description The node to add. */
         AddMemberRequest: {
             /** @description An id that was never used in this cluster. */
@@ -48,6 +56,7 @@ export interface components {
             createdBy: components["schemas"]["Principal"];
             /** @description Absent if the key does not expire. */
             expiresAt?: components["schemas"]["Time"];
+            /** @description A key for backups has none. */
             grants: components["schemas"]["Grant"][];
             name: components["schemas"]["ApiKeyName"];
             principal: components["schemas"]["Principal"];
@@ -105,7 +114,7 @@ export interface components {
         /** @description One effective change, chained to the event before it by its hash. */
         AuditEvent: {
             /** @enum {string} */
-            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "change.withdraw" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase" | "backup.download" | "member.add" | "member.promote" | "member.remove" | "member.replace" | "member.move";
+            action: "config.set" | "config.delete" | "namespace.set" | "namespace.delete" | "key.create" | "key.rotate" | "key.revoke" | "quota.set" | "quota.delete" | "group.split" | "policy.set" | "policy.delete" | "policy.override" | "change.create" | "change.edit" | "change.approve" | "change.schedule" | "change.publish" | "change.confirm" | "change.revert" | "change.reject" | "change.comment" | "change.publish-failed" | "change.revert-failed" | "change.reason" | "change.approval-void" | "change.stage" | "change.abort" | "change.no-rollout" | "change.progress" | "change.withdraw" | "hook.set" | "hook.delete" | "hook.skip" | "hook.rotate" | "keyring.set" | "keyring.delete" | "config.erase" | "backup.download" | "member.add" | "member.promote" | "member.remove" | "member.replace" | "member.move" | "grant.set" | "grant.delete";
             actor: components["schemas"]["Principal"];
             /**
              * @description The change that the event belongs to.
@@ -421,6 +430,34 @@ export interface components {
             nodes: components["schemas"]["ClusterNode"][];
             /** @description Further conditions that need an operator. Absent if there are none. */
             warnings?: components["schemas"]["Warning"][];
+        };
+        /** @description A grant of the cluster. */
+        ClusterGrant: {
+            /** @example groups */
+            claim: string;
+            expiresAt?: components["schemas"]["Time"];
+            grants: components["schemas"]["Grant"][];
+            /**
+             * @description Why it gives nothing on this node. Absent if it is in effect.
+             * @example it has expired
+             */
+            inactive?: string;
+            /** @example oidc */
+            issuer: string;
+            name: components["schemas"]["ApiKeyName"];
+            revision: components["schemas"]["Revision"];
+            secrets?: string[];
+            updatedAt: components["schemas"]["Time"];
+            updatedBy: components["schemas"]["Principal"];
+            /** @example payments */
+            value: components["schemas"]["Value"];
+        };
+        /** @description A page of policies, changes or hooks. */
+        ClusterGrantList: {
+            items: components["schemas"]["ClusterGrant"][];
+            pagination: components["schemas"]["Pagination"];
+            /** @description What the node had applied. Later pages can be newer. */
+            revision?: components["schemas"]["Revision"];
         };
         /** @description One Raft group on one member, as that member reports it. */
         ClusterGroup: {
@@ -813,6 +850,34 @@ export interface components {
             prefix?: components["schemas"]["NamespacePath"];
             role: components["schemas"]["Role"];
         };
+        /** @description Where grants come from. */
+        GrantSource: {
+            /**
+             * @description What those tokens must have, each as `CLAIM=VALUE`.
+             * @example [
+             *       "groups=payments"
+             *     ]
+             */
+            claims?: string[];
+            expiresAt?: components["schemas"]["Time"];
+            /** @description A key for backups has none. */
+            grants: components["schemas"]["Grant"][];
+            /**
+             * @description The issuer of the tokens of a grant.
+             * @example oidc
+             */
+            issuer?: string;
+            /**
+             * @description `grant` and `key` are in the cluster. `file-grant` and `file-key` are in the configuration file of this node.
+             * @example grant
+             */
+            kind: string;
+            /** @description A grant in a file has none. */
+            name?: components["schemas"]["ApiKeyName"];
+            /** @description The principal of a key. */
+            principal?: components["schemas"]["Principal"];
+            secrets?: string[];
+        };
         /** @description A Raft group: some namespaces with a log, a leader and members of their own. */
         Group: {
             /**
@@ -1130,6 +1195,13 @@ export interface components {
              */
             createdKeys?: string[];
             /**
+             * @description The grants of the cluster that it or one of those keys has set last.
+             * @example [
+             *       "payments"
+             *     ]
+             */
+            grants?: string[];
+            /**
              * @description The hooks that it has set last.
              * @example [
              *       "chat"
@@ -1194,9 +1266,17 @@ export interface components {
         };
         /** @description The sender of a request. */
         Me: {
+            /** @description A key for backups has none. */
             grants: components["schemas"]["Grant"][];
+            /** @description The newest grants of the cluster that match the token, if it would have too many with them. */
+            ignoredGrants?: string[];
             /** @description The name of its API key. Missing for a token. */
             key?: components["schemas"]["Key"];
+            /**
+             * @description The readable name in its token. Its holder may have chosen it.
+             * @example alice
+             */
+            name?: components["schemas"]["ApiKeyName"];
             /** @description The author of what it writes. */
             principal: components["schemas"]["Principal"];
             /**
@@ -1206,6 +1286,8 @@ export interface components {
              *     ]
              */
             secrets: string[];
+            /** @description Where the grants of a token come from. */
+            sources?: components["schemas"]["GrantSource"][];
         };
         /** @description One member of the cluster. */
         Member: {
@@ -1261,6 +1343,27 @@ export interface components {
              */
             voters: number[];
         };
+        /** @description The readable names of people. Their holders may have chosen them, so show each with its principal. */
+        Names: {
+            /**
+             * @description The keys are principals. One without a name is absent.
+             * @example {
+             *       "oidc:6620a351": "alice"
+             *     }
+             */
+            names: {
+                [key: string]: string;
+            };
+        };
+        /** @description The principals whose names are wanted. */
+        NamesRequest: {
+            /**
+             * @example [
+             *       "oidc:6620a351"
+             *     ]
+             */
+            principals: string[];
+        };
         /** @description One namespace. */
         Namespace: {
             createdAt: components["schemas"]["Time"];
@@ -1272,6 +1375,13 @@ export interface components {
             path: components["schemas"]["NamespacePath"];
             /** @description The write that last set description, owner or parents. Writes of entries do not change it. */
             revision: components["schemas"]["Revision"];
+        };
+        /** @description What one key or grant allows in a namespace. */
+        NamespaceAccess: {
+            readsSecrets: boolean;
+            /** @description Its highest role there. Absent for a key for backups, and if it has only the right to secrets. */
+            role?: components["schemas"]["Role"];
+            source: components["schemas"]["GrantSource"];
         };
         /** @description A page of namespaces, in byte order. */
         NamespaceList: {
@@ -1286,6 +1396,14 @@ export interface components {
          * @example teams/payments
          */
         NamespacePath: string;
+        /** @description The API key for backups to create. */
+        NewBackupKey: {
+            /** @description When the key expires. By default it does not. */
+            expiresAt?: components["schemas"]["Time"];
+            name: components["schemas"]["ApiKeyName"];
+            /** @description The author of its downloads in the audit log. By default its name. */
+            principal?: string;
+        };
         /**
          * @description The id of a node.
          * @example 3
@@ -1420,7 +1538,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `new-namespace`, `assignment`, `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`, `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
+             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `hidden-heirs`, `new-namespace`, `assignment`, `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`, `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
@@ -1983,6 +2101,26 @@ export interface components {
             pagination: components["schemas"]["Pagination"];
             /** @description The revision that this page was read from. */
             revision?: components["schemas"]["Revision"];
+        };
+        /** @description Gives grants to all tokens of an issuer that have a value in a claim. */
+        SetGrantRequest: {
+            /**
+             * @description The grant has an effect only if the setting `grantClaims` of the issuer lists this claim.
+             * @example groups
+             */
+            claim: string;
+            /** @description When the grant expires. By default it does not. */
+            expiresAt?: components["schemas"]["Time"];
+            grants: components["schemas"]["Grant"][];
+            /**
+             * @description The `name` of one of `[[auth.issuers]]`. By default `oidc`, which is `[auth.oidc]`.
+             * @example oidc
+             */
+            issuer?: string;
+            /** @description The namespaces whose secrets they may read, each with all below it. `*` is all. */
+            secrets?: string[];
+            /** @example payments */
+            value: components["schemas"]["Value"];
         };
         /** @description Where to send which events. */
         SetHookRequest: {

@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { lacks, me } from "../api/me";
 import { namespaces, refreshNamespaces } from "../api/namespaces";
+import { Access } from "../screens/access";
 import { Audit } from "../screens/audit";
 import { Changes } from "../screens/changes";
 import { useWaiting } from "../screens/changes/waiting";
@@ -42,6 +43,7 @@ const WORK: Item[] = [
   { name: "audit", title: "Audit log", icon: "audit", View: Audit },
 ];
 const ADMINISTRATION: Item[] = [
+  { name: "access", title: "Access", icon: "person", View: Access },
   { name: "keys", title: "API keys", icon: "key", View: Keys },
   { name: "policies", title: "Policies", icon: "policy", View: Policies },
   { name: "quotas", title: "Quotas", icon: "quota", View: Quotas },
@@ -101,7 +103,7 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
   const item = [...WORK, ...ADMINISTRATION].find(({ name }) => name === screen);
   const View = (namespace && OF_NAMESPACE.get(screen)) || item?.View || Unknown;
   const close = (): void => setDialog(undefined);
-  const { principal, grants } = me.use();
+  const { principal, name, grants } = me.use();
   return (
     <div class={`frame ${isMenuOpen ? "menu-open" : ""}`}>
       <header>
@@ -125,7 +127,7 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
           class="grow clip muted who"
           title={grants.map((it) => `${it.role} on ${it.prefix ?? "everything"}`).join("\n")}
         >
-          {principal}
+          {name ? [<bdi>{name}</bdi>, ` (${principal})`] : principal}
         </span>
         <Button kind="quiet" onClick={onSignOut}>
           Sign out

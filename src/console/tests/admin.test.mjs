@@ -1,4 +1,4 @@
-// API keys, policies, quotas, hooks and the picture of the cluster.
+// API keys, grants, policies, quotas, hooks and the picture of the cluster.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
@@ -7,8 +7,17 @@ import http from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
+import { startProvider } from "./provider.mjs";
 
-const cluster = await clusterForTests();
+const provider = await startProvider();
+const cluster = await clusterForTests({
+  settings: `
+[auth.oidc]
+issuer = "${provider.url}"
+audience = "confman"
+grantClaims = ["groups"]
+`,
+});
 
 const button = (page, name) => page.getByRole("main").getByRole("button", { name, exact: true });
 const field = (page, name) => page.getByRole("dialog").getByLabel(name, { exact: true });
@@ -84,17 +93,21 @@ test("revoking a key names what it leaves behind", async () => {
   const key = await cluster.key("leaver", ["admin:left"]);
   await cluster.api("POST keys", { name: "left-ci", grants: [{ role: "reader", prefix: "left" }] }, key);
   await cluster.api("PUT hooks/left-chat", { url: cluster.url, namespace: "left/quiet" }, key);
+  const grants = [{ role: "reader", prefix: "left" }];
+  await cluster.api("PUT grants/left-team", { claim: "groups", value: "left", grants }, key);
   const ops = [{ set: { namespace: "left", key: "k", value: "v" } }];
   const draft = { reason: "Later", ops, publishAt: "2099-01-01T00:00:00Z" };
   const { id, digest } = await cluster.api("POST changes", draft, key);
   await cluster.api(`POST changes/${id}/publish`, { digest }, key);
   const page = await cluster.open("keys");
   await button(page, "Revoke leaver").click();
-  for (const name of ["left-ci", "left-chat", id]) await page.getByRole("dialog").getByRole("link", { name }).waitFor();
+  for (const name of ["left-ci", "left-team", "left-chat", id])
+    await page.getByRole("dialog").getByRole("link", { name }).waitFor();
   await submit(page, "Revoke key");
   await button(page, "Revoke left-ci").click();
   await sees(page.getByRole("dialog"), "It leaves no keys");
   await submit(page, "Revoke key");
+  await cluster.api("DELETE grants/left-team");
   await cluster.api("DELETE hooks/left-chat");
   await cluster.api(`POST changes/${id}/reject`);
 });
@@ -122,6 +135,8 @@ test("the admin of a team gets reasons, and rotates the key in use", async () =>
   const refused = [];
   reader.on("response", (response) => response.status() === 403 && refused.push(response.url()));
   await sees(reader, "You cannot manage API keys");
+  await visit(reader, "access");
+  await sees(reader, "You cannot manage access");
   await visit(reader, "hooks");
   await sees(reader, "You cannot manage hooks");
   await visit(reader, "policies");
@@ -129,6 +144,78 @@ test("the admin of a team gets reasons, and rotates the key in use", async () =>
   await visit(reader, "cluster");
   await sees(reader, "Node 3");
   assert.deepEqual(refused, []);
+});
+
+test("a grant is created, edited and deleted, and a namespace lists who has access", async () => {
+  const page = await cluster.open("keys");
+  await button(page, "New key").click();
+  await field(page, "Name").fill("nightly");
+  await field(page, "Only for backups").check();
+  await button(page, "Create key").click();
+  await takeSecret(page);
+  const row = (text) => page.getByRole("row").filter({ hasText: text });
+  await sees(row("nightly"), "backups");
+
+  await page.getByRole("link", { name: "Access" }).click();
+  await sees(page, "No grants yet");
+  await button(page, "New grant").click();
+  await field(page, "Name").fill("payments");
+  await field(page, "Claim").fill("email");
+  await field(page, "Value").fill(MARKUP);
+  await field(page, "Role 1").selectOption("writer");
+  await field(page, "Namespace 1").fill("pay");
+  await field(page, "May read the secrets of").fill("pay/prod");
+  await field(page, "Expires").selectOption("4");
+  await inspect(page);
+  await submit(page, "Save grant");
+  await sees(page.getByRole("alert"), "auth.oidc.grantClaims does not list email");
+  await sees(row("payments"), "no effect");
+  await inspect(page);
+  const created = await cluster.api("GET grants/payments");
+  assert.equal(Math.round((Date.parse(created.expiresAt) - Date.now()) / 3_600_000), 4);
+
+  await button(page, "Edit payments").click();
+  await field(page, "Claim").fill("groups");
+  await submit(page, "Save grant");
+  await sees(row("payments"), "in effect");
+  const { value, grants, secrets, expiresAt } = await cluster.api("GET grants/payments");
+  assert.deepEqual(
+    { value, grants, secrets, expiresAt },
+    { value: MARKUP, grants: [{ role: "writer", prefix: "pay" }], secrets: ["pay/prod"], expiresAt: created.expiresAt },
+  );
+
+  // Neither a new grant nor an outdated form overwrites a grant.
+  const isNotSaved = async (why) => {
+    await button(page, "Save grant").click();
+    await sees(page.getByRole("dialog"), why);
+    page.once("dialog", (question) => question.accept());
+    await submit(page, "Close");
+  };
+  await button(page, "New grant").click();
+  for (const name of ["Name", "Value", "Namespace 1"]) await field(page, name).fill("payments");
+  await isNotSaved("exists already");
+  await button(page, "Edit payments").click();
+  await field(page, "Value").fill("others");
+  await cluster.api("PUT grants/payments", { claim: "groups", value, grants, secrets });
+  await isNotSaved("Somebody has changed this grant");
+
+  await page.getByRole("link", { name: "Who has access" }).click();
+  await page.getByLabel("Namespace", { exact: true }).fill("pay/prod");
+  await sees(row("grant payments"), /^yes$/);
+  await sees(row("key nightly"), "backups");
+  assert.equal(await page.getByText("that you may manage").count(), 0);
+  await inspect(page);
+  await page.getByLabel("Namespace", { exact: true }).fill("pay/test");
+  await sees(row("grant payments"), /^no$/);
+
+  const team = await cluster.open("access?view=namespace&ns=pay", { key: await cluster.key("lead", ["admin:pay"]) });
+  await sees(team, "only the keys and grants that you may manage");
+  await team.getByRole("link", { name: "grant payments" }).click();
+  await sees(team.getByRole("dialog"), "secrets of pay/prod");
+  await submit(team, "Close");
+  await button(team, "Delete payments").click();
+  await submit(team, "Delete grant");
+  await sees(team, "No grants yet");
 });
 
 test("a policy is forced, checked, edited against another admin, and deleted", async () => {

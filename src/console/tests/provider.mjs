@@ -11,6 +11,7 @@ export const CLIENT_ID = "confman";
 const HOUR_S = 3600;
 /** Anybody else can sign in too, and is in no group. */
 const GROUPS = { ann: ["payments"], root: ["admins"] };
+const NAMES = { ann: "Ann Lee" };
 
 /** Tests change the members of `switches`. `issued` has all tokens, and `renewals` counts the successful ones. */
 export async function startProvider() {
@@ -37,7 +38,7 @@ export async function startProvider() {
     features: { deviceFlow: { enabled: true }, revocation: { enabled: true } },
     claims: { openid: ["sub", "groups"], profile: ["name"], email: ["email"] },
     conformIdTokenClaims: false,
-    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, groups: GROUPS[sub] ?? [] }) }),
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, name: NAMES[sub], groups: GROUPS[sub] ?? [] }) }),
     issueRefreshToken: () => !provider.switches.withholdsRefreshToken,
     clientBasedCORS: () => true,
     clockTolerance: 0,

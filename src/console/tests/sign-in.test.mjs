@@ -12,18 +12,6 @@ import { gunzipSync } from "node:zlib";
 import { BINARY, clusterForTests, eventually } from "./harness.mjs";
 import { CLIENT_ID, startProvider, visit } from "./provider.mjs";
 
-const GRANTS = `
-[[auth.oidc.grants]]
-claim = "groups"
-value = "payments"
-role = "writer"
-namespace = "payments"
-[[auth.oidc.grants]]
-claim = "groups"
-value = "admins"
-role = "admin"
-`;
-
 const provider = await startProvider();
 const cluster = await clusterForTests({
   settings: `
@@ -31,10 +19,17 @@ const cluster = await clusterForTests({
 issuer = "${provider.url}"
 audience = "${CLIENT_ID}"
 clientId = "${CLIENT_ID}"
-${GRANTS}`,
+grantClaims = ["groups"]
+`,
 });
+for (const [value, grant] of [
+  ["payments", { role: "writer", prefix: "payments" }],
+  ["admins", { role: "admin" }],
+])
+  await cluster.api(`PUT grants/${value}`, { claim: "groups", value, grants: [grant] });
 await cluster.set("payments", { limit: "100" });
 const ADDRESS = cluster.nodes[0].url;
+const ANN = "Ann Lee (oidc:ann)";
 
 /** The commands that the current test has started. */
 const commands = [];
@@ -129,14 +124,26 @@ async function revoke(token) {
   assert.ok((await fetch(`${provider.url}/token/revocation`, { method: "POST", body })).ok);
 }
 
-test("the console and both flows of the command sign in as the same principal", async () => {
+async function knowsName(node, principal) {
+  const headers = { authorization: `Bearer ${cluster.adminKey}`, "content-type": "application/json" };
+  const body = JSON.stringify({ principals: [principal] });
+  const { names } = await (await fetch(`${node}/api/v1/names`, { method: "POST", headers, body })).json();
+  assert.ok(principal in names, `${node} has no name for ${principal}`);
+}
+
+async function signInAtConsole(user) {
   const page = await cluster.open("entries?ns=payments", { key: null });
   await page.getByRole("button", { name: "Sign in with 127.0.0.1" }).click();
-  await page.getByPlaceholder("Enter any login").fill("ann");
+  await page.getByPlaceholder("Enter any login").fill(user);
   await page.getByPlaceholder("and password").fill("any");
   await page.getByRole("button", { name: "Sign-in" }).click();
   await page.getByRole("button", { name: "Continue" }).click();
-  await page.getByText("oidc:ann").waitFor();
+  return page;
+}
+
+test("the console and both flows of the command sign in as the same principal", async () => {
+  const page = await signInAtConsole("ann");
+  await page.getByRole("banner").getByText(ANN).waitFor();
 
   const [laptop, server] = [new Home(), new Home()];
   laptop.env.BROWSER = join(laptop.folder, "a browser");
@@ -146,7 +153,7 @@ test("the console and both flows of the command sign in as the same principal", 
   await page.goto(login.url);
   await page.getByRole("button", { name: "Continue" }).click();
   await page.getByText("You can close this tab").waitFor();
-  await exits(login, 0, /signed in as oidc:ann/);
+  await exits(login, 0, /signed in as Ann Lee \(oidc:ann\)/);
   await exits(await server.signIn("ann", { options: "--device" }), 0, /Your code is [A-Z]{4}-[A-Z]{4}/);
 
   for (const home of [laptop, server]) {
@@ -156,6 +163,29 @@ test("the console and both flows of the command sign in as the same principal", 
     assert.equal(readFileSync(home.profiles, "utf8"), profiles);
   }
   assert.equal((await cluster.api("GET me", undefined, (await server.run("token")).trim())).principal, "oidc:ann");
+});
+
+test("the console and the commands show an author by name and principal", async () => {
+  const home = await signedIn("ann");
+  await home.run("set payments owner ann");
+  assert.ok((await home.run("recent")).includes(ANN));
+  for (const { url } of cluster.nodes) await eventually(() => knowsName(url, "oidc:ann"));
+
+  const page = await cluster.open("start");
+  for (const screen of ["start", "entries?ns=payments", "history?ns=payments", "audit"]) {
+    await page.goto(`${cluster.url}/ui#/${screen}`);
+    await page.reload();
+    await page.getByRole("main").getByText(ANN).first().waitFor();
+  }
+  await page.route("**/api/v1/names", (route) => route.fulfill({ status: 503 }));
+  await Promise.all([page.waitForResponse("**/api/v1/names"), page.reload()]);
+  await page.getByRole("cell", { name: "oidc:ann", exact: true }).first().waitFor();
+  assert.equal(await page.getByRole("alert").count(), 0);
+});
+
+test("the console tells a person without grants why the sign-in is refused", async () => {
+  const page = await signInAtConsole("nobody");
+  await page.getByRole("alert").getByText("oidc:nobody has no grants").waitFor();
 });
 
 test("eight commands at once spend the refresh token once", async () => {
@@ -263,7 +293,7 @@ test("login switches between profiles, and logout revokes the refresh token", as
   const home = await signedIn("ann");
   await home.run(`login admin --address ${ADDRESS}`, { CONFMAN_KEY: cluster.adminKey });
   await exits(home.start("token"), 2, /the profile admin has an API key/);
-  await exits(home.start("login work"), 0, /signed in as oidc:ann/);
+  await exits(home.start("login work"), 0, /signed in as Ann Lee \(oidc:ann\)/);
   const token = home.refreshToken();
   assert.ok(await provider.oidc.RefreshToken.find(token));
   await exits(home.start("logout"), 0, /^$/);

@@ -2,6 +2,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { TextDiff } from "../../save/diff";
 import { Dialog } from "../../ui/dialog";
 import { Code, Notice } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { type AuditEvent, timeText } from "./log";
 
@@ -21,7 +22,7 @@ export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: ()
         {timeText(event.timestamp)} <code class="muted">{event.timestamp}</code>
       </>,
     ],
-    ["Actor", event.actor],
+    ["Actor", <Person principal={event.actor} />],
     ["Namespace", ns],
     ["Key", code(key)],
     ["Revision", isEntry ? <a href={link("history", { ns, at: revision })}>{revision}</a> : revision],

@@ -6,6 +6,7 @@ import { Below } from "../../ui/below";
 import { Field, NamespaceField } from "../../ui/controls";
 import { Badge, count, Empty, Notice, Screen, type Tone } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { isPhone } from "../../ui/phone";
 import { go, link, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
@@ -18,7 +19,7 @@ import "./style.css";
 /** The search goes on until it has this many events, and as many again for each click. */
 const STEP = 50;
 const ACTIONS =
-  "config config.set config.delete config.erase change change.approve change.withdraw change.reject change.publish change.revert change.abort change.no-rollout namespace key policy quota hook keyring group member backup override".split(
+  "config config.set config.delete config.erase change change.approve change.withdraw change.reject change.publish change.revert change.abort change.no-rollout namespace key grant grant.set grant.delete policy quota hook keyring group member backup override".split(
     " ",
   );
 
@@ -52,7 +53,9 @@ function phoneCell(event: AuditEvent): VNode {
         {timeCell(event)} {actionCell(event)}
       </div>
       <div class="clip">
-        <strong>{event.actor}</strong>
+        <strong>
+          <Person principal={event.actor} />
+        </strong>
       </div>
       <div class="clip">
         <span>{event.namespace}</span> <code class="muted">{event.key}</code>
@@ -63,7 +66,7 @@ function phoneCell(event: AuditEvent): VNode {
 
 const COLUMNS: Column<AuditEvent>[] = [
   { title: "Time", width: "168px", cell: timeCell },
-  { title: "Actor", width: "11%", cell: ({ actor }) => actor },
+  { title: "Actor", width: "16%", cell: ({ actor }) => <Person principal={actor} /> },
   { title: "Action", width: "140px", cell: actionCell },
   { title: "Namespace", width: "13%", cell: ({ namespace }) => namespace },
   { title: "Key", cell: ({ key }) => <code>{key}</code> },

@@ -5,6 +5,7 @@ import { Button, Field } from "../../ui/controls";
 import { Icon } from "../../ui/icon";
 import { Age, count } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { useLeaveGuard } from "../../ui/route";
 import { type Change, countedApprovals, lacksFor, namespacesOf, takeStep } from "./steps";
 
@@ -43,7 +44,9 @@ export function Discussion({ change, onDone }: { change: Change; onDone: (change
             <span class="changes-approved">
               <Icon name="check" />
             </span>{" "}
-            <strong>{principal}</strong>{" "}
+            <strong>
+              <Person principal={principal} />
+            </strong>{" "}
             <span class="muted">
               approved <Age time={timestamp} />
             </span>
@@ -54,7 +57,9 @@ export function Discussion({ change, onDone }: { change: Change; onDone: (change
         <h2>{comments.length > 0 ? count(comments.length, "comment") : "No comments"}</h2>
         {comments.map(({ author, timestamp, text }) => (
           <article>
-            <strong>{author}</strong>{" "}
+            <strong>
+              <Person principal={author} />
+            </strong>{" "}
             <span class="muted">
               <Age time={timestamp} />
             </span>

@@ -6,6 +6,7 @@ import { replacing } from "../../api/secrets";
 import { Diffs } from "../../save/diff";
 import type { Content } from "../../save/edit";
 import { Age, count } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import type { Change } from "./steps";
 
 const REACHED_SHOWN = 10;
@@ -34,7 +35,7 @@ export function Entries({ change }: { change: Change }): VNode {
           <span class="problem">
             {live ? (
               <>
-                Overwrites what {live.updatedBy} wrote <Age time={live.updatedAt} />.{" "}
+                Overwrites what <Person principal={live.updatedBy} /> wrote <Age time={live.updatedAt} />.{" "}
               </>
             ) : (
               "The entry was deleted since, or is too large to show. "

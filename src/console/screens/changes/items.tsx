@@ -4,6 +4,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { clusterNow } from "../../api/clock";
 import { durationMs } from "../../rollout/syntax";
 import { Age, count } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { Countdown } from "./clock";
 import { Status } from "./status";
@@ -53,7 +54,8 @@ function Item({ change }: { change: Change }): VNode {
         <div class="changes-about">
           <h3 class="clip">{useTitle(reason, diff[0]?.namespace)}</h3>
           <div class="muted clip">
-            {keys} in {namespacesOf(change).join(", ")} · {author} · <Age time={change.createdAt} />
+            {keys} in {namespacesOf(change).join(", ")} · <Person principal={author} /> ·{" "}
+            <Age time={change.createdAt} />
             {comments.length > 0 && ` · ${count(comments.length, "comment")}`}
           </div>
           {task && <small>Your turn: {task}</small>}

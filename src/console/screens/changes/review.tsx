@@ -3,6 +3,7 @@ import { useRef } from "preact/hooks";
 import { get } from "../../api/client";
 import { Age, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { go, link } from "../../ui/route";
 import { Actions } from "./actions";
 import { Discussion } from "./discussion";
@@ -54,7 +55,7 @@ export function Review({ id }: { id: string }): VNode {
                 <div class="row">
                   <Status change={change} />
                   <p class="muted">
-                    {change.author} proposed it <Age time={change.createdAt} /> for{" "}
+                    <Person principal={change.author} /> proposed it <Age time={change.createdAt} /> for{" "}
                     {namespacesOf(change).map((ns, at) => [at > 0 && ", ", <a href={link("entries", { ns })}>{ns}</a>])}
                     {change.reverts && [
                       ". It reverts ",

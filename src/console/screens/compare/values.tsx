@@ -8,6 +8,7 @@ import { Dialog } from "../../ui/dialog";
 import { Icon } from "../../ui/icon";
 import { Age, Badge, count } from "../../ui/layout";
 import { FILE_LINES_MIN, lineCount } from "../../ui/lines";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import type { EntryMap } from "../entries/live";
 import { Resolved } from "../entries/resolved";
@@ -60,7 +61,7 @@ export function Values({ row, names, lists, onClose }: Props): VNode {
               <span class="muted grow">{labelsText(entry)}</span>
               {entry && (
                 <span class="muted">
-                  {entry.updatedBy}, <Age time={entry.updatedAt} />
+                  <Person principal={entry.updatedBy} />, <Age time={entry.updatedAt} />
                 </span>
               )}
             </div>

@@ -8,6 +8,7 @@ import { type Content, type Edit, own } from "../../save/edit";
 import { merge } from "../../save/merge";
 import { Button } from "../../ui/controls";
 import { count, Notice } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import type { Drafts } from "./drafts";
 import type { EntryMap } from "./live";
 
@@ -27,8 +28,8 @@ export function Conflict({ name, theirs, mine, renamedTo, onKeep, onTake }: Prop
     <div class="stack" role="group" aria-label={`Conflict in ${name}`}>
       <Notice tone="warning">
         <span class="save-say" role="alert">
-          {theirs ? `${theirs.updatedBy} has changed` : "Somebody has deleted"} <code>{name}</code> during your edit.
-          The diff goes from their version to yours.
+          {theirs ? [<Person principal={theirs.updatedBy} />, " has changed"] : "Somebody has deleted"}{" "}
+          <code>{name}</code> during your edit. The diff goes from their version to yours.
           {after?.value?.includes("\n") && theirs?.value && " Yours includes their edits of other lines."}
           {renamedTo &&
             ` Your rename to ${renamedTo} has the old value. To keep the new one, take theirs and rename it again.`}

@@ -13,6 +13,7 @@ import { Button, Checkbox, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { Conflict } from "./conflict";
 import { baseOf, type Drafts, isOutdated, type Row } from "./drafts";
 import { keyProblem, labelLines, parseLabels, valueProblem, withValue } from "./fields";
@@ -133,7 +134,9 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
       }
     >
       {merged?.isClean && (
-        <Notice tone="accent">{current?.updatedBy} has changed other parts of this entry. You get both edits.</Notice>
+        <Notice tone="accent">
+          <Person principal={current?.updatedBy} /> has changed other parts of this entry. You get both edits.
+        </Notice>
       )}
       {merged?.isClean === false && (
         <Conflict name={key} theirs={own(current)} mine={merged.result} onKeep={keep} onTake={take} />

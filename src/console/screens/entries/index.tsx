@@ -14,6 +14,7 @@ import { Button, Field } from "../../ui/controls";
 import { Badge, count, Empty, NamespaceTabs, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, Loading, messageOf, useLoad } from "../../ui/load";
 import { Menu } from "../../ui/menu";
+import { Person } from "../../ui/person";
 import { go, link, linkWith, route } from "../../ui/route";
 import { Activity } from "../activity";
 import { type Change, lacksFor } from "../changes/steps";
@@ -156,7 +157,7 @@ function NamespaceEntries({ namespace, change, reloadChange }: Props): VNode {
             You are editing the change <strong>{change.reason}</strong>. Its rows are marked.
             {comment && (
               <div class="entries-comment">
-                {comment.author}: {comment.text}
+                <Person principal={comment.author} />: {comment.text}
               </div>
             )}
           </div>

@@ -12,6 +12,7 @@ import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { count, Notice } from "../../ui/layout";
 import { Failure, useAction } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { toast } from "../../ui/toast";
 
@@ -43,7 +44,7 @@ export function Summary({ details }: { details?: Details }): VNode {
   const heirs = heirsOf(details.path);
   return (
     <>
-      {details.description && `${details.description} · `}Owner: {details.owner}
+      {details.description && `${details.description} · `}Owner: <Person principal={details.owner} />
       {links("Inherits from", details.parents)}
       {links("Inherited by", heirs.slice(0, HEIRS_SHOWN))}
       {heirs.length > HEIRS_SHOWN && ` and ${count(heirs.length - HEIRS_SHOWN, "other")}`}

@@ -8,6 +8,7 @@ import { around, Excerpt } from "../../ui/excerpt";
 import { Icon } from "../../ui/icon";
 import { Age, Badge, Empty } from "../../ui/layout";
 import { Menu } from "../../ui/menu";
+import { Person } from "../../ui/person";
 import { link, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { type Drafts, type Row, stateOf } from "./drafts";
@@ -170,10 +171,10 @@ function origin({ entry, draft }: Row): VNode | undefined {
 }
 
 function author({ entry, draft }: Row): VNode {
-  const name = draft ? undefined : entry?.updatedBy;
+  const principal = draft ? undefined : entry?.updatedBy;
   return (
-    <span class="muted" title={name}>
-      {name}
+    <span class="muted" title={principal}>
+      <Person principal={principal} />
     </span>
   );
 }

@@ -5,6 +5,7 @@ import { Below } from "../../ui/below";
 import { Button } from "../../ui/controls";
 import { count, Empty, NamespaceTabs, Notice, Screen, Tabs } from "../../ui/layout";
 import { Loaded } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { go, link, linkWith, route } from "../../ui/route";
 import { Progress, timeText, useLog } from "../audit/log";
 import { useReason } from "../changes/title";
@@ -107,7 +108,7 @@ function Panes({ namespace, params }: { namespace: string; params: URLSearchPara
                 <h2>{reason || place}</h2>
                 {event && (
                   <p class="muted">
-                    {reason && `${place}. `}Written by {event.actor}
+                    {reason && `${place}. `}Written by <Person principal={event.actor} />
                     {event.namespace !== namespace && ` in ${event.namespace}`} on {timeText(event.timestamp)}
                   </p>
                 )}

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { Button } from "../../ui/controls";
 import { Age, Badge } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import { go, link, linkWith } from "../../ui/route";
 import type { AuditEvent } from "../audit/log";
 import { useReason } from "../changes/title";
@@ -56,7 +57,9 @@ export function Timeline({ namespace, revisions, at, to, onRevert }: Props): VNo
             <div class="grow">
               {change && <Reason event={events[0]} />}
               <a class="history-select" href={linkWith({ at: revision, to: null })} aria-current={isCurrent}>
-                <strong class={change ? "clip history-actor" : "clip"}>{actor}</strong>{" "}
+                <strong class={change ? "clip history-actor" : "clip"}>
+                  <Person principal={actor} />
+                </strong>{" "}
                 <span class="grow muted">
                   <Age time={timestamp} />
                 </span>{" "}

@@ -9,6 +9,7 @@ import { Below } from "../../ui/below";
 import { Button } from "../../ui/controls";
 import { Badge, Code, count, Empty } from "../../ui/layout";
 import { useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { link, linkWith } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { Preview } from "../entries/value";
@@ -98,7 +99,8 @@ export function Snapshot({ target, onRollBack }: Props): VNode {
       title: "Source",
       width: "130px",
       optional: true,
-      cell: ({ key, from, updatedBy }) => (from ? <Source from={from} entry={key} at={at} /> : updatedBy),
+      cell: ({ key, from, updatedBy }) =>
+        from ? <Source from={from} entry={key} at={at} /> : <Person principal={updatedBy} />,
     },
     {
       title: "",

@@ -4,6 +4,7 @@ import { get, request, type Schemas } from "../../api/client";
 import { Button } from "../../ui/controls";
 import { Age, Badge, count, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { go, link } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { DeleteHook, SetHook, SkipMessage } from "./form";
@@ -95,7 +96,7 @@ export function HookDetail({ name }: { name: string }): VNode {
   ];
   const subtitle = [
     <a href={link("hooks")}>All hooks</a>,
-    data && [" · Changed ", <Age time={data.updatedAt} />, ` by ${data.updatedBy}`],
+    data && [" · Changed ", <Age time={data.updatedAt} />, " by ", <Person principal={data.updatedBy} />],
   ];
   return (
     <Screen title={`Hook ${name}`} subtitle={subtitle} actions={actions}>

@@ -2,59 +2,30 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { get, type Schemas } from "../../api/client";
 import { lacks } from "../../api/me";
+import { Expiry, RightsBadges, RightsList, rightsOf } from "../../rights/badges";
 import { Button, Field } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Age, Badge, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { SecretOnce } from "../../ui/prompt";
 import { go, linkWith, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { CreateKey } from "./create";
 import { isOwn, RevokeKey, RotateKey } from "./retire";
-import "./style.css";
 
 type ApiKey = Schemas["ApiKey"];
-
-const SOON_MS = 14 * 86_400_000;
-
-function rightsOf({ grants, secrets = [] }: ApiKey): string[] {
-  return [
-    ...grants.map(({ role, prefix }) => `${role} on ${prefix ?? "everything"}`),
-    ...secrets.map((prefix) => (prefix === "*" ? "all secrets" : `secrets of ${prefix}`)),
-  ];
-}
-
-function Rights({ of }: { of: ApiKey }): VNode {
-  const rights = rightsOf(of);
-  return (
-    <span title={rights.join("\n")}>
-      {rights.map((right) => [<Badge tone={right.startsWith("admin") ? "accent" : undefined}>{right}</Badge>, " "])}
-    </span>
-  );
-}
-
-function Expiry({ time }: { time?: string }): VNode {
-  if (!time) return <span class="muted">never</span>;
-  const left = Date.parse(time) - Date.now();
-  if (left <= 0) return <Badge tone="danger">expired</Badge>;
-  const age = <Age time={time} />;
-  return left < SOON_MS ? <Badge tone="warning">{age}</Badge> : age;
-}
 
 /** A row has no room for many grants. */
 function Details({ of }: { of: ApiKey }): VNode {
   return (
     <Dialog title={`API key ${of.name}`} onClose={() => go(linkWith({ name: null }), true)}>
       <p>
-        {of.createdBy} created it <Age time={of.createdAt} /> for the principal {of.principal}. Expiry:{" "}
-        {of.expiresAt ? new Date(of.expiresAt).toLocaleString() : "never"}.
+        <Person principal={of.createdBy} /> created it <Age time={of.createdAt} /> for the principal{" "}
+        <Person principal={of.principal} />. Expiry: {of.expiresAt ? new Date(of.expiresAt).toLocaleString() : "never"}.
       </p>
       <h3>Grants</h3>
-      <ul>
-        {rightsOf(of).map((right) => (
-          <li>{right}</li>
-        ))}
-      </ul>
+      <RightsList of={of} />
     </Dialog>
   );
 }
@@ -83,8 +54,8 @@ export function Keys(): VNode {
       width: "18%",
       cell: (key) => [<a href={linkWith({ name: key.name })}>{key.name}</a>, " ", isOwn(key) && <Badge>you</Badge>],
     },
-    { title: "Principal", width: "14%", optional: true, cell: (key) => key.principal },
-    { title: "Grants", cell: (key) => <Rights of={key} /> },
+    { title: "Principal", width: "14%", optional: true, cell: (key) => <Person principal={key.principal} /> },
+    { title: "Grants", cell: (key) => <RightsBadges of={key} /> },
     { title: "Expires", width: "100px", optional: true, cell: (key) => <Expiry time={key.expiresAt} /> },
     {
       title: "Created",
@@ -92,7 +63,7 @@ export function Keys(): VNode {
       optional: true,
       cell: (key) => (
         <span class="muted">
-          <Age time={key.createdAt} /> by {key.createdBy}
+          <Age time={key.createdAt} /> by <Person principal={key.createdBy} />
         </span>
       ),
     },

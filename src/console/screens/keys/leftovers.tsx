@@ -4,12 +4,14 @@ import type { VNode } from "preact";
 import { get, type Schemas } from "../../api/client";
 import { Notice } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 
 type Left = Schemas["KeyLeftovers"];
 
 const KINDS: { member: keyof Left; title: string; href: (name: string) => string }[] = [
   { member: "createdKeys", title: "API keys", href: (name) => link("keys", { name }) },
+  { member: "grants", title: "Grants", href: (name) => link("access", { name }) },
   { member: "hooks", title: "Hooks", href: (name) => link("hooks", { name }) },
   { member: "scheduledChanges", title: "Scheduled changes", href: (id) => link("changes", { id }) },
   { member: "rollouts", title: "Running rollouts", href: (id) => link("changes", { id }) },
@@ -20,10 +22,11 @@ export function Leftovers({ of }: { of: Schemas["ApiKey"] }): VNode {
   const load = useLoad((signal) => get<Left>(`keys/${of.name}/leftovers`, {}, signal), [of.name]);
   const show = (left: Left): VNode => {
     const kinds = KINDS.filter(({ member }) => left[member]);
-    if (kinds.length === 0) return <p class="muted">It leaves no keys, hooks, scheduled changes or rollouts behind.</p>;
+    if (kinds.length === 0)
+      return <p class="muted">It leaves no keys, grants, hooks, scheduled changes or rollouts behind.</p>;
     return (
       <Notice tone="warning">
-        {of.principal} has set these up, and they stay in effect:
+        <Person principal={of.principal} /> has set these up, and they stay in effect:
         <ul>
           {kinds.map(({ member, title, href }) => (
             <li>

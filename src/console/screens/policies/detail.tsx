@@ -6,6 +6,7 @@ import { termsText, Track } from "../../rollout/track";
 import { Button } from "../../ui/controls";
 import { Age, count, Empty, Notice, Screen } from "../../ui/layout";
 import { Failure, Loaded, useAction, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { go, link } from "../../ui/route";
 import { DeletePolicy, SetPolicy } from "./form";
 import { type Policy, readPolicy } from "./policy";
@@ -107,7 +108,7 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
   ];
   const subtitle = [
     <a href={link("policies")}>All policies</a>,
-    data && [" · Changed ", <Age time={data.updatedAt} />, ` by ${data.updatedBy}`],
+    data && [" · Changed ", <Age time={data.updatedAt} />, " by ", <Person principal={data.updatedBy} />],
   ];
   const show = (policy: Policy): VNode => (
     <>

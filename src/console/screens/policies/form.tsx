@@ -10,6 +10,7 @@ import { TextDiff } from "../../save/diff";
 import { Button, Checkbox, Field, NamespaceField, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { Notice } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import { Prompt, reveal } from "../../ui/prompt";
 import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
@@ -170,7 +171,8 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
       {newer !== undefined && (
         <div key={newer?.revision} class="stack" role="alert" ref={reveal}>
           <Notice tone="warning">
-            Not saved: {newer ? `${newer.updatedBy} has set this policy` : "this policy was deleted"}
+            Not saved:{" "}
+            {newer ? [<Person principal={newer.updatedBy} />, " has set this policy"] : "this policy was deleted"}
             {of ? " since you opened it" : " already"}. Overwriting it makes these changes:
           </Notice>
           <TextDiff

@@ -6,6 +6,7 @@ import { stagesText } from "../../rollout/syntax";
 import { Button } from "../../ui/controls";
 import { Age, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { go, link, route } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { approvalsText, PolicyDetail } from "./detail";
@@ -28,7 +29,7 @@ const COLUMNS: Column<Schemas["Policy"]>[] = [
     optional: true,
     cell: (policy) => (
       <span class="muted">
-        <Age time={policy.updatedAt} /> by {policy.updatedBy}
+        <Age time={policy.updatedAt} /> by <Person principal={policy.updatedBy} />
       </span>
     ),
   },

@@ -5,6 +5,7 @@ import { lacks } from "../../api/me";
 import { Button } from "../../ui/controls";
 import { Age, Badge, Empty, Screen } from "../../ui/layout";
 import { Loaded, useLoad } from "../../ui/load";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { type Column, Table } from "../../ui/table";
 import { DeleteQuota, lacksQuota, SetQuota } from "./form";
@@ -66,7 +67,7 @@ export function Quotas(): VNode {
       optional: true,
       cell: (quota) => (
         <span class="muted">
-          <Age time={quota.updatedAt} /> by {quota.updatedBy}
+          <Age time={quota.updatedAt} /> by <Person principal={quota.updatedBy} />
         </span>
       ),
     },

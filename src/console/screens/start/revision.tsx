@@ -7,6 +7,7 @@ import { lacks } from "../../api/me";
 import { visible } from "../../save/diff";
 import { Button } from "../../ui/controls";
 import { Age, Badge, count } from "../../ui/layout";
+import { Person } from "../../ui/person";
 import { link } from "../../ui/route";
 import { useTitle } from "../changes/title";
 import { type Revisions, whyNotRevert } from "../history/revert";
@@ -45,7 +46,7 @@ export function WriteRow({ write, onRevert }: Props): VNode {
       <div class="recent-about">
         <Places namespaces={namespaces} of={newest} />{" "}
         <span class="muted">
-          {author} · <Age time={newest.timestamp} /> · <code>{revision}</code>
+          <Person principal={author} /> · <Age time={newest.timestamp} /> · <code>{revision}</code>
           {reverts && ` · reverts ${reverts}`}
         </span>
         {change && (

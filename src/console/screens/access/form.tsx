@@ -1,0 +1,131 @@
+// Sets and deletes a grant of the cluster.
+
+import type { VNode } from "preact";
+import { ApiError, request, type Schemas, send } from "../../api/client";
+import { RightsFields, useRights } from "../../rights/fields";
+import { Field, useForm } from "../../ui/controls";
+import { Prompt } from "../../ui/prompt";
+import { toast } from "../../ui/toast";
+import { trimmed } from "../../ui/trimmed";
+
+export type ClusterGrant = Schemas["ClusterGrant"];
+
+/** The name of the issuer of `[auth.oidc]`. */
+const ISSUER_DEFAULT = "oidc";
+const HOUR_MS = 3_600_000;
+/** The choice that keeps the expiry of an existing grant. The other choices are numbers of hours. */
+const UNCHANGED = "unchanged";
+const LIFETIMES: [string, string][] = [
+  ["", "Never"],
+  ["1", "In 1 hour"],
+  ["4", "In 4 hours"],
+  ["24", "In 1 day"],
+  ...[7, 30, 90, 365].map((days): [string, string] => [`${24 * days}`, `In ${days} days`]),
+];
+
+/** Whose tokens match, like `groups=payments`, or `repository=acme/shop of github`. */
+export function holdersText(claims: string[], issuer = ISSUER_DEFAULT): string {
+  return claims.join(" ") + (issuer === ISSUER_DEFAULT ? "" : ` of ${issuer}`);
+}
+
+export function holdersOf({ claim, value, issuer }: ClusterGrant): string {
+  return holdersText([`${claim}=${value}`], issuer);
+}
+
+function grantPath(name: string): string {
+  return `grants/${encodeURIComponent(name)}`;
+}
+
+/** Replaces the error of a failed precondition. */
+function explainConflict(message: string): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof ApiError && error.status === 412 ? new Error(message) : error;
+  };
+}
+
+interface Props {
+  of?: ClusterGrant;
+  onClose: () => void;
+  /** Gets the warning of the node, if there is one. */
+  onSaved: (warning?: string) => void;
+}
+
+export function SetGrant({ of, onClose, onSaved }: Props): VNode {
+  const initial = {
+    name: of?.name ?? "",
+    claim: of?.claim ?? "groups",
+    value: of?.value ?? "",
+    issuer: of?.issuer ?? ISSUER_DEFAULT,
+    hours: of?.expiresAt ? UNCHANGED : "",
+  };
+  const { values, bind } = useForm(initial);
+  const { name, issuer, hours } = trimmed(values);
+  // A stored claim or value can have spaces at its ends.
+  const typed = (field: "claim" | "value"): string =>
+    values[field] === initial[field] ? initial[field] : values[field].trim();
+  const granted = useRights(of);
+  const oldExpiry = of?.expiresAt ? new Date(of.expiresAt) : undefined;
+  const hasExpired = hours === UNCHANGED && Number(oldExpiry) <= Date.now();
+  const expiryProblem = hasExpired ? "The grant has expired. Choose a new expiry." : undefined;
+  const save = async (): Promise<void> => {
+    let expiresAt = of?.expiresAt;
+    if (hours !== UNCHANGED) expiresAt = hours ? new Date(Date.now() + Number(hours) * HOUR_MS).toJSON() : undefined;
+    const body = { issuer, claim: typed("claim"), value: typed("value"), ...granted.rights, expiresAt };
+    const headers: Record<string, string> = of ? { "If-Match": `"${of.revision}"` } : { "If-None-Match": "*" };
+    const conflict = of
+      ? "Somebody has changed this grant. Close this and edit it again."
+      : "A grant with this name exists already.";
+    const reply = await send("PUT", grantPath(name), { body, headers }).catch(explainConflict(conflict));
+    const warning = reply.headers.get("X-Confman-Warning");
+    if (!warning) toast(`Saved ${name}.`);
+    onSaved(warning ? `Saved ${name}, but ${warning}.` : undefined);
+  };
+  return (
+    <Prompt
+      title={of ? `Edit ${name}` : "New grant"}
+      action="Save grant"
+      work={save}
+      onClose={onClose}
+      whyNot={granted.whyNot ?? expiryProblem}
+      hasEdits={granted.isEdited || JSON.stringify(values) !== JSON.stringify(initial)}
+    >
+      {!of && <Field label="Name" placeholder="payments" required autofocus {...bind("name")} />}
+      <Field label="Claim" required hint="The setting grantClaims of the issuer must list it." {...bind("claim")} />
+      <Field
+        label="Value"
+        required
+        autofocus={!!of}
+        hint="The grant applies to all tokens that have this value in the claim, like the members of a group."
+        {...bind("value")}
+      />
+      <Field
+        label="Issuer"
+        required
+        hint="oidc is the section [auth.oidc]. The others are the names in [[auth.issuers]]."
+        {...bind("issuer")}
+      />
+      <RightsFields of={granted} noun="role" hint="A role also covers the namespaces below." />
+      <Field
+        label="Expires"
+        options={oldExpiry ? [[UNCHANGED, oldExpiry.toLocaleString()], ...LIFETIMES] : LIFETIMES}
+        problem={expiryProblem}
+        {...bind("hours")}
+      />
+    </Prompt>
+  );
+}
+
+export function DeleteGrant({ of, onClose }: { of: ClusterGrant; onClose: () => void }): VNode {
+  const remove = async (): Promise<void> => {
+    await request("DELETE", grantPath(of.name));
+    toast(`Deleted ${of.name}.`);
+    onClose();
+  };
+  return (
+    <Prompt danger title={`Delete ${of.name}?`} action="Delete grant" work={remove} onClose={onClose}>
+      <p class="text">
+        Tokens with <code>{holdersOf(of)}</code> lose its roles at once. Open watches that need them end.
+      </p>
+    </Prompt>
+  );
+}
