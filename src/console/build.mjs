@@ -6,11 +6,11 @@ import { build } from "esbuild";
 
 const folder = import.meta.dirname;
 
-/** @returns {Promise<Map<string, string>>} The content of each file, by its name. */
-export async function bundle() {
-  const { outputFiles, metafile } = await build({
+/** @param {import("esbuild").BuildOptions} options */
+function compile(options) {
+  return build({
+    ...options,
     absWorkingDir: folder,
-    entryPoints: { app: "main.tsx", editor: "editor/index.ts" },
     bundle: true,
     minify: true,
     format: "esm",
@@ -20,8 +20,25 @@ export async function bundle() {
     write: false,
     metafile: true,
   });
-  const files = new Map(outputFiles.map((file) => [basename(file.path), file.text]));
-  const packages = Object.keys(metafile.inputs).map((path) => /^node_modules\/((@[^/]+\/)?[^/]+)/.exec(path)?.[1]);
+}
+
+/** @returns {Promise<Map<string, string>>} The content of each file, by its name. */
+export async function bundle() {
+  const results = await Promise.all([
+    // Preact and the stores must exist only once, so both entry points import them from shared.js.
+    compile({
+      entryPoints: { app: "main.tsx", admin: "screens/admin/index.ts" },
+      splitting: true,
+      chunkNames: "shared",
+    }),
+    compile({ entryPoints: { editor: "editor/index.ts" } }),
+  ]);
+  const outputs = results.flatMap(({ outputFiles }) => outputFiles);
+  const files = new Map(outputs.map((file) => [basename(file.path), file.text]));
+  // app.css contains these styles too.
+  files.delete("admin.css");
+  const inputs = results.flatMap(({ metafile }) => Object.keys(metafile.inputs));
+  const packages = inputs.map((path) => /^node_modules\/((@[^/]+\/)?[^/]+)/.exec(path)?.[1]);
   const names = [...new Set(packages)].filter((name) => name !== undefined).sort();
   return files.set("licences.txt", names.map(licence).join("\n\n"));
 }

@@ -4,20 +4,15 @@ import type { VNode } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { lacks, me } from "../api/me";
 import { namespaces, refreshNamespaces } from "../api/namespaces";
-import { Access } from "../screens/access";
+import { adminScreen } from "../screens/admin/load";
 import { Audit } from "../screens/audit";
 import { Changes } from "../screens/changes";
 import { useWaiting } from "../screens/changes/waiting";
-import { Cluster } from "../screens/cluster";
 import { Compare } from "../screens/compare";
 import { Connect } from "../screens/connect";
 import { Entries } from "../screens/entries";
 import { History } from "../screens/history";
-import { Hooks } from "../screens/hooks";
 import { Instances } from "../screens/instances";
-import { Keys } from "../screens/keys";
-import { Policies } from "../screens/policies";
-import { Quotas } from "../screens/quotas";
 import { Start } from "../screens/start";
 import { Button } from "../ui/controls";
 import { Icon, type IconName } from "../ui/icon";
@@ -43,12 +38,12 @@ const WORK: Item[] = [
   { name: "audit", title: "Audit log", icon: "audit", View: Audit },
 ];
 const ADMINISTRATION: Item[] = [
-  { name: "access", title: "Access", icon: "person", View: Access },
-  { name: "keys", title: "API keys", icon: "key", View: Keys },
-  { name: "policies", title: "Policies", icon: "policy", View: Policies },
-  { name: "quotas", title: "Quotas", icon: "quota", View: Quotas },
-  { name: "hooks", title: "Hooks", icon: "hook", View: Hooks },
-  { name: "cluster", title: "Cluster", icon: "cluster", View: Cluster },
+  { name: "access", title: "Access", icon: "person", View: adminScreen("Access") },
+  { name: "keys", title: "API keys", icon: "key", View: adminScreen("Keys") },
+  { name: "policies", title: "Policies", icon: "policy", View: adminScreen("Policies") },
+  { name: "quotas", title: "Quotas", icon: "quota", View: adminScreen("Quotas") },
+  { name: "hooks", title: "Hooks", icon: "hook", View: adminScreen("Hooks") },
+  { name: "cluster", title: "Cluster", icon: "cluster", View: adminScreen("Cluster") },
 ];
 const OF_NAMESPACE = new Map([
   ["entries", Entries],

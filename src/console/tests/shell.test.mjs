@@ -87,7 +87,7 @@ test("the first screen is small, and loads the editor only on demand", async () 
   for (const url of [`${cluster.url}/ui`, ...names.filter((name) => !name.includes("/api/"))]) {
     bytes += gzipSync(await (await fetch(url)).arrayBuffer()).length;
   }
-  assert.ok(bytes > 20_000 && bytes < 110_000, `${bytes} bytes`);
+  assert.ok(bytes > 20_000 && bytes < 100_000, `${bytes} bytes`);
   const asset = `${cluster.nodes[0].url}/ui/app.js`;
   const { headers } = await fetch(asset);
   assert.equal(headers.get("content-encoding"), "gzip");
@@ -95,6 +95,17 @@ test("the first screen is small, and loads the editor only on demand", async () 
   const policy = (await fetch(`${cluster.url}/ui`)).headers.get("content-security-policy");
   assert.ok(policy.includes("frame-ancestors 'none'") && !policy.includes("unsafe"), policy);
   assert.match(await (await fetch(`${cluster.url}/ui/licences.txt`)).text(), /^preact .*\(MIT\)$/m);
+});
+
+test("the screens for admins load on demand, and a failed load can be retried", async () => {
+  const page = await cluster.open("entries?ns=shop/prod");
+  await page.getByText("db.prod.example.org").waitFor();
+  await page.route("**/admin.js*", (route) => route.abort(), { times: 1 });
+  await page.getByRole("link", { name: "API keys" }).click();
+  await page.getByText("The screen could not be loaded from the node.").waitFor();
+  await page.getByRole("button", { name: "Try again" }).click();
+  await page.getByRole("button", { name: "New key" }).waitFor();
+  assert.deepEqual(cluster.faults.splice(0), ["Failed to load resource: net::ERR_FAILED"]);
 });
 
 test("an API key signs in, and a revoked one is replaced without losing the page", async () => {

@@ -71,8 +71,10 @@ const fn file_of(name: &'static str, content_type: &'static str, content: &'stat
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The files are links into `src/console`. Cargo copies their content when it packages or vendors this crate.
-static ASSETS: [Asset; 5] = [
+static ASSETS: [Asset; 7] = [
     file_of("app.js", SCRIPT, include_bytes!("console/app.js")),
+    file_of("shared.js", SCRIPT, include_bytes!("console/shared.js")),
+    file_of("admin.js", SCRIPT, include_bytes!("console/admin.js")),
     file_of("editor.js", SCRIPT, include_bytes!("console/editor.js")),
     file_of("app.css", "text/css; charset=utf-8", include_bytes!("console/app.css")),
     file_of("licences.txt", "text/plain; charset=utf-8", include_bytes!("console/licences.txt")),
