@@ -5,11 +5,9 @@ use http::Method;
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error, Resource, path};
+use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::base::literal;
 use crate::wire::{AccessList, ClusterGrant, Identity, Names, NamesRequest, SetGrantRequest};
-
-/// The limit of one request.
-const PRINCIPALS_MAX: usize = 1000;
 
 impl Resource for ClusterGrant {
     const COLLECTION: &'static str = "grants";
@@ -34,7 +32,7 @@ impl Client {
     /// The readable names of those principals that have one.
     pub async fn names(&self, principals: &[String]) -> Result<Names, Error> {
         let mut all = Names::default();
-        for part in principals.chunks(PRINCIPALS_MAX) {
+        for part in principals.chunks(PAGE_ITEMS_MAX) {
             let body = json(&literal!(NamesRequest { principals: part.to_vec() })).into();
             let call = Call { method: Method::POST, body, ..Call::get("/api/v1/names".to_owned()) };
             all.names.extend(parse::<Names>(&self.must_find(&call).await?, false)?.names);

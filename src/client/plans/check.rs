@@ -42,7 +42,7 @@ impl Client {
     }
 
     /// Only a node knows the namespaces that this client may not read. Older nodes do not tell.
-    pub(super) async fn warnings_of_hidden_heirs(&self, deletes: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
+    pub(super) async fn warnings_of_unreadable_heirs(&self, deletes: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
         let mut warnings = Vec::new();
         for part in deletes.chunks(TXN_OPS_MAX) {
             match self.must_find(&check_call(part)).await {
@@ -51,7 +51,7 @@ impl Client {
                 Err(error) => return Err(error),
             }
         }
-        warnings.retain(|warning| warning.kind == plan::kind::HIDDEN_HEIRS);
+        warnings.retain(|warning| warning.kind == plan::kind::UNREADABLE_HEIRS);
         Ok(warnings)
     }
 

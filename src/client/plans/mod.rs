@@ -59,8 +59,8 @@ impl Source for Client {
         }
     }
 
-    async fn hidden_heirs(&self, deletes: Vec<TxnOp>) -> Result<Vec<PlanNote>, Error> {
-        self.warnings_of_hidden_heirs(&deletes).await
+    async fn unreadable_heirs(&self, deletes: Vec<TxnOp>) -> Result<Vec<PlanNote>, Error> {
+        self.warnings_of_unreadable_heirs(&deletes).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {

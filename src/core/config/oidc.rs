@@ -142,6 +142,9 @@ fn read_provider(section: &Section<'_, '_>, table: &str, folder: &Path) -> Optio
     let authority = section.checked_string("authority", "it must be a file in PEM format", |text| !text.is_empty());
     let principal_claim = text_or_default(section, "principalClaim");
     let grant_claims = section.strings("grantClaims");
+    if !section.has("grantClaims") && table == "auth.oidc" {
+        section.record_with_origin("grantClaims", "[]".to_owned(), Origin::Default);
+    }
     if !grant_claims.iter().all(|claim| is_text(claim)) {
         section.reject("grantClaims", "must be a list of the names of claims, like [\"groups\"]");
     }

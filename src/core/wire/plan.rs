@@ -265,7 +265,7 @@ pub struct PlanValue {
 pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
     /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
-    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `hidden-heirs`, `new-namespace`, `assignment`,
+    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `assignment`,
     /// `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`.
     /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`,
     /// `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.

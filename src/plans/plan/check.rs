@@ -71,10 +71,10 @@ pub fn unchecked(why: &str) -> PlanNote {
 }
 
 /// Says that the deletes of a namespace reach descendants which the caller may not read.
-pub fn hidden_heirs(namespace: &str) -> PlanNote {
+pub fn unreadable_heirs(namespace: &str) -> PlanNote {
     let why = "it has descendants that you may not read, and they may need the deleted entries. The role reader on them \
                would show that";
-    note(kind::HIDDEN_HEIRS, namespace, None, why)
+    note(kind::UNREADABLE_HEIRS, namespace, None, why)
 }
 
 fn reference_in_secret(step: &Step) -> Option<PlanNote> {

@@ -56,8 +56,11 @@ pub trait Source: Sync {
     /// The revision that published a change request. `None` unless it is live.
     fn live_since(&self, change: &str) -> impl Future<Output = Result<Option<LogId>, Self::Error>> + Send;
 
-    /// The warnings of the kind `hidden-heirs` for these deletes. Each is in another namespace.
-    fn hidden_heirs(&self, _deletes: Vec<TxnOp>) -> impl Future<Output = Result<Vec<PlanNote>, Self::Error>> + Send {
+    /// The warnings of the kind `unreadable-heirs` for these deletes. Each is in another namespace.
+    fn unreadable_heirs(
+        &self,
+        _deletes: Vec<TxnOp>,
+    ) -> impl Future<Output = Result<Vec<PlanNote>, Self::Error>> + Send {
         async { Ok(Vec::new()) }
     }
 
@@ -122,7 +125,7 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
     let mut plan = source.compute(move || Plan::new(state, wanted, pace)).await;
     let deletes = plan.one_delete_per_namespace();
     if !deletes.is_empty() {
-        plan.notes.warnings.extend(source.hidden_heirs(deletes).await?);
+        plan.notes.warnings.extend(source.unreadable_heirs(deletes).await?);
     }
     source.begin_descendants();
     for part in plan.unread_heirs().chunks(READS_MAX) {

@@ -51,7 +51,7 @@ mod wishes;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[cfg(feature = "node")]
-pub use self::check::{Secrets, check, check_steps, hidden_heirs, unchecked};
+pub use self::check::{Secrets, check, check_steps, unchecked, unreadable_heirs};
 pub use self::drafts::Drafts;
 pub use self::effects::{Effect, Seen};
 pub use self::enclosing::enclosing_keys;
@@ -90,7 +90,7 @@ pub mod kind {
     pub const OLD_VALUES: &str = "old-values";
     pub const UNKNOWN_PARENT: &str = "unknown-parent";
     pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
-    pub const HIDDEN_HEIRS: &str = "hidden-heirs";
+    pub const UNREADABLE_HEIRS: &str = "unreadable-heirs";
     pub const ROUND_TRIP: &str = "round-trip";
     pub const LAYOUT: &str = "layout";
     pub const REPLACED_KEYS: &str = "replaced-keys";
@@ -120,7 +120,7 @@ pub mod kind {
         ROUND_TRIP,
         NO_ENTRIES,
         UNKNOWN_HEIRS,
-        HIDDEN_HEIRS,
+        UNREADABLE_HEIRS,
     ];
     /// The warnings that refuse nothing.
     const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE, DISARMS_REVERT];

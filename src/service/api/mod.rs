@@ -14,6 +14,7 @@ mod service;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
+pub use crate::keys::{ApiKeys, NamedGrant, People};
 pub use groups::audit_search::EventFilter;
 pub use groups::disclosure::{Audience, Disclosure, Hidden};
 pub use groups::locator::Locator;

@@ -46,9 +46,12 @@ async fn a_token_is_verified_with_the_published_key() {
     let why = async |token: &str| verify(&node, token).await.expect_err("an invalid token").to_string();
     assert_eq!(
         why(&provider.token(&with(good.clone(), "iss", json!("https://evil.test")))).await,
-        format!("its issuer is not {ISSUER}")
+        format!("its issuer is not {ISSUER}: to accept it, set auth.oidc.issuer to \"https://evil.test\"")
     );
-    assert_eq!(why(&provider.token(&with(good.clone(), "aud", json!(["other"])))).await, "its audience is not confman");
+    assert_eq!(
+        why(&provider.token(&with(good.clone(), "aud", json!(["other"])))).await,
+        "its audience is not confman: to accept it, set auth.oidc.audience to \"other\""
+    );
     for name in ["iss", "aud", "exp"] {
         let without = with(good.clone(), name, Value::Null);
         assert_eq!(why(&provider.token(&without)).await, format!("it has no valid claim {name}"));

@@ -88,8 +88,8 @@ fn deletes_warn_of_descendants_that_the_key_cannot_read() {
     assert_eq!(kinds(delete.clone()), Value::Null);
 
     admin.inherit("prod", &["base/eu"]).expect(201);
-    assert_eq!(kinds(delete), "hidden-heirs");
-    assert_eq!(kinds(json!({ "check": [{ "delete": { "namespace": "base", "key": "domain" } }] })), "hidden-heirs");
+    assert_eq!(kinds(delete), "unreadable-heirs");
+    assert_eq!(kinds(json!({ "check": [{ "delete": { "namespace": "base", "key": "domain" } }] })), "unreadable-heirs");
     assert_eq!(kinds(json!({ "check": [set("base", "domain", "example.com")] })), Value::Null);
     folder.write("base.yaml", "other: x\n");
     let printed = team.says(&folder.with("apply --prune --deny-warnings"), 3, "descendants that you may not read");

@@ -30,8 +30,8 @@ impl Reading<'_> {
         }
         // `reviews/disarming.rs` checks this kind, which the node reads from another state.
         let found = items(&body["warnings"]).iter().filter(|note| !is_draft || note["kind"] != "disarms-revert");
-        let found = found.filter(|note| note["kind"] != "hidden-heirs").cloned().collect();
-        self.check_hidden_heirs(ops, cuts)?;
+        let found = found.filter(|note| note["kind"] != "unreadable-heirs").cloned().collect();
+        self.check_unreadable_heirs(ops, cuts)?;
         let operations = Vec::from_iter(ops.iter().cloned().map(|((namespace, key), content)| match content {
             Some(content) => TxnOp::set(namespace, key, pure::new_value(&content)),
             None => TxnOp::Delete { namespace, key },
@@ -46,9 +46,9 @@ impl Reading<'_> {
     }
 
     /// The node reads the descendants that the caller may not read from a state of their own.
-    fn check_hidden_heirs(&self, ops: &Ops, cuts: &[Cut]) -> Result<(), String> {
+    fn check_unreadable_heirs(&self, ops: &Ops, cuts: &[Cut]) -> Result<(), String> {
         let mut named =
-            BTreeSet::from_iter(warnings_of(&self.told.body, "hidden-heirs").map(|it| text(&it["namespace"])));
+            BTreeSet::from_iter(warnings_of(&self.told.body, "unreadable-heirs").map(|it| text(&it["namespace"])));
         let deleting =
             ops.iter().filter(|(_, content)| content.is_none()).map(|((namespace, _), _)| namespace.as_str());
         for namespace in BTreeSet::from_iter(deleting) {

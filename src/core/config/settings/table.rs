@@ -418,7 +418,7 @@ pub static SETTINGS: &[Setting] = &[
     setting(
         "auth.oidc.audience",
         Form::Text,
-        Other("`auth.oidc.clientId`. Without that, it is required"),
+        Other("`clientId`, and required without that"),
         "The name of this cluster at the provider. Tokens without it in their claim `aud` are refused.",
     ),
     setting(

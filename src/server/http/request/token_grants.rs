@@ -8,14 +8,17 @@ use std::sync::Arc;
 use super::auth::cannot_ask;
 use crate::api::{Caller, Credentials, Proof, ReadError};
 use crate::base::RequestId;
+use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
 use crate::model::Role;
 use crate::oidc::{Person, Session};
 use crate::wire::Slug;
 
-/// The number of values of claims that a refusal names.
-const NAMED_VALUES_MAX: usize = 10;
+limits! {
+    /// The number of values of claims that a refusal names.
+    NAMED_VALUES_MAX: usize = 10;
+}
 
 impl HttpState {
     pub(crate) fn caller_of_token(&self, session: Session) -> Arc<Caller> {
@@ -76,7 +79,7 @@ impl HttpState {
 }
 
 fn has_no_grants(principal: &str, person: &Person) -> Problem {
-    let values = person.values.iter().take(NAMED_VALUES_MAX).map(|it| format!("{}={:?}", it.claim, it.value));
+    let values = person.values.iter().take(NAMED_VALUES_MAX.get()).map(|it| format!("{}={:?}", it.claim, it.value));
     let advice = match Vec::from_iter(values).join(", ") {
         values if values.is_empty() => format!(
             "It has none of the claims that the setting grantClaims lists ({}): let the identity provider add one",

@@ -5,6 +5,7 @@ use axum::response::Response;
 
 use super::grant_forms::{role, roles, secrets};
 use super::grants::why_inactive;
+use crate::api::{ApiKeys, NamedGrant};
 use crate::base::literal;
 use crate::config::IssuerConfig;
 use crate::http::HttpState;
@@ -14,7 +15,6 @@ use crate::http::request::admit::Call;
 use crate::http::request::auth::Authorize;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::keys::{ApiKeys, NamedGrant};
 use crate::model::{Grants, Namespace, Role};
 use crate::oidc::FileGrant;
 use crate::wire::{AccessList, GrantSource, NamespaceAccess};

@@ -30,7 +30,7 @@ pub(super) async fn warnings(
     let bytes = ops.iter().filter_map(TxnOp::value).map(|(value, _)| value.len()).sum();
     let Subject { ops, namespaces, keys } = state.host().compute(bytes, move || Subject::parse(ops)).await?;
     let excerpt = reader.excerpt(namespaces, keys).await?;
-    let mut hidden = hidden_heirs(reader, &ops).await?;
+    let mut hidden = unreadable_heirs(reader, &ops).await?;
     let turn = state.checks().clone().acquire_owned().await;
     let check = move || {
         let _turn = turn;
@@ -42,10 +42,10 @@ pub(super) async fn warnings(
 }
 
 /// A warning for each namespace with a delete that reaches a descendant which the reader may not read.
-pub(super) async fn hidden_heirs(reader: &Reader<'_>, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Problem> {
+pub(super) async fn unreadable_heirs(reader: &Reader<'_>, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Problem> {
     let deleting = ops.iter().filter(|op| op.value().is_none()).filter_map(|op| Namespace::parse(op.name().0).ok());
     let found = reader.with_hidden_descendants(deleting.collect()).await?;
-    Ok(found.iter().map(|namespace| plan::hidden_heirs(namespace.as_str())).collect())
+    Ok(found.iter().map(|namespace| plan::unreadable_heirs(namespace.as_str())).collect())
 }
 
 /// The warnings of a draft. They are computed from what the response shows, so they tell nothing about a secret.

@@ -5,6 +5,7 @@ use axum::response::Response;
 use super::grant_forms::{parse_expiry, parse_grants, roles, secrets};
 use super::resources::{self, Served};
 use crate::api::{Found, Keys};
+use crate::base::limits::limits;
 use crate::base::{Level, literal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
@@ -21,8 +22,11 @@ const GRANT: &str = "/api/v1/grants/{name}";
 const MANAGES: Access = Access::Somewhere(Role::Admin);
 /// The name of the issuer of `[auth.oidc]`.
 const ISSUER_DEFAULT: &str = "oidc";
-const ISSUER_BYTES_MAX: usize = 32;
-const TEXT_CHARS_MAX: usize = 256;
+limits! {
+    /// The same as in configuration files.
+    ISSUER_BYTES_MAX: usize = 32;
+    TEXT_CHARS_MAX: usize = 256;
+}
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -111,13 +115,14 @@ async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
 
 fn parse_holders(holders: ClaimValue) -> Result<ClaimValue, Problem> {
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-    if !(1..=ISSUER_BYTES_MAX).contains(&holders.issuer.len()) || !holders.issuer.bytes().all(is_plain) {
+    if !(1..=ISSUER_BYTES_MAX.get()).contains(&holders.issuer.len()) || !holders.issuer.bytes().all(is_plain) {
         return Err(Problem::invalid("the issuer is `oidc`, or the name of one of [[auth.issuers]], like github"));
     }
-    let is_text = |text: &str| (1..=TEXT_CHARS_MAX).contains(&text.chars().count()) && !text.contains(char::is_control);
+    let chars_max = TEXT_CHARS_MAX.get();
+    let is_text = |text: &str| (1..=chars_max).contains(&text.chars().count()) && !text.contains(char::is_control);
     if !is_text(&holders.claim) || !is_text(&holders.value) {
         return Err(Problem::invalid(format!(
-            "the claim and its value each have 1 to {TEXT_CHARS_MAX} characters, on one line"
+            "the claim and its value each have 1 to {chars_max} characters, on one line"
         )));
     }
     Ok(holders)

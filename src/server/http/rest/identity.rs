@@ -6,6 +6,7 @@ use axum::response::Response;
 use super::access;
 use super::grant_forms::{roles, secrets};
 use crate::api::Proof;
+use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
@@ -14,8 +15,6 @@ use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;
 use crate::wire::{self, NamesRequest};
-
-const PRINCIPALS_MAX: usize = 1000;
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -77,8 +76,8 @@ async fn me(state: HttpState, call: Call) -> Result<Response, Problem> {
 async fn names(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let asked: NamesRequest = body::json(state.host(), &call.headers, body, r#"{"principals":["oidc:1"]}"#).await?;
-    if asked.principals.len() > PRINCIPALS_MAX {
-        return Err(Problem::invalid(format!("a request has at most {PRINCIPALS_MAX} principals")));
+    if asked.principals.len() > PAGE_ITEMS_MAX {
+        return Err(Problem::invalid(format!("a request has at most {PAGE_ITEMS_MAX} principals")));
     }
     let keys = state.api().api_keys()?.value;
     let mut found = wire::Names::default();

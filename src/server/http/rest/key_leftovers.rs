@@ -2,10 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{Caller, EventFilter, Found, PageRequest, Reader, Refusal, ResourceFilter};
+use crate::api::{Caller, EventFilter, Found, PageRequest, People, Reader, Refusal, ResourceFilter};
 use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::base::{WallTime, literal};
-use crate::keys::People;
 use crate::model::{ChangeRequest, ChangeState, Hook, Namespace};
 use crate::wire::{ApiKey, KeyLeftovers};
 

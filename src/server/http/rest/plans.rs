@@ -322,8 +322,8 @@ impl Source for Node<'_> {
         }
     }
 
-    async fn hidden_heirs(&self, deletes: Vec<wire::TxnOp>) -> Result<Vec<wire::PlanNote>, Problem> {
-        checks::hidden_heirs(&self.reader, &deletes).await
+    async fn unreadable_heirs(&self, deletes: Vec<wire::TxnOp>) -> Result<Vec<wire::PlanNote>, Problem> {
+        checks::unreadable_heirs(&self.reader, &deletes).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<wire::Namespace>, Problem> {
