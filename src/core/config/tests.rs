@@ -379,13 +379,13 @@ keySha256 = "00"
     refused(
         &format!("{GOOD}{more}"),
         expect![[r#"
-            node.toml:16: `auth.apiKeys.role` is "root": it must be one of reader, admin
+            node.toml:16: `auth.apiKeys.role` is "root": it must be one of reader, admin, backups
             node.toml:17: `auth.apiKeys.key` contains a character that is not allowed in a header: use visible ASCII without spaces
             node.toml:21: `auth.apiKeys.key` is already the key of "ops": create another one
             node.toml:26: `auth.apiKeys.keySha256` conflicts with `key`: set only one of the two
             node.toml:30: `auth.apiKeys.keySha256` must be the SHA-256 of the key, as 64 hexadecimal digits
             node.toml:31: `auth.apiKeys.name` is missing: it must be 1 to 128 visible ASCII characters, like "ci" or "dev@local"
-            node.toml:31: `auth.apiKeys.role` is missing: it must be one of reader, admin
+            node.toml:31: `auth.apiKeys.role` is missing: it must be one of reader, admin, backups
             node.toml:31: `auth.apiKeys.key` is missing: set `key` or `keySha256`"#]],
     );
     let same_name = "[[auth.apiKeys]]\nname = \"ops\"\nrole = \"reader\"\nkey = \"another-secret-of-length\"\n";

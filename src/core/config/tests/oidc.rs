@@ -56,9 +56,9 @@ fn what_is_wrong_with_a_provider_is_reported() {
     refused(
         &format!("{GOOD}[auth.oidc]\naudience = \"\"\n"),
         expect![[r#"
-        node.toml:14: `auth.oidc.issuer` is missing: it must be the URL that the provider calls `issuer`, like "https://login.example.com", with https:// except on loopback addresses
-        node.toml:14: `auth.oidc.grants` is missing: without [[auth.oidc.grants]], no token may do anything
-        node.toml:15: `auth.oidc.audience` is "": it must have 1 to 256 characters"#]],
+            node.toml:14: `auth.oidc.issuer` is missing: it must be the URL that the provider calls `issuer`, like "https://login.example.com", with https:// except on loopback addresses
+            node.toml:14: `auth.oidc.grants` is missing: without [[auth.oidc.grants]] or `grantClaims`, no token may do anything
+            node.toml:15: `auth.oidc.audience` is "": it must have 1 to 256 characters"#]],
     );
     let broken = PROVIDER
         .replace("https://", "http://")

@@ -51,9 +51,9 @@ fn a_client_certificate_stands_for_a_key() {
     refused(
         &format!("{GOOD}{certificate}{certificate}[[auth.clientCertificates]]\n"),
         expect![[r#"
-        node.toml:18: `auth.clientCertificates.subject` is "ci", which is used twice: remove one of the sections
-        node.toml:20: `auth.clientCertificates.subject` is missing: it must be 1 to 128 visible ASCII characters, like "ci.example.com"
-        node.toml:20: `auth.clientCertificates.role` is missing: it must be one of reader, admin"#]],
+            node.toml:18: `auth.clientCertificates.subject` is "ci", which is used twice: remove one of the sections
+            node.toml:20: `auth.clientCertificates.subject` is missing: it must be 1 to 128 visible ASCII characters, like "ci.example.com"
+            node.toml:20: `auth.clientCertificates.role` is missing: it must be one of reader, admin, backups"#]],
     );
 }
 

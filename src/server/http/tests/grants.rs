@@ -181,12 +181,19 @@ fn every_endpoint_stays_within_the_grants() {
         DELETE /api/v1/quotas/{namespace}: 403 403 403 403 404
         GET /api/v1/keys: 403 403 200 403 200
         POST /api/v1/keys: 403 403 403 403 201
+        POST /api/v1/backup-keys: 403 403 403 403 409
         GET /api/v1/keys/{name}: 403 403 200 403 200
         GET /api/v1/keys/{name}/leftovers: 403 403 200 403 200
         DELETE /api/v1/keys/{name}: 403 403 204 403 204
         POST /api/v1/keys/{name}/rotate: 403 403 200 403 200
         GET /api/v1/me: 200 200 200 200 200
+        POST /api/v1/names: 200 200 200 200 200
         GET /api/v1/sign-in: 200 200 200 200 200
+        GET /api/v1/grants: 403 403 200 403 200
+        GET /api/v1/grants/{name}: 403 403 404 403 404
+        PUT /api/v1/grants/{name}: 403 403 409 403 409
+        DELETE /api/v1/grants/{name}: 403 403 409 403 409
+        GET /api/v1/access: 403 403 400 403 400
         GET /api/v1/keyring: 403 403 403 403 409
         POST /api/v1/keyring/rotate: 403 403 403 403 409
         POST /api/v1/keyring/reset: 403 403 403 403 409

@@ -99,12 +99,19 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         DELETE /api/v1/quotas/a [401, 401, 403, 204]
         GET /api/v1/keys [401, 401, 403, 200]
         POST /api/v1/keys [401, 401, 403, 201]
+        POST /api/v1/backup-keys [401, 401, 403, 409]
         GET /api/v1/keys/ci [401, 401, 403, 404]
         GET /api/v1/keys/ci/leftovers [401, 401, 403, 404]
         DELETE /api/v1/keys/ci [401, 401, 403, 404]
         POST /api/v1/keys/ci/rotate [401, 401, 403, 404]
         GET /api/v1/me [401, 401, 200, 200]
+        POST /api/v1/names [401, 401, 200, 200]
         GET /api/v1/sign-in [200, 200, 200, 200]
+        GET /api/v1/grants [401, 401, 403, 200]
+        GET /api/v1/grants/ci [401, 401, 403, 404]
+        PUT /api/v1/grants/ci [401, 401, 403, 409]
+        DELETE /api/v1/grants/ci [401, 401, 403, 409]
+        GET /api/v1/access [401, 401, 403, 400]
         GET /api/v1/keyring [401, 401, 403, 409]
         POST /api/v1/keyring/rotate [401, 401, 403, 409]
         POST /api/v1/keyring/reset [401, 401, 403, 409]
@@ -192,12 +199,17 @@ fn another_method_is_told_the_ones_there_are() {
         /api/v1/quotas GET, HEAD
         /api/v1/quotas/{namespace} GET, HEAD, PUT, DELETE
         /api/v1/keys GET, HEAD, POST
+        /api/v1/backup-keys POST
         /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/leftovers GET, HEAD
         /api/v1/keys/{name} GET, HEAD, DELETE
         /api/v1/keys/{name}/rotate POST
         /api/v1/me GET, HEAD
+        /api/v1/names POST
         /api/v1/sign-in GET, HEAD
+        /api/v1/grants GET, HEAD
+        /api/v1/grants/{name} GET, HEAD, PUT, DELETE
+        /api/v1/access GET, HEAD
         /api/v1/keyring GET, HEAD
         /api/v1/keyring/rotate POST
         /api/v1/keyring/reset POST

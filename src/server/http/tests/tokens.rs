@@ -52,7 +52,7 @@ fn a_token_has_the_grants_of_its_claims() {
     }
     expect![[r#"
         403 forbidden: requires writer on teams/other: the token of oidc:ann has writer on teams/payments
-        403 forbidden: the token is valid, but no grant of [[auth.oidc.grants]] is for oidc:bob
+        403 forbidden: the token is valid, but no grant of [[auth.oidc.grants]] is for oidc:bob. Grants of the cluster need the setting auth.oidc.grantClaims
         403 forbidden: requires admin: the token of oidc:ann has writer on teams/payments
     "#]]
     .assert_eq(&refusals);
