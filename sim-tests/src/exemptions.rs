@@ -64,7 +64,7 @@ table! {
     }
     Stateless {
         gap: Requests(&["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me", "/api/v1/sign-in"]),
-        reason: "They have no replicated state.",
+        reason: "They have no replicated state, besides the rights of the caller, by which all other requests are judged.",
         file: "tests/black_box/roles.rs",
         test: "every_route_of_the_document_is_closed_to_those_it_is_not_for",
     }

@@ -78,11 +78,7 @@ impl<'a> Attempt<'a> {
 
     fn read_clock(&self) {
         if let Some(number) = self.number {
-            self.cluster.history().add_clocks(number, || {
-                let error = self.cluster.world().clock_error();
-                let lag = self.cluster.world().clock_lag();
-                [WallTime(true_wall().0.saturating_sub(lag.as_millis() as u64)), true_wall().after(error)]
-            });
+            record_clocks(self.cluster, number);
         }
     }
 
@@ -129,6 +125,14 @@ impl Drop for Attempt<'_> {
     fn drop(&mut self) {
         self.end(None);
     }
+}
+
+/// Records the times that the node of an exchange may go by now.
+pub(super) fn record_clocks(cluster: &Cluster, number: usize) {
+    cluster.history().add_clocks(number, || {
+        let (error, lag) = (cluster.world().clock_error(), cluster.world().clock_lag());
+        [WallTime(true_wall().0.saturating_sub(lag.as_millis() as u64)), true_wall().after(error)]
+    });
 }
 
 /// A request in one line, without what most requests have.

@@ -46,6 +46,7 @@ impl Looks {
             "propose" | "edit" | "approve" | "withdraw" | "rejectWithReason" | "reject" | "comment" | "confirm"
             | "setHook" | "deleteHook" => return,
             "ticket" => &["watch"],
+            "names" => return,
             "skipMessage" | "rotateHook" => &["hook"],
             kind => kinds_after(kind),
         };
@@ -106,6 +107,7 @@ fn kinds_after(write: &str) -> &'static [&'static str] {
             &["change", "changes"]
         }
         "setHook" | "deleteHook" => &["hook"],
+        "setGrant" | "deleteGrant" => &["grant", "grants", "access"],
         _ => OF_ENTRIES,
     }
 }

@@ -103,6 +103,8 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
                         own.history().laws().response(&served, event);
                     }
                     if let Some((number, response)) = number.zip(response.as_ref()) {
+                        // A token can expire after its client has given up.
+                        super::attempt::record_clocks(&own, number);
                         own.history().respond(number, response);
                     }
                     // The client may be gone.

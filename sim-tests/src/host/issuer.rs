@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Share, Workload};
 use crate::seed::stream;
-use crate::tokens::{self, LOGIN, PODS, PROVIDERS, Provider, published_keys};
+use crate::tokens::{self, GRANT_CLAIM, LOGIN, PODS, PROVIDERS, Provider, published_keys};
 use crate::world::Incarnation;
 
 /// A node can or cannot reach the provider for whole periods of this length.
@@ -93,7 +93,7 @@ pub fn section(workload: &Workload) -> String {
     let Provider { name, url, audience, principal_claim, rules, .. } = PODS;
     let mut text = format!(
         "[[auth.issuers]]\nname = {name:?}\nissuer = {url:?}\naudience = {audience:?}\n\
-         principalClaim = {principal_claim:?}\nkeysUrl = \"{url}/keys\"\n"
+         principalClaim = {principal_claim:?}\nkeysUrl = \"{url}/keys\"\ngrantClaims = [{GRANT_CLAIM:?}]\n"
     );
     for rule in rules {
         text += &format!("[[auth.issuers.grants]]\nrole = {:?}\n", rule.role);

@@ -43,13 +43,20 @@ impl Accident<'_> {
             ));
         }
         let is_rejected_at_once = self.fleet.effect.is_some_and(|it| it.harm == Harm::Rejects && it.after == 0);
-        if is_rejected_at_once && !self.problems.iter().any(|(_, problem)| problem["revert"].is_object()) {
+        let is_advised = self.problems.iter().any(|(_, problem)| problem["revert"].is_object());
+        if is_rejected_at_once && !is_advised && self.problems.iter().any(|(_, problem)| self.can_revert(problem)) {
             return Err(format!("fleet {name}: all instances reject {}, and no page advises its revert", self.culprit));
         }
         match self.remaining.first() {
             Some(problem) => Err(format!("fleet {name} runs a good value again, and still has the problem {problem}")),
             None => Ok(()),
         }
+    }
+
+    /// Whether the history still has what the harmful write has replaced. The model checks that member of a row.
+    fn can_revert(&self, problem: &Value) -> bool {
+        let mut writes = problem["writes"].as_array().into_iter().flatten();
+        writes.any(|row| row["revision"] == self.culprit && row["revertible"] == true)
     }
 
     fn check_problem(&self, at: Duration, problem: &Value) -> Result<(), String> {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::real_time::Bound;
 use super::request::{Credential, Grant, Op, Read, Request, Role, Write, is_within};
-use super::state::{Stamp, text};
+use super::state::{Id, Stamp, text};
 use super::tokens::{Token, is_token};
 use super::{Model, consul};
 use crate::exemptions::Exemption;
@@ -38,10 +38,12 @@ pub struct Secrets {
     tokens: Lookup<String, Token>,
 }
 
+/// A string of an API key, or the team of a grant of the cluster. No two grants that clients draw have the same team.
 struct Secret {
     /// `None` if no response has it.
     text: Option<String>,
-    key: String,
+    /// The API key or the grant.
+    owner: Id,
     caller: Caller,
     made: LogId,
     /// The log time from which on it is invalid.
@@ -109,6 +111,15 @@ pub fn grants_of(key: &Value) -> impl Iterator<Item = (Role, &str)> {
     roles.chain(all("secrets").map(|prefix| (Role::Secrets, text(prefix).trim_matches('*'))))
 }
 
+/// The expiry of a new API key or grant.
+fn expiry_of(op: &Op) -> Option<&str> {
+    match op {
+        Op::Write(Write::CreateKey { expires_at, .. }) => expires_at.as_deref(),
+        Op::Write(Write::SetGrant(_, grant)) => grant["expiresAt"].as_str(),
+        _ => None,
+    }
+}
+
 impl Secrets {
     /// Before the first API key is created.
     pub fn new(exchanges: &[Exchange]) -> Secrets {
@@ -117,7 +128,14 @@ impl Secrets {
             Credential::Secret(text) if is_token(text) => Some(text),
             _ => None,
         }));
-        let tokens = texts.into_iter().filter_map(|text| Some((text.clone(), Token::parse(text)?))).collect();
+        let with_grants = |text: &String| {
+            let mut token = Token::parse(text)?;
+            if let Some(team) = &token.team {
+                token.caller.grants.extend(super::grants::of_team(exchanges, team));
+            }
+            Some((text.clone(), token))
+        };
+        let tokens = texts.into_iter().filter_map(with_grants).collect();
         Secrets { admin, all: Vec::new(), tokens }
     }
 
@@ -128,6 +146,7 @@ impl Secrets {
 
     fn find(&self, credential: &Credential) -> Option<&Secret> {
         let Credential::Secret(text) = credential else { return None };
+        let text = self.token(credential).and_then(|token| token.team.as_ref()).unwrap_or(text);
         self.all.iter().rfind(|secret| secret.text.as_ref() == Some(text))
     }
 
@@ -140,14 +159,19 @@ impl Secrets {
         }
     }
 
+    /// The entry at which an API key has ended. The log does not check the grants of a token.
     pub fn ended(&self, credential: &Credential) -> Option<LogId> {
-        self.find(credential)?.ended
+        self.find_key(credential)?.ended
+    }
+
+    fn find_key(&self, credential: &Credential) -> Option<&Secret> {
+        self.find(credential).filter(|secret| matches!(secret.owner, Id::Key(_)))
     }
 
     /// Whether a node with this index of group 0 needs no other node to accept a credential, up to a time of the run.
     pub fn is_accepted(&self, credential: &Credential, index: u64, until: Duration) -> bool {
         *credential == Credential::Admin
-            || self.find(credential).is_some_and(|it| it.made.index.0 <= index && until < it.is_valid_for)
+            || self.find_key(credential).is_some_and(|it| it.made.index.0 <= index && until < it.is_valid_for)
     }
 
     /// Ends the secrets whose time has come at an entry of group 0.
@@ -157,16 +181,17 @@ impl Secrets {
         }
     }
 
-    /// Follows a write that has succeeded. `row` is its API key afterwards.
+    /// Follows a write that has succeeded. `row` is its API key afterwards, or null.
     pub fn change(&mut self, exchange: &Exchange, write: &Write, stamp: &Stamp, row: &Value) {
-        let (key, kept_for, grants) = match write {
-            Write::CreateKey { name, grants, .. } => (name, Duration::ZERO, Some(grants.clone())),
-            Write::RotateKey { name, keep_old } => (name, *keep_old, None),
-            Write::RevokeKey(name) => (name, Duration::ZERO, None),
+        let (owner, kept_for, grants) = match write {
+            Write::CreateKey { name, grants, .. } => (Id::Key(name.clone()), Duration::ZERO, Some(grants.clone())),
+            Write::RotateKey { name, keep_old } => (Id::Key(name.clone()), *keep_old, None),
+            Write::RevokeKey(name) => (Id::Key(name.clone()), Duration::ZERO, None),
+            Write::SetGrant(name, _) | Write::DeleteGrant(name) => (Id::Grant(name.clone()), Duration::ZERO, None),
             _ => return,
         };
-        let grants = grants.or_else(|| Some(self.all.iter().rfind(|it| it.key == *key)?.caller.grants.clone()));
-        let valid = self.all.iter_mut().rev().filter(|secret| secret.key == *key && secret.ended.is_none());
+        let grants = grants.or_else(|| Some(self.all.iter().rfind(|it| it.owner == owner)?.caller.grants.clone()));
+        let valid = self.all.iter_mut().rev().filter(|secret| secret.owner == owner && secret.ended.is_none());
         for (newer, secret) in valid.enumerate() {
             let until = if newer < SECRETS_KEPT { stamp.time.after(kept_for) } else { stamp.time };
             secret.until = Some(secret.until.map_or(until, |earlier| earlier.min(until)));
@@ -176,12 +201,14 @@ impl Secrets {
             }
         }
         self.expire(stamp.at, stamp.time);
+        let row = if let Write::SetGrant(_, grant) = write { grant } else { row };
         if !row.is_null() {
             let told = exchange.response.as_ref().map(|(_, response)| Answered::of(0, response));
+            let secret = told.as_ref().and_then(|told| told.body["secret"].as_str());
             let until = WallTime::parse(text(&row["expiresAt"]));
             self.all.push(Secret {
-                text: told.and_then(|told| Some(told.body["secret"].as_str()?.to_owned())),
-                key: key.clone(),
+                text: secret.or(row["value"].as_str()).map(str::to_owned),
+                owner,
                 caller: Caller {
                     principal: text(&row["principal"]).to_owned(),
                     key: Some(key_id(row)),
@@ -226,7 +253,7 @@ impl Model {
         let Exchange { request, began, .. } = exchange;
         let is_published =
             |token: &Token| [*began, exchange.ended()].iter().all(|at| published_keys(*at).contains(&token.key));
-        match (self.secrets.find(&request.credential), self.token(request)) {
+        match (self.secrets.find_key(&request.credential), self.token(request)) {
             (Some(secret), _) => secret.is_valid_for <= exchange.ended(),
             (_, Some(token)) => token.may_have_expired(request) || !is_published(token),
             _ => request.credential != Credential::Admin,
@@ -241,20 +268,24 @@ impl Model {
         let shown = told.version.filter(|_| !request.op.is_write()).into_iter().chain(super::watch::changed(told));
         let mut known = shown.chain(bounds.iter().map(|bound| bound.version));
         let ended = secret.and_then(|secret| secret.ended);
+        // A token is still valid after the end of its grant.
+        let has_token = self.token(request).is_some();
+        let after_end = if has_token { (403, "forbidden") } else { (401, "unauthorized") };
         if ended.is_some_and(|end| known.any(|version| version.group() == GroupId::MAIN && version >= end)) {
-            required.push((401, "unauthorized"));
+            required.push(after_end);
         }
 
-        let is_scoped = secret.is_some() || self.token(request).is_some();
+        let is_scoped = secret.is_some() || has_token;
         let is_txn = request.op.txn().is_some();
         let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(..)));
         let needs_upgrade = request.level() > 1 || is_effective_audit || (is_scoped && request.op.is_write());
-        let expires = matches!(request.op, Op::Write(Write::CreateKey { expires_at: Some(_), .. }));
+        let expires = expiry_of(&request.op).is_some();
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch and `against` are such parameters, and so is an invalid one of the audit log.
-        let names_namespace =
-            matches!(request.op, Op::Read(Read::Watch { namespace: Some(_), .. } | Read::Comparison(_)))
-                || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
+        let names_namespace = matches!(
+            request.op,
+            Op::Read(Read::Watch { namespace: Some(_), .. } | Read::Comparison(_) | Read::Access(_))
+        ) || matches!(request.op, Op::Read(Read::Audit(Some(_), _))) && !request.is_valid();
         let is_of_parameter = |(status, _): &Refusal| *status == 400 || (*status == 403 && names_namespace);
         let waits_first = !request.op.is_write() && !required.is_empty() && required.iter().all(is_of_parameter);
         let is_damage = text(told.body.get("detail").unwrap_or(&told.body)).contains("is damaged") || request.is_head;
@@ -267,7 +298,7 @@ impl Model {
             // A key that may write nowhere is refused before its transaction is read.
             (is_txn && !request.is_valid() && is_scoped, (403, "forbidden"), Exemption::OrderOfRefusals),
             (expires, (400, "invalid-request"), Exemption::ClockOfNode),
-            (may_have_expired, (401, "unauthorized"), Exemption::ClockOfNode),
+            (may_have_expired, after_end, Exemption::ClockOfNode),
             (is_damage, (500, "internal"), Exemption::Damage),
             (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress"), Exemption::Upgrade),
         ];
@@ -277,10 +308,11 @@ impl Model {
             false => *status == told.status && (request.is_head || *slug == told.slug()),
         };
         let has_ended = ended.and_then(|end| self.logs.entry(end)).is_some_and(|end| end.seen <= exchange.ended());
+        let has_key = secret.is_some() && !has_token;
         let explained = [
             // Other laws check when a node may refuse a ticket, or the key of a token.
-            (request.ticket.is_some() || (secret.is_none() && self.may_be_invalid(exchange)), (401, "unauthorized")),
-            (has_ended, (401, "unauthorized")),
+            (request.ticket.is_some() || (!has_key && self.may_be_invalid(exchange)), (401, "unauthorized")),
+            (has_ended, after_end),
             (self.may_expire_at_once(exchange), (400, "invalid-request")),
             (needs_upgrade && self.may_lack_the_upgrade(exchange), (409, "upgrade-in-progress")),
         ];
@@ -294,9 +326,9 @@ impl Model {
         if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
     }
 
-    /// Whether it creates an API key whose expiry is not after the time of a log entry that a node can have had.
+    /// Whether it creates an API key or a grant whose expiry is not after the time of a log entry that a node can have had.
     fn may_expire_at_once(&self, exchange: &Exchange) -> bool {
-        let Op::Write(Write::CreateKey { expires_at: Some(expiry), .. }) = &exchange.request.op else { return false };
+        let Some(expiry) = expiry_of(&exchange.request.op) else { return false };
         let mut earlier = self.logs.entries.values().flatten().filter(|(_, logged)| logged.seen <= exchange.ended());
         WallTime::parse(expiry).is_some_and(|expiry| earlier.any(|(_, logged)| expiry <= logged.stamp))
     }

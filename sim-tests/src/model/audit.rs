@@ -66,7 +66,8 @@ impl Audit<'_> {
         let change = &self.state.changes[number];
         let Change { stamp, action, namespace, id, before, after, notes, .. } = change;
         let key = match id {
-            Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) | Id::Hook(key) => Some(key),
+            Id::Entry((_, key)) | Id::Key(key) | Id::Group(key) | Id::Change(key) => Some(key),
+            Id::Hook(key) | Id::Grant(key) => Some(key),
             Id::Namespace(_) | Id::Quota(_) | Id::Policy(_) | Id::Keyring => None,
             Id::Event(key) => key.as_ref(),
         };
@@ -140,6 +141,7 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
         Id::Hook(_) => {
             format!("{} {} {} {} {}", row["effective"], row["namespace"], row["actions"], row["format"], row["values"])
         }
+        Id::Grant(_) => super::grants::describe(row),
         Id::Change(_) => return Some(row["digest"].clone()),
     };
     Some(variable(format_args!("digest {content}")))

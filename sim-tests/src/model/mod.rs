@@ -28,6 +28,7 @@
 //! | `applications.rs` | what live views and feeds may hold |
 //! | `kinds.rs` | the kinds of responses, by which excuses are counted |
 //! | `causes.rs`, `causes/` | the rules, requests and writes on which a response depends |
+//! | `grants.rs` | the grants of the cluster, and who has access |
 //! | `plans/` | the plans that nodes make |
 //! | `reviews/` | change requests, rollouts, policies and hooks |
 
@@ -43,6 +44,7 @@ mod erasure;
 mod etags;
 mod exchange;
 mod files;
+mod grants;
 mod inherited;
 mod kinds;
 mod layouts;
@@ -369,18 +371,21 @@ impl Model {
         if told.status == 504 && request.op.is_write() {
             return Ok(());
         }
-        // A node gives a ticket without a look at its state. The watch has that.
-        let is_for_ticket = request.op == Op::Read(Read::Ticket);
-        let bounds = if is_for_ticket { Vec::new() } else { self.shown.bounds(&self.logs, exchange, told) };
+        // A node gives a ticket without a look at its state. The watch has that. It tells the names that it knows.
+        let without_state = match request.op {
+            Op::Read(Read::Ticket) => Some(json!({ "ticket": pattern::some_text() })),
+            Op::Read(Read::Names) => Some(grants::names()),
+            _ => None,
+        };
+        let bounds = if without_state.is_some() { Vec::new() } else { self.shown.bounds(&self.logs, exchange, told) };
         if told.is_unavailable() || self.needs_no_entry(exchange, told) || self.is_refused(exchange, told, &bounds)? {
             return match self.executions.effect_of(&exchange.id) {
                 Some(at) => Err(format!("it is refused, but has taken effect at {at}")),
                 None => Ok(()),
             };
         }
-        if is_for_ticket {
-            let ticket = Expected::ok(json!({ "ticket": pattern::some_text() }));
-            return ticket.check(request, told, &mut self.learned.variables);
+        if let Some(body) = without_state {
+            return Expected::ok(body).check(request, told, &mut self.learned.variables);
         }
         real_time::check_session(&self.state, request, told)?;
         let caller = self.secrets.caller(&request.credential).expect("it is refused otherwise");

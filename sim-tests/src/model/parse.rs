@@ -53,6 +53,7 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     let op = match request.method().as_str() {
         "GET" | "HEAD" => Op::Read(http.read(resource, &parts)?),
         "POST" if path == "watch/ticket" => Op::Read(Read::Ticket),
+        "POST" if path == "names" => Op::Read(Read::Names),
         "POST" if resource == "instances" => Op::Read(Read::Poll {
             namespace: (*parts.first()?).to_owned(),
             prefix: http.parameter("prefix").unwrap_or_default().to_owned(),
@@ -214,6 +215,8 @@ impl Http<'_> {
                 Write::SetHook((*name).to_owned(), hook)
             }
             ("DELETE", "hooks", [name]) => Write::DeleteHook((*name).to_owned()),
+            ("PUT", "grants", [name]) => Write::SetGrant((*name).to_owned(), body.clone()),
+            ("DELETE", "grants", [name]) => Write::DeleteGrant((*name).to_owned()),
             ("POST", "keyring", ["rotate"]) => {
                 Write::RotateKeyring { is_forced: self.parameter("force") == Some("true") }
             }
@@ -275,6 +278,7 @@ impl Http<'_> {
             ("quotas", []) => Read::Quotas,
             ("keys", [name]) => Read::Key((*name).to_owned()),
             ("keys", []) => Read::Keys,
+            ("access", []) => Read::Access(string("namespace")?),
             ("keys", [name, "leftovers"]) => Read::Leftovers((*name).to_owned()),
             ("policies", [path, "check"]) => Read::Violations((*path).to_owned()),
             ("instances", [namespace]) => Read::Instances((*namespace).to_owned()),
@@ -315,6 +319,7 @@ fn id_of(resource: &str, name: &str) -> Option<Id> {
     match resource {
         "changes" => Some(Id::Change(name.to_owned())),
         "policies" => Some(Id::Policy(name.to_owned())),
+        "grants" => Some(Id::Grant(name.to_owned())),
         "hooks" => Some(Id::Hook(name.to_owned())),
         _ => None,
     }

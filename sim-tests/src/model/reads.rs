@@ -75,6 +75,7 @@ impl Reading<'_> {
             Read::Canaries(id) => {
                 self.check_found(&Id::Change(id.clone()), version)?.map_or(Ok(()), |_| self.check_status(200))
             }
+            Read::Access(namespace) => self.check_access(namespace, version),
             Read::Leftovers(name) => self.check_leftovers(name, version),
             Read::Violations(prefix) => self.check_violations(prefix, version),
             _ => self.check_in_group(read, group, self.fresh_index(group, version)?),

@@ -73,9 +73,10 @@ impl Executions {
     pub fn check(&self, exchange: &Exchange, told: &Answered, excuses: &Excuses) -> Result<(), String> {
         let check = |(version, expected): &(LogId, Expected)| {
             expected.check(&exchange.request, told, &mut Variables::default())?;
-            let is_of_hook = matches!(exchange.request.op, Op::Write(Write::SetHook(..))) && told.status == 403;
+            let is_of_other_admin = matches!(exchange.request.op, Op::Write(Write::SetHook(..) | Write::SetGrant(..)))
+                && told.status == 403;
             let is_due = !matches!(told.slug(), "unauthorized" | "different-groups")
-                && !is_of_hook
+                && !is_of_other_admin
                 && expected.status != Expected::UNSURE;
             if is_due && told.version != Some(*version) {
                 return Err(format!("its version must be {version}"));

@@ -126,6 +126,9 @@ pub enum Write {
     SkipMessage(String, Option<LogId>),
     /// With the time for which the old key signs too.
     RotateHook(String, Duration),
+    /// The name, and the grant with all members.
+    SetGrant(String, Value),
+    DeleteGrant(String),
     RotateKeyring {
         is_forced: bool,
     },
@@ -217,7 +220,11 @@ pub enum Read {
     Keys,
     /// What the revocation of an API key would leave behind.
     Leftovers(String),
-    /// A change request, a policy or a hook.
+    /// Who can read or change a namespace.
+    Access(String),
+    /// The readable names of principals.
+    Names,
+    /// A change request, a policy, a hook or a grant.
     Resource(Id),
     /// All of one kind. `first` has an empty name. Only change requests have the filters.
     Resources {

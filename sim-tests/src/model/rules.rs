@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_core::base::LogId;
 use serde_json::Value;
 
+use super::grants;
 use super::layouts::has_duplicate_keys;
 use super::request::{Content, Draft, Filter, Moment, Name, Op, Read, Request, Role, Step, Write};
 use super::state::{Id, text};
@@ -80,7 +81,7 @@ impl Op {
         use Read as R;
         let Op::Read(read) = self else { return false };
         match read {
-            R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_)),
+            R::Resource(id) | R::Resources { first: id, .. } => !matches!(id, Id::Hook(_) | Id::Grant(_)),
             R::Recent { .. } => true,
             _ => {
                 matches!(read, R::Audit(..) | R::Watch { .. } | R::Namespaces(..) | R::Quotas | R::Violations(_))
@@ -112,7 +113,8 @@ impl Op {
                 W::CreateKey { principal: Some(_), .. } => vec![(Role::Admin, Some(""))],
                 W::CreateKey { grants, .. } => grants.iter().map(|(_, path)| (Role::Admin, Some(&**path))).collect(),
                 W::RotateKey { .. } | W::RevokeKey(_) | W::DeleteHook(_) | W::TestHook(_) => vec![(Role::Admin, None)],
-                W::SkipMessage(..) | W::RotateHook(..) => vec![(Role::Admin, None)],
+                W::SkipMessage(..) | W::RotateHook(..) | W::DeleteGrant(_) => vec![(Role::Admin, None)],
+                W::SetGrant(_, grant) => vec![(Role::Admin, Some(grants::prefix(grant)))],
                 W::Step(_, Step::Approve(_) | Step::Advance(_)) => vec![(Role::Publisher, None)],
                 W::Step(..) | W::DeleteTree(_) | W::Folder { .. } => vec![(Role::Writer, None)],
                 W::SetPolicy { path, .. } | W::DeletePolicy(path) => vec![(Role::Admin, Some(path))],
@@ -121,6 +123,8 @@ impl Op {
             },
             Op::Read(R::Key(_) | R::Keys | R::Leftovers(_) | R::Audit(None, _)) => vec![(Role::Admin, None)],
             Op::Read(R::Resource(Id::Hook(_)) | R::Resources { first: Id::Hook(_), .. }) => vec![(Role::Admin, None)],
+            Op::Read(R::Resource(Id::Grant(_)) | R::Resources { first: Id::Grant(_), .. }) => vec![(Role::Admin, None)],
+            Op::Read(R::Access(path)) => vec![(Role::Admin, Some(path))],
             Op::Read(R::Resources { .. }) => vec![(Role::Reader, None)],
             Op::Read(R::Comparison(sides)) => sides.iter().map(|(path, _)| (Role::Reader, Some(&**path))).collect(),
             Op::Read(R::Spring(it)) => it.own_namespaces().map(|path| (Role::Reader, Some(path))).collect(),
@@ -204,7 +208,7 @@ impl Op {
                 Op::Write(Write::SetNamespace { owner, .. }) => owner.as_deref() != Some(""),
                 Op::Read(Read::Plan(wish)) => wish.is_valid(),
                 Op::Write(Write::Folder { has_value }) => !has_value,
-                Op::Read(Read::Recent { top, .. }) => is_path(&top.as_str()),
+                Op::Read(Read::Recent { top, .. } | Read::Access(top)) => is_path(&top.as_str()),
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
@@ -244,6 +248,8 @@ impl Op {
         ) = self
         {
             return 3;
+        } else if let Op::Write(W::SetGrant(..) | W::DeleteGrant(_)) = self {
+            return 6;
         } else if let Op::Write(W::DeleteTree(_) | W::Folder { .. }) = self {
             return 1;
         }

@@ -23,6 +23,7 @@ pub enum Id {
     /// A change request.
     Change(String),
     Hook(String),
+    Grant(String),
     Key(String),
     /// The number of a group. It has only the audit event of its split.
     Group(String),
@@ -93,7 +94,7 @@ impl fmt::Display for Id {
         match self {
             Id::Entry((namespace, key)) => write!(f, "{namespace}/-/{key}"),
             Id::Namespace(name) | Id::Quota(name) | Id::Key(name) | Id::Group(name) => f.write_str(name),
-            Id::Policy(name) | Id::Change(name) | Id::Hook(name) => f.write_str(name),
+            Id::Policy(name) | Id::Change(name) | Id::Hook(name) | Id::Grant(name) => f.write_str(name),
             Id::Keyring => f.write_str("keyring"),
             Id::Event(key) => f.write_str(key.as_deref().unwrap_or_default()),
         }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::access::Caller;
 use super::request::{Grant, Request, Role};
 use super::state::text;
-use crate::tokens::{self, FAR_AHEAD, PROVIDERS, Provider, Rule};
+use crate::tokens::{self, FAR_AHEAD, GRANT_CLAIM, PROVIDERS, Provider, Rule};
 
 /// A node accepts a token for this long after its expiry, because the clock of the provider may differ.
 const LEEWAY: Duration = Duration::from_secs(30);
@@ -24,6 +24,8 @@ pub struct Token {
     pub provider: &'static Provider,
     /// The number of the key that has signed it.
     pub key: u64,
+    /// Its value of the claim for grants of the cluster. Clients draw such tokens without grants of the files.
+    pub(super) team: Option<String>,
     expires_at: WallTime,
 }
 
@@ -103,7 +105,8 @@ impl Token {
         }
         let grants = provider.rules.iter().filter_map(|rule| granted(rule, &claims)).flatten().collect();
         let caller = Caller::without_key(format!("{}:{name}", provider.name), grants);
-        Some(Token { caller, provider, key, expires_at: WallTime(claims["exp"].as_u64()? * 1_000) })
+        let team = claims[GRANT_CLAIM][0].as_str().map(str::to_owned);
+        Some(Token { caller, provider, key, team, expires_at: WallTime(claims["exp"].as_u64()? * 1_000) })
     }
 
     /// Whether the clock of the node has been past its expiry and the leeway during all of a request.

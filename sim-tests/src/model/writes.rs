@@ -35,7 +35,7 @@ pub struct Writing<'a> {
     /// Whether this group is being split.
     pub is_splitting: bool,
     pub override_reason: Option<&'a str>,
-    /// For a policy, a hook or a change request.
+    /// For a policy, a hook, a grant or a change request.
     pub condition: Condition,
 }
 
@@ -207,6 +207,8 @@ impl Writing<'_> {
             Write::DeletePolicy(path) => self.delete_policy(path)?,
             Write::SetHook(name, hook) => self.set_hook(name, hook)?,
             Write::DeleteHook(name) => self.delete_hook(name)?,
+            Write::SetGrant(name, grant) => self.set_grant(name, grant)?,
+            Write::DeleteGrant(name) => self.delete_grant(name)?,
             Write::SkipMessage(name, named) => self.skip_message(name, *named)?,
             Write::RotateHook(name, keep_old) => self.rotate_hook(name, *keep_old)?,
             Write::TestHook(_) | Write::RotateKeyring { .. } | Write::DeleteTree(_) | Write::Folder { .. } => {

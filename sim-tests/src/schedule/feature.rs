@@ -11,8 +11,8 @@ use super::generate::pick;
 use super::{Application, Expect, Scene, Schedule, Share, What, When, Who, limits};
 use crate::seed::stream;
 use crate::workload::{
-    CONSUL_KINDS, ERASURE_KINDS, HOOK_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS, SECRET_KINDS,
-    SPRING_KINDS, TICKET_KINDS,
+    CONSUL_KINDS, ERASURE_KINDS, GRANT_KINDS, HOOK_KINDS, Kind, PARENT_KINDS, PLAN_KINDS, REVIEW_KINDS, ROLLOUT_KINDS,
+    SECRET_KINDS, SPRING_KINDS, TICKET_KINDS,
 };
 
 /// The first seed with 16 digits. The leading digit of such a seed forces features.
@@ -60,7 +60,7 @@ pub enum Feature {
     Erasure,
     /// Skipped and divided messages of hooks, new signing keys, and all responses of receivers, with reviews
     Hooks,
-    /// Tokens of an identity provider
+    /// Tokens of an identity provider, and grants of the cluster
     Tokens,
     /// Tickets for watches
     Tickets,
@@ -229,7 +229,9 @@ impl Feature {
             Feature::Plans => (PLAN_KINDS, &[(NeverPromoted, &[0, 10]), (Import, &[20, 50])]),
             Feature::Erasure => (ERASURE_KINDS, &[(Past, &[15, 50])]),
             Feature::Hooks => (HOOK_KINDS, &[(PickyReceiver, &[60, 100]), (FailingReceiver, &[5, 20, 50])]),
-            Feature::Tokens => (&[], &[(Token, &[15, 40]), (Claims, &[0, 25, 50]), (OtherIssuer, &[0, 30, 60])]),
+            Feature::Tokens => {
+                (GRANT_KINDS, &[(Token, &[15, 40]), (Claims, &[0, 25, 50]), (OtherIssuer, &[0, 30, 60])])
+            }
             Feature::Tickets => (TICKET_KINDS, &[(Ticket, &[50, 90])]),
             _ => (&[], &[]),
         }

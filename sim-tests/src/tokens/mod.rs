@@ -13,6 +13,10 @@ use serde_json::{Value, json};
 
 /// The expiry of most tokens, in seconds since 1970. No fault puts a clock that far ahead.
 pub const FAR_AHEAD: u64 = 4_000_000_000;
+/// The claim `email` in the tokens of people.
+pub const EMAIL: &str = "ada@example.test";
+/// The claim that the grants of the cluster match, in the tokens of [`PODS`].
+pub const GRANT_CLAIM: &str = "teams";
 /// How long a key signs. It is also published for the same time before and after that.
 const KEY_PERIOD: Duration = Duration::from_secs(5);
 

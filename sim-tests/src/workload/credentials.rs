@@ -7,7 +7,7 @@ use super::kinds::Kind;
 use crate::host::clock::true_wall_at;
 use crate::plain::Plain;
 use crate::schedule::Share;
-use crate::tokens::{self, FAR_AHEAD, LOGIN, PODS};
+use crate::tokens::{self, EMAIL, FAR_AHEAD, LOGIN, PODS};
 
 pub(super) const TICKET: &str = "/api/v1/watch/ticket";
 /// The values of the claim `groups` that have grants.
@@ -101,7 +101,7 @@ impl Draw<'_> {
         }
         match self.pick(&[0, 0, 0, 1, 1, 2, 3, 4, 5]) {
             0 => {
-                claims["email"] = "ada@example.test".into();
+                claims["email"] = EMAIL.into();
                 if !self.one_in(3) {
                     claims["email_verified"] = self.pick(&[json!(true), json!(false), json!("false")]);
                 }

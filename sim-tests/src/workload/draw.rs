@@ -11,6 +11,7 @@ use rand::seq::IndexedRandom;
 use serde_json::Value;
 
 use super::credentials::TICKET;
+use super::grants::NAMES;
 use super::{AGAIN, Memory, PLAN_KINDS, Session, WATCH, kind_named};
 use crate::confidential::ADMIN_KEY;
 use crate::model::{Name, is_within};
@@ -66,7 +67,7 @@ impl Draw<'_> {
         self.prefer_reviewed_key();
         self.prefer_shared_namespace(kind);
         let is_plan = PLAN_KINDS.iter().any(|(name, ..)| *name == kind);
-        let is_usual = !is_plan && !["consulSet", "consulDelete", "spring", "ticket"].contains(&kind);
+        let is_usual = !is_plan && !["consulSet", "consulDelete", "spring", "ticket", "names"].contains(&kind);
         if is_usual {
             self.stretch_name();
         }
@@ -90,7 +91,7 @@ impl Draw<'_> {
             return cached
                 .map_or(drawn, |(read, etag)| Drawn { plain: read.plain.with("if-none-match", etag), ..read });
         }
-        let takes_key = !["/api/v1/quotas", "/api/v1/key", "/api/v1/policies", "/api/v1/hooks"]
+        let takes_key = !["/api/v1/quotas", "/api/v1/key", "/api/v1/policies", "/api/v1/hooks", "/api/v1/grants"]
             .iter()
             .any(|path| drawn.plain.path.starts_with(path));
         drawn.idempotency_key =
@@ -118,7 +119,7 @@ impl Draw<'_> {
         if !drawn.secret.is_empty() {
             plain = plain.with_key(&drawn.secret, self.one_in(2));
         }
-        if plain.path.starts_with("/spring/") || plain.path == TICKET {
+        if plain.path.starts_with("/spring/") || [TICKET, NAMES].contains(&plain.path.as_str()) {
             return plain;
         }
         if let Some(key) = &drawn.idempotency_key {
@@ -211,7 +212,7 @@ impl Draw<'_> {
             return secret;
         }
         if self.has_option(Share::Token) {
-            return self.token();
+            return self.token_of_team().unwrap_or_else(|| self.token());
         }
         let (all, any) = (&self.memory.secrets, self.one_in(5));
         let newest = all.iter().rev().filter(|(_, prefix)| any || is_within(&self.name.0, prefix)).take(RECENT);

@@ -138,7 +138,7 @@ pub const KINDS: &[Kind] = &[
 
 pub fn all_kinds() -> impl Iterator<Item = &'static Kind> {
     let all = [KINDS, REVIEW_KINDS, ROLLOUT_KINDS, PARENT_KINDS, SECRET_KINDS, CONSUL_KINDS, SPRING_KINDS, PLAN_KINDS];
-    let more = [super::ERASURE_KINDS, super::HOOK_KINDS, super::TICKET_KINDS, ROUTINE_KINDS];
+    let more = [super::ERASURE_KINDS, super::GRANT_KINDS, super::HOOK_KINDS, super::TICKET_KINDS, ROUTINE_KINDS];
     all.into_iter().chain(more).flatten().chain(LOOK_KINDS)
 }
 

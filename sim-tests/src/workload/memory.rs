@@ -26,6 +26,8 @@ pub struct Memory {
     pub times: Vec<WallTime>,
     /// Each with the prefix of its first grant.
     pub secrets: Vec<(String, String)>,
+    /// The values of claims that have got a grant of the cluster, each with the prefix of that.
+    pub teams: Vec<(String, String)>,
     /// All strings that each API key has had, by its name. The newest is the last.
     pub key_strings: BTreeMap<String, Vec<String>>,
     /// Writes with an idempotency key.
@@ -101,6 +103,9 @@ impl Memory {
                 self.add_revision((namespace, text(&row["key"])), revision);
             }
             self.times.extend(WallTime::parse(&text(&row["updatedAt"])));
+        }
+        if body["claim"].is_string() {
+            self.teams.push((text(&body["value"]), text(&body["grants"][0]["prefix"])));
         }
         self.tickets.extend(body["ticket"].as_str().map(str::to_owned));
         for hook in [body].into_iter().chain(told.items()).filter(|hook| hook["responses"][0]["delivered"] == false) {

@@ -80,7 +80,7 @@ pub fn logged(payload: &[u8]) -> Logged {
         Op::Resource(op) if op.id.kind == Requester::KIND.byte => {
             Does::Requester { actor, request: request_id.to_string() }
         }
-        Op::Resource(op) if op.id.noun() == "ended hook" => Does::Nothing,
+        Op::Resource(op) if ["ended hook", "name"].contains(&op.id.noun()) => Does::Nothing,
         Op::VoidApprovals { id, keys, .. } => {
             let keys = keys.iter().map(|key| format!("{} {}", key.name, key.created_at)).collect();
             Does::Void { change: id, keys, request: request_id.to_string() }

@@ -35,6 +35,10 @@ impl Reading<'_> {
             matches!(id, Id::Hook(_)) && row["updatedBy"] == principal && hooks::manages(caller, row)
         };
         self.check_leftover_rows("hooks", is_own_hook)?;
+        let is_own_grant = |id: &Id, row: &Value, _: &Cut| {
+            matches!(id, Id::Grant(_)) && row["updatedBy"] == principal && caller.manages(row)
+        };
+        self.check_leftover_rows("grants", is_own_grant)?;
         for (member, rolls) in [("scheduledChanges", false), ("rollouts", true)] {
             self.check_leftover_rows(member, |id, row, cut| {
                 let is_waiting = row["state"] == "scheduled" && is_rolling(row) == rolls;
@@ -60,7 +64,11 @@ impl Reading<'_> {
     fn check_leftover_rows(&self, member: &str, stays: impl Fn(&Id, &Value, &Cut) -> bool) -> Result<(), String> {
         let (state, logs) = (self.state, self.logs);
         let mut unexplained = self.leftovers(member);
-        let ids = state.changes.iter().map(|change| &change.id).filter(|id| matches!(id, Id::Hook(_) | Id::Change(_)));
+        let ids = state
+            .changes
+            .iter()
+            .map(|change| &change.id)
+            .filter(|id| matches!(id, Id::Hook(_) | Id::Grant(_) | Id::Change(_)));
         for id in BTreeSet::from_iter(ids) {
             let group = group_of(state, logs, id);
             let least = self.bounds.iter().filter_map(|bound| logs.index_in(group, bound.version)).max().unwrap_or(0);

@@ -45,6 +45,7 @@ pub(super) use heirs::Heirs;
 pub use hooks::HookTests;
 pub use machines::{CouldAsk, Machines};
 pub use policies::Policies;
+pub(super) use reads::rows_of;
 pub use reports::{PageEnds, Reports};
 pub(super) use rollouts::{Decision, may_have_stages};
 

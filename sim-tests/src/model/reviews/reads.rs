@@ -29,6 +29,7 @@ fn is_visible(id: &Id, row: &Value, caller: &Caller) -> bool {
     match id {
         Id::Change(_) => changes::is_readable(row, caller),
         Id::Hook(_) => hooks::manages(caller, row),
+        Id::Grant(_) => caller.manages(row),
         _ => caller.reads(text(&row["prefix"])),
     }
 }
@@ -47,7 +48,11 @@ fn may_be_removed(logs: &Logs, id: &Id, row: &Value, index: u64) -> bool {
 }
 
 /// The rows of one kind. `first` has an empty name.
-pub(super) fn rows_of<'a>(state: &'a State, first: &'a Id, cut: &'a Cut) -> impl Iterator<Item = (&'a Id, &'a Value)> {
+pub(in crate::model) fn rows_of<'a>(
+    state: &'a State,
+    first: &'a Id,
+    cut: &'a Cut,
+) -> impl Iterator<Item = (&'a Id, &'a Value)> {
     let rows = state.rows(first.clone(), cut).take_while(|(id, _)| discriminant(*id) == discriminant(first));
     rows.filter_map(|(id, row)| Some((id, row?)))
 }
