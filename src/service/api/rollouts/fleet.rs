@@ -75,16 +75,19 @@ impl Rollouts {
         Ok(page)
     }
 
+    /// The newest state of a change request, if it has stages. Without them, publishing waits for no reports.
+    async fn fetch_with_stages(&self, home: &Namespace, id: &str) -> Result<Option<RolloutView>, ReadError> {
+        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let rollout = self.fetch_rollout(home, id, &newest).await?;
+        Ok(rollout.filter(|rollout| rollout.plan.as_ref().is_some_and(|plan| !plan.stages.is_empty())))
+    }
+
     /// Whether a change request has stages, and no instance could be a canary of the first one.
     pub(in crate::api) async fn lacks_instances(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
         if self.level() < Level::TEAMS {
             return Ok(false);
         }
-        let newest = Wanted { linearizable: true, ..Wanted::default() };
-        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
-        if rollout.plan.as_ref().is_none_or(|plan| plan.stages.is_empty()) {
-            return Ok(false);
-        }
+        let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
         // All instances may report to a node that misses one request.
         for _ in 0..2 {
             let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
@@ -102,8 +105,7 @@ impl Rollouts {
 
     /// Whether it is certain that no instance could vouch for a change request, whichever labels its stages name.
     pub(in crate::api) async fn lacks_evidence(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
-        let newest = Wanted { linearizable: true, ..Wanted::default() };
-        let Some(rollout) = self.fetch_rollout(home, id, &newest).await? else { return Ok(false) };
+        let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
         let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
         let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
         let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
