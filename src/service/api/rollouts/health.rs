@@ -212,7 +212,9 @@ impl<'a> Examiner<'a> {
     fn note_restart(&self, record: &mut CanaryRecord, processes: &Processes, waited: &[&Report]) {
         let ended = processes.reports().filter(|report| !report.is_running() && self.wants_restart_of(report, waited));
         let Some(ended_ago) = ended.map(|report| report.age).min() else { return };
-        let Some(started_ago) = processes.running().map(Report::started_ago).min() else { return };
+        // A worker that has died before the rollout seems to run for some seconds. It is no successor.
+        let may_succeed = |it: &&Report| it.started_ago() < ended_ago || it.overlay() == Some(self.rollout());
+        let Some(started_ago) = processes.running().filter(may_succeed).map(Report::started_ago).min() else { return };
         if record.since.is_none_or(|since| ended_ago + JITTER.get() < self.ago(since)) {
             record.since = Some(self.now.before(ended_ago.min(started_ago)));
             record.running_since = None;
