@@ -86,11 +86,14 @@ impl<'a> Refill<'a> {
             }
         }
         let has_majority = 2 * placed > share;
-        if has_majority || self.is_one_of_many {
+        let is_depleted = 2 * placed < at_first && !is_shrinking;
+        if (has_majority && !is_depleted) || self.is_one_of_many {
             // Each new canary bakes in full. In a fleet that always changes, the stage must still end.
             reserve.ready.retain(|candidate| self.is_in_time(candidate.processes));
         }
-        let wanted = share.saturating_sub(placed).min(room).min(reserve.ready.len());
+        // Further canaries show whether the value has driven out the first ones, or the fleet has shrunk.
+        let aim = if is_depleted { share.max(at_first.div_ceil(2)) } else { share };
+        let wanted = aim.saturating_sub(placed).min(room).min(reserve.ready.len());
         if wanted > 0 && self.awaits_successors(&reserve) {
             Share::Awaited
         } else if wanted > 0 {
@@ -105,7 +108,7 @@ impl<'a> Refill<'a> {
             Share::Exhausted
         } else if coming_share > placed && (self.stage.percent == 100 || 2 * placed <= coming_share) {
             if reserve.starting + reserve.absent > 0 { Share::Awaited } else { Share::Filled }
-        } else if 2 * placed < at_first && !is_shrinking {
+        } else if is_depleted {
             Share::Depleted
         } else {
             Share::Filled
