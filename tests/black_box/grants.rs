@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::oidc::Provider;
 use crate::support::node::signal;
-use crate::support::{Cluster, SuchThat, wait_for};
+use crate::support::{ADMIN, Cluster, SuchThat, confman, printed, wait_for};
 use crate::user::{User, draft, refused, set, text};
 
 const FILE_GRANT: &str = "[[auth.oidc.grants]]\nclaim = \"groups\"\nvalue = \"sre\"\nrole = \"admin\"\n";
@@ -202,4 +202,15 @@ fn a_key_for_backups_can_do_nothing_else() {
     signal(cluster.node(1).pid(), libc::SIGHUP);
     cluster.node(1).wait_log("SIGHUP: reloaded");
     refused(User { cluster: &cluster, key: of_file.to_owned(), node: None }.ask("GET backup"), 401, "unauthorized");
+}
+
+#[test]
+fn a_grant_is_deleted_while_the_first_address_hangs() {
+    let (cluster, _provider) = start(3);
+    User::admin(&cluster).says("grant set payments --claim groups=payments --grant writer", 0, "set grant");
+    // It accepts connections, and never responds.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
+    let addresses = format!("http://{},{}", silent.local_addr().expect("an address"), cluster.urls().join(","));
+    let deleted = confman(&["grant", "delete", "payments", "--address", &addresses, "--key", ADMIN, "--timeout", "1m"]);
+    assert!(printed(&deleted, 0).contains("deleted grant payments"));
 }

@@ -85,7 +85,7 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
         Command::Set { name, claim: (claim, value), grants, secrets, issuer, expires, connection } => {
             let format = connection.format()?;
             let request = literal!(SetGrantRequest { issuer, claim, value, grants, secrets, expires_at: expires });
-            let grant = connection.run(async |client| Ok(client.set_grant(&name, &request).await?))?;
+            let grant = connection.run_change(async |client| Ok(client.set_grant(&name, &request).await?))?;
             output::print_result(format, &grant, &format!("set grant {name}: revision {}\n", grant.revision))
         }
         Command::List { namespace: None, connection } => {
@@ -103,7 +103,8 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
         }
         Command::Delete { name, connection } => {
             let format = connection.format()?;
-            let deleted = connection.run(async |client| Ok(client.delete_resource::<ClusterGrant>(&name).await?))?;
+            let deleted =
+                connection.run_change(async |client| Ok(client.delete_resource::<ClusterGrant>(&name).await?))?;
             let revision = deleted.ok_or_else(|| Failure::not_found(format!("grant not found: {name}")))?.revision;
             let text = format!("deleted grant {name}: revision {revision}\n");
             output::print_result(format, &json!({ "name": name, "revision": revision }), &text)

@@ -130,10 +130,10 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
             let created = if *backups {
                 let new = literal!(NewBackupKey { name, principal, expires_at: expires.clone() });
-                connection.run(async |client| Ok(client.create_backup_key(&new).await?))?
+                connection.run_change(async |client| Ok(client.create_backup_key(&new).await?))?
             } else {
                 let new = NewApiKey { name, principal, grants, secrets: secrets.clone(), expires_at: expires.clone() };
-                connection.run(async |client| Ok(client.create_key(&new).await?))?
+                connection.run_change(async |client| Ok(client.create_key(&new).await?))?
             };
             show_secret(&created, "created", format)
         }
@@ -146,7 +146,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let format = connection.format()?;
             let rotate =
                 async |client: crate::client::Client| Ok(client.rotate_api_key(name, keep_old.as_deref()).await?);
-            show_secret(&connection.run(rotate)?, "rotated", format)
+            show_secret(&connection.run_change(rotate)?, "rotated", format)
         }
         Command::Revoke { name, connection } => revoke::run(name, connection),
         Command::New { name, principal, role } => {

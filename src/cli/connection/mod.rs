@@ -403,6 +403,19 @@ impl ConnectionOptions {
         with_client(self.endpoints(TIMEOUT_DEFAULT)?, Consistency::Linearizable, work)
     }
 
+    /// Like [`ConnectionOptions::run`], for a write without an idempotency key. That is sent to only one node, so a read
+    /// first finds one that responds.
+    pub fn run_change<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
+        self.run(async |client| {
+            if client.given_addresses().len() > 1
+                && let Err(unavailable @ crate::client::Error::Unavailable { .. }) = client.me().await
+            {
+                return Err(unavailable.into());
+            }
+            work(client).await
+        })
+    }
+
     /// Like [`ConnectionOptions::run`], with another default timeout.
     pub fn run_within<T>(
         &self,
@@ -435,8 +448,8 @@ impl ConnectionOptions {
         let key = self.key()?.or(own_key);
         if key.is_none() && !tls.has_certificate() {
             return Err(Failure::invalid(format!("no API key for {}", addresses.join(", "))).advise(
-                "Run `confman login`, or set CONFMAN_KEY, CONFMAN_KEY_FILE or --key-file. For a `confman dev` cluster, \
-                 name its folder with --dev",
+                "Run `confman login`, or set CONFMAN_KEY, CONFMAN_KEY_FILE or --key-file. People sign in with \
+                 `confman login --sso`. For a `confman dev` cluster, name its folder with --dev",
             ));
         }
         let key_file = key_file(self.key_file.as_deref()).filter(|_| self.key.is_none());

@@ -72,13 +72,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Set { namespace, entries, bytes, connection } => {
             let format = connection.format()?;
             let limits = SetQuotaRequest { max_entries: *entries, max_bytes: *bytes };
-            let quota = connection.run(async |client| Ok(client.set_quota(namespace, &limits).await?))?;
+            let quota = connection.run_change(async |client| Ok(client.set_quota(namespace, &limits).await?))?;
             let text = Screen::stdout().table(HEADING, &[row(quota.clone())]);
             output::print_painted_result(format, &quota, &text)
         }
         Command::Delete { namespace, connection } => {
             let format = connection.format()?;
-            let deleted = connection.run(async |client| Ok(client.delete_quota(namespace).await?))?;
+            let deleted = connection.run_change(async |client| Ok(client.delete_quota(namespace).await?))?;
             let not_found = || Failure::not_found(format!("namespace {namespace} has no quota of its own"));
             let revision = deleted.ok_or_else(not_found)?.revision;
             let text = format!("deleted the quota of {namespace}: revision {revision}\n");

@@ -151,7 +151,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Skip { hook: Named { name, connection }, revision } => {
             let format = connection.format()?;
-            let hook = connection.run(async |client| {
+            let hook = connection.run_change(async |client| {
                 client.skip_hook_message(name, revision.as_deref()).await.map(summary).map_err(Failure::of_resource)
             })?;
             output::print_result(
@@ -162,7 +162,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Rotate { hook: Named { name, connection }, keep_old } => {
             let format = connection.format()?;
-            let hook = connection.run(async |client| {
+            let hook = connection.run_change(async |client| {
                 client.rotate_hook_secret(name, keep_old).await.map(summary).map_err(Failure::of_resource)
             })?;
             output::note(&format!("save the secret now: it is not shown again. The old one signs too for {keep_old}"));
@@ -170,7 +170,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Delete(Named { name, connection }) => {
             let format = connection.format()?;
-            let deleted = connection.run(async |client| Ok(client.delete_resource::<Hook>(name).await?))?;
+            let deleted = connection.run_change(async |client| Ok(client.delete_resource::<Hook>(name).await?))?;
             let revision = deleted.ok_or_else(|| not_found(name))?.revision;
             let text = format!("deleted hook {name}: revision {revision}\n");
             output::print_result(format, &json!({ "name": name, "revision": revision }), &text)

@@ -88,7 +88,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Update(arguments) => write::update(arguments),
         Command::Delete { prefix, connection } => {
             let format = connection.format()?;
-            let deleted = connection.run(async |client| Ok(client.delete_resource::<Policy>(prefix).await?))?;
+            let deleted = connection.run_change(async |client| Ok(client.delete_resource::<Policy>(prefix).await?))?;
             let revision = deleted.ok_or_else(|| not_found(prefix))?.revision;
             let text = format!("deleted the policy of {prefix}: revision {revision}\n");
             output::print_result(format, &json!({ "prefix": prefix, "revision": revision }), &text)

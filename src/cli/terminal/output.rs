@@ -21,6 +21,8 @@ use crate::real::output::STDERR;
 const UNWRITABLE: u8 = 74;
 /// Longer cells are truncated on a terminal.
 const CELL_CHARS_MAX: usize = 60;
+/// The same for the name of a person.
+const NAME_CHARS_MAX: usize = 30;
 
 /// Writes all of the text to stdout. If the reader has closed the pipe, the process exits with 0: use this only for
 /// commands that have nothing left to do but print.
@@ -275,9 +277,9 @@ impl Listing {
         let mut rows = Vec::from_iter(items.into_iter().map(row));
         let names = names::find(client, rows.iter().map(|row| &row[*column].0)).await;
         for row in &mut rows {
-            let (principal, _) = &mut row[*column];
+            let (principal, _) = &row[*column];
             if self.screen.is_terminal {
-                *principal = names.show(principal);
+                row[*column] = person(principal, names.names.get(principal));
             } else if let Some(name) = names.names.get(principal) {
                 row.push(plain(name));
             }
@@ -315,6 +317,8 @@ pub(in crate::cli) struct Screen {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::cli) enum Tone {
     Plain,
+    /// Plain, and never cut.
+    Whole,
     Heading,
     Good,
     Bad,
@@ -336,7 +340,7 @@ impl Screen {
     pub fn paint(self, text: &str, tone: Tone) -> String {
         let text = if self.is_terminal { harmless(text) } else { text.to_owned() };
         let code = match tone {
-            Tone::Plain => return text,
+            Tone::Plain | Tone::Whole => return text,
             _ if !self.colours => return text,
             Tone::Heading => "1",
             Tone::Good => "32",
@@ -360,7 +364,7 @@ impl Screen {
             .into_iter()
             .filter(|heading| !heading.is_empty())
             .chain(rows.iter().cloned())
-            .map(|row| row.into_iter().map(|(cell, tone)| (truncated(&one_line(&cell)), tone)).collect())
+            .map(|row| row.into_iter().map(|(cell, tone)| fitted(&cell, tone)).collect())
             .collect();
         let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
         let width = |column: usize| {
@@ -408,11 +412,22 @@ pub(in crate::cli) fn one_line(text: &str) -> String {
     line
 }
 
-fn truncated(line: &str) -> String {
-    if line.chars().count() <= CELL_CHARS_MAX {
+/// A person chooses the name, so a long one must not push the principal out of the cell.
+fn person(principal: &str, name: Option<&String>) -> Cell {
+    let with_name = |name: &String| format!("{} ({principal})", truncated(name, NAME_CHARS_MAX));
+    (name.map_or_else(|| principal.to_owned(), with_name), Tone::Whole)
+}
+
+fn fitted(text: &str, tone: Tone) -> Cell {
+    let line = one_line(text);
+    (if tone == Tone::Whole { line } else { truncated(&line, CELL_CHARS_MAX) }, tone)
+}
+
+fn truncated(line: &str, chars_max: usize) -> String {
+    if line.chars().count() <= chars_max {
         return line.to_owned();
     }
-    line.chars().take(CELL_CHARS_MAX - 1).chain(['…']).collect()
+    line.chars().take(chars_max - 1).chain(['…']).collect()
 }
 
 #[cfg(test)]
@@ -441,6 +456,13 @@ mod tests {
         let lines: Vec<&str> = table.lines().collect();
         assert_eq!(lines[0], "a\tbad\tx\\ty\\n\\u{1b}[2J\\\\");
         assert_eq!((lines.len(), lines[1].len()), (2, "longer\t1\t".len() + 70));
+    }
+
+    #[test]
+    fn a_long_name_is_cut_and_its_principal_is_not() {
+        let (name, principal) = (format!("Bob oidc:1{}", "\u{2800}".repeat(54)), format!("ci:{}", "m".repeat(70)));
+        let table = Screen { is_terminal: true, colours: false }.table(&[], &[vec![person(&principal, Some(&name))]]);
+        assert!(table.starts_with("Bob oidc:1") && table.ends_with(&format!("… ({principal})\n")), "{table}");
     }
 
     #[test]

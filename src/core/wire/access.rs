@@ -6,6 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use super::{Grant, Role};
 
+/// The pattern of a text without control characters.
+#[cfg(feature = "node")]
+const ONE_LINE: &str = r"^[^\x00-\x1f\x7f-\x9f]*$";
+
 /// Gives grants to all tokens of an issuer that have a value in a claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -17,9 +21,11 @@ pub struct SetGrantRequest {
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["oidc"], "pattern" = "^[a-z0-9-]{1,32}$")))]
     pub issuer: Option<String>,
     /// The grant has an effect only if the setting `grantClaims` of the issuer lists this claim.
-    #[cfg_attr(feature = "node", schemars(extend("examples" = ["groups"]), length(min = 1, max = 256)))]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["groups"], "pattern" = ONE_LINE)))]
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 256)))]
     pub claim: String,
-    #[cfg_attr(feature = "node", schemars(extend("examples" = ["payments"]), length(min = 1, max = 256)))]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = ["payments"], "pattern" = ONE_LINE)))]
+    #[cfg_attr(feature = "node", schemars(length(min = 1, max = 256)))]
     pub value: String,
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 32)))]
     pub grants: Vec<Grant>,

@@ -99,7 +99,7 @@ fn a_reviewer_sees_the_warnings_that_the_grants_allow() {
     assert_eq!(warnings(&admin.show(&change)), ["broken-reference base url", "broken-reference hidden link"]);
 
     let reviewer = User::with(&cluster, json!({ "name": "r", "grants": [{ "role": "publisher", "prefix": "base" }] }));
-    assert_eq!(warnings(&reviewer.show(&change)), ["broken-reference base url"]);
+    assert_eq!(warnings(&reviewer.show(&change)), ["broken-reference base url", "unreadable-heirs base -"]);
     let with_digest = format!("approve --digest {}", text(&change["digest"]));
     for words in ["show", "show -o json", "approve", &with_digest, "publish"] {
         reviewer.says(&format!("change {words} {}", text(&change["id"])), 0, "would not resolve");

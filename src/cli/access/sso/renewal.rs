@@ -86,7 +86,11 @@ impl Renewer {
         if let Some(known) = self.known(refused) {
             return known;
         }
-        let locked = self.store.lock(self.timeout);
+        // A command that waits for a hung provider must not hold up those whose token is still good.
+        let locked = match self.valid(refused) {
+            Some(old) if old.remaining_s() > RENEWAL_WAIT_MAX.as_secs() + 1 => self.store.lock_within(RENEWAL_WAIT_MAX),
+            _ => self.store.lock(self.timeout),
+        };
         // Another thread may have tried in the meantime.
         if let Some(known) = self.known(refused) {
             return known;
@@ -167,7 +171,14 @@ impl Renewer {
                 }
                 Err(self.ended(Some(refusal.text())))
             }
-            Err(unavailable) => Err(unavailable.into()),
+            Err(unavailable) => {
+                // The next commands would wait as long as this one has.
+                if let Some(token) = &mut sign_in.token {
+                    token.renew_at_s = now_s() + token.remaining_s() / 2;
+                    locked.set(&self.name, Some(sign_in))?;
+                }
+                Err(unavailable.into())
+            }
         }
     }
 

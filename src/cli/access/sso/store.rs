@@ -76,9 +76,13 @@ impl Store {
         }
     }
 
-    /// Waits for the lock, long enough for some requests of other commands with this timeout. The lock has a file of
-    /// its own, which is never replaced.
+    /// Waits for the lock, long enough for some requests of other commands with this timeout.
     pub fn lock(&self, timeout: Duration) -> Result<Locked<'_>, Failure> {
+        self.lock_within(request_timeout(timeout).saturating_mul(3))
+    }
+
+    /// The lock has a file of its own, which is never replaced.
+    pub fn lock_within(&self, wait: Duration) -> Result<Locked<'_>, Failure> {
         let path = self.path.with_extension("lock");
         let cannot = |error: io::Error| Failure::failed(format!("cannot lock {}: {error}", path.display()));
         DirBuilder::new()
@@ -92,7 +96,7 @@ impl Store {
             match file.try_lock() {
                 Ok(()) => return Ok(Locked { store: self, _lock: file }),
                 Err(TryLockError::Error(error)) => return Err(cannot(error)),
-                Err(TryLockError::WouldBlock) if began.elapsed() / 3 > request_timeout(timeout) => {
+                Err(TryLockError::WouldBlock) if began.elapsed() > wait => {
                     return Err(Failure::unavailable(format!("another command keeps {} locked", path.display())));
                 }
                 Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),

@@ -195,7 +195,7 @@ fn write(
         rollout_required: (new.requires_rollout != before.requires_rollout).then_some(new.requires_rollout),
         rollout_min_outcomes: (new.min_outcomes != before.min_outcomes).then_some(new.min_outcomes),
     });
-    let policy = connection.run(async |client| {
+    let policy = connection.run_change(async |client| {
         let revision = old.map(|old| old.revision.as_str());
         let policy = if_supported(revision, |revision| client.put_policy(prefix, &request, revision, *force)).await?;
         // The body has all of them.

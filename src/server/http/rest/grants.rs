@@ -103,7 +103,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let revision = record.revision;
     let shown = of_wire(&state, record);
     context.warn(Vec::from_iter(shown.inactive.iter().map(|why| format!("the grant has no effect, because {why}"))));
-    Ok(shape::json(status, Some(revision), &shown))
+    Ok(resources::tagged(shape::json(status, Some(revision), &shown), revision))
 }
 
 async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
