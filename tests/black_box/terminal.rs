@@ -134,3 +134,23 @@ fn a_person_is_asked_before_a_split_and_sees_values_as_text() {
     screen.wait_for("code 1");
     wait_end("the shell", &mut screen.shell);
 }
+
+#[test]
+fn an_import_asks_before_it_stores_a_password_in_plain_text() {
+    let cluster = Cluster::start(1, "");
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("app.env");
+    std::fs::write(&file, "DB_PASSWORD=lantern-otter-5521\nMAIL_PASSWORD=walnut-heron-7734\n").expect("a file");
+    let import = format!("$CONFMAN import {} --namespace app", file.display());
+    let script = format!(
+        "{import}; echo \"refused $?\"; $CONFMAN history -n app DB_PASSWORD; echo \"history $?\"; {import} < /dev/null"
+    );
+    let mut screen = Screen::start(&cluster, &script);
+    screen.wait_for("and 1 more of this kind (MAIL_PASSWORD)");
+    screen.wait_for("Store 2 possible passwords in plain text?");
+    screen.press("\n");
+    screen.wait_for("refused 1");
+    screen.wait_for("history 1");
+    screen.wait_for("`confman erase app DB_PASSWORD`, and the same for the other keys");
+    assert!(wait_end("the shell", &mut screen.shell).success());
+}

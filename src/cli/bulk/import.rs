@@ -1,5 +1,6 @@
 //! `confman import`: sets entries from a file, in transactions.
 
+mod credentials;
 mod spring_consul;
 mod way_back;
 
@@ -115,6 +116,9 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
         tell(&plan, arguments)?;
+        if !*dry_run {
+            credentials::confirm(&plan, &arguments.warnings)?;
+        }
         let (writer, mut report) = (review.writer(client.clone()), ProgressLines::new());
         if *dry_run {
             plan.steps.iter().for_each(|step| report.print(&planned_line(format, &plan, step)));
@@ -131,6 +135,9 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             let print = |event| report.print(&event_lines(format, event));
             let made = write::execute(&writer, &plan, plan.direct(false).writes, Purpose::NewValues, print).await?.done;
             output::note(&summary(made, &plan));
+        }
+        if !*dry_run {
+            credentials::advise_erasure(&plan);
         }
         if let Some(note) = way_back.or_else(|| way_back::of_plan(&plan, arguments)) {
             let is_written = plan.is_empty() || (!*dry_run && review.propose.is_none());
@@ -211,7 +218,7 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
     notes::lines(&plan.notes.problems, &Files::new()).iter().for_each(|line| output::note(line));
     let told = arguments.warnings.tell(plan, &Files::new());
     plan.notes.remedies.iter().for_each(|remedy| output::note(advice_for(*remedy)));
-    if plan.notes.warnings.iter().any(|it| [kind::CREDENTIAL, kind::OVERRIDES_SECRET].contains(&&*it.kind)) {
+    if credentials::exposed(plan).next().is_some() {
         output::note(match arguments.secret_keys.is_empty() {
             true => "add --secret-keys PATTERN to store some entries as secrets, or add --secret for all",
             false => "no pattern of --secret-keys matches these entries. It must match the whole key, in the same case",

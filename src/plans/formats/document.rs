@@ -51,7 +51,7 @@ pub fn json(tree: &json::Tree<'_>, to: &Destination<'_>, parsed: &mut Parsed) ->
         }
         Kind::Scalar { .. } => Dialect::Plain.value(node),
         Kind::Map(members) if members.is_empty() => Dialect::Plain.value(node),
-        _ => Ok((ValueType::Json, tree.texts[&std::ptr::from_ref(node)].to_owned())),
+        _ => Ok((ValueType::Json, json::compact(tree.texts[&std::ptr::from_ref(node)]))),
     };
     Walk::new(to, &value, Notation::Json).document(&tree.root, parsed)
 }

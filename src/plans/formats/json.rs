@@ -131,6 +131,19 @@ impl Builder<'_> {
     }
 }
 
+/// Valid JSON without the white space between its tokens. Numbers and strings keep their notation.
+pub(super) fn compact(text: &str) -> String {
+    let (mut compact, mut rest) = (String::with_capacity(text.len()), text);
+    while let Some(first) = rest.chars().next() {
+        let (token, after) = rest.split_at(if first == '"' { end_of_string(rest) } else { first.len_utf8() });
+        if !first.is_ascii_whitespace() {
+            compact += token;
+        }
+        rest = after;
+    }
+    compact
+}
+
 /// Removes comments and trailing commas, which .NET accepts in its settings. Line numbers do not change.
 pub(super) fn strict(text: &str) -> String {
     let (mut strict, mut rest, mut comma) = (String::with_capacity(text.len()), text, None);

@@ -138,7 +138,7 @@ fn yaml_and_json_documents() {
         expect![[r#"
             Logging.LogLevel.Default String "Warning"
             On Boolean "true"
-            Hosts Json "[\"a\", 1]"
+            Hosts Json "[\"a\",1]"
             None Json "null"
             A b Number "1"
             line 8: duplicate key "Big" in "n": first set on line 3"#]],
@@ -159,7 +159,7 @@ fn yaml_and_json_documents() {
         json,
         expect![[r#"
             Url String "http://x//y"
-            Hosts Json "[1, 2 \n ]"
+            Hosts Json "[1,2]"
             Quote String "\",}"
         "#]],
     );

@@ -152,6 +152,8 @@ impl Original {
             comparison.loses_order |= *position < last_position || (new.value == old.value && new.order != old.order);
             last_position = *position;
         }
+        // Variables have no order. If one refers to another, that is a matter of its notation.
+        comparison.loses_order &= self.source != Source::Env;
         comparison
     }
 

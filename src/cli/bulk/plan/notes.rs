@@ -11,6 +11,8 @@ use crate::wire::PlanNote;
 
 /// The maximum number of lines in a list.
 const SHOWN_MAX: usize = 50;
+/// The maximum number of places that a summary names.
+const PLACES_MAX: usize = 8;
 
 /// The name of the file of each namespace, if there are several files.
 pub(in crate::cli) type Files = BTreeMap<String, String>;
@@ -20,9 +22,12 @@ pub(in crate::cli) struct WarningOptions {
     /// Write nothing if there is a warning, like a type that changes, or a password that is not a secret.
     #[arg(long)]
     deny_warnings: bool,
-    /// Let --deny-warnings pass the warnings of this kind. They are still printed. Can be repeated.
+    /// Accept the warnings of this kind, also with --deny-warnings. They are still printed. Can be repeated.
     #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(kind::warnings()))]
     allow_warning: Vec<String>,
+    /// Print each warning. By default, those of one kind are summed up.
+    #[arg(long)]
+    all_warnings: bool,
 }
 
 fn line(note: &PlanNote, files: &Files) -> String {
@@ -79,18 +84,50 @@ pub(in crate::cli) fn warn<'a>(warnings: impl IntoIterator<Item = &'a PlanNote>,
     }
 }
 
-/// Like [`lines`], but many warnings of one kind do not hide those of another.
-pub(in crate::cli) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
+/// Like [`warn`], with one warning for each kind.
+fn warn_briefly(notes: &[PlanNote], files: &Files) {
+    let (facts, warnings): (Vec<_>, Vec<_>) = notes.iter().partition(|note| kind::only_informs(&note.kind));
+    lines(facts, files).iter().for_each(|line| output::note(line));
+    for notes in by_kind(warnings).into_values() {
+        output::note(&format!("warning: {}", line(notes[0], files)));
+        if notes.len() > 1 {
+            let places = Vec::from_iter(notes[1..].iter().map(|note| place(note, notes[0], files)));
+            let (more, places) = (places.len(), output::some_of(&places, PLACES_MAX));
+            output::note(&format!("  and {more} more of this kind ({places}). --all-warnings prints each"));
+        }
+    }
+}
+
+/// Where a note is, for a reader who has seen the first one.
+fn place(note: &PlanNote, first: &PlanNote, files: &Files) -> String {
+    let other = note.namespace.as_ref().filter(|_| note.namespace != first.namespace);
+    let outer = other.map(|namespace| files.get(namespace).unwrap_or(namespace).clone());
+    let inner = note.key.clone().or(note.line.map(|line| format!("line {line}")));
+    let parts = Vec::from_iter(outer.into_iter().chain(inner));
+    if parts.is_empty() { "the same place".to_owned() } else { parts.join(": ") }
+}
+
+fn by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>) -> BTreeMap<&'a str, Vec<&'a PlanNote>> {
     let mut by_kind = BTreeMap::<&str, Vec<&PlanNote>>::new();
     notes.into_iter().for_each(|note| by_kind.entry(&note.kind).or_default().push(note));
-    by_kind.into_values().flat_map(|notes| lines(notes, files)).collect()
+    by_kind
+}
+
+/// Like [`lines`], but many warnings of one kind do not hide those of another.
+pub(in crate::cli) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
+    by_kind(notes).into_values().flat_map(|notes| lines(notes, files)).collect()
 }
 
 impl WarningOptions {
     /// Prints what a plan skips, and its warnings. Fails if those are denied.
     pub fn tell(&self, plan: &Plan, files: &Files) -> Result<(), Failure> {
         lines(&plan.notes.skipped, files).iter().for_each(|line| output::note(&format!("skipped {line}")));
-        warn(&plan.notes.warnings, files);
+        // Whoever is stopped by the warnings must correct each of them.
+        if self.all_warnings || self.deny_warnings {
+            warn(&plan.notes.warnings, files);
+        } else {
+            warn_briefly(&plan.notes.warnings, files);
+        }
         let denied = plan.notes.warnings.iter().filter(|note| self.denies(note));
         let kinds = Vec::from_iter(denied.map(|note| &note.kind));
         if kinds.is_empty() {
@@ -103,7 +140,12 @@ impl WarningOptions {
         Err(Failure::refused(what).advise(advice))
     }
 
+    /// Whether the user has said that warnings of this kind are fine.
+    pub fn allows(&self, note: &PlanNote) -> bool {
+        self.allow_warning.contains(&note.kind)
+    }
+
     fn denies(&self, note: &PlanNote) -> bool {
-        self.deny_warnings && kind::DENIABLE.contains(&note.kind.as_str()) && !self.allow_warning.contains(&note.kind)
+        self.deny_warnings && kind::DENIABLE.contains(&note.kind.as_str()) && !self.allows(note)
     }
 }

@@ -101,6 +101,19 @@ fn lost_order_and_comments_are_one_note() {
 }
 
 #[test]
+fn variables_have_no_order_to_lose() {
+    let plan = import(&mut Model::default(), "POOL=4\nHOST=db\n", options("n", ".env"));
+    assert!(plan.notes.warnings.is_empty(), "{:?}", plan.notes);
+}
+
+#[test]
+fn the_white_space_of_a_json_file_is_no_part_of_its_lists() {
+    let text = "{\r\n  \"a\": [\r\n    \"x \\\" y\",\r\n\t{ \"b\" : 1.10 }\r\n  ]\r\n}\r\n";
+    let plan = import(&mut Model::default(), text, options("n", "a.json"));
+    assert_eq!(plan.steps[0].new.as_ref().unwrap().value, r#"["x \" y",{"b":1.10}]"#);
+}
+
+#[test]
 fn the_way_back_depends_on_the_entries_that_stay() {
     let mut model = Model::default();
     model.put("n:db", "old").put("n:db.password", "!old");
