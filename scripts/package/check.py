@@ -27,6 +27,8 @@ import chart
 
 PACKAGED = [
     "usr/bin/confman",
+    "usr/lib/systemd/system/confman-backup.service",
+    "usr/lib/systemd/system/confman-backup.timer",
     "usr/lib/systemd/system/confman.service",
     "usr/share/bash-completion/completions/confman",
     "usr/share/doc/confman/README.Debian",

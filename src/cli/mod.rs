@@ -28,6 +28,7 @@ pub use self::nodes::serve::StartNode;
 use std::fmt;
 use std::process::ExitCode;
 
+use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use self::access::{key, keyring, profile, sso, tls, whoami};
@@ -38,9 +39,9 @@ use self::cluster::{bench, debug, group, members, status};
 use self::entries::{history, search, txn};
 use self::help::completions;
 use self::namespaces::quota;
-use self::nodes::{configuration, dev, serve};
+use self::nodes::{configuration, dev, init, serve};
 use self::review::{audit, change, hook, policy, recent};
-use self::terminal::{detached, input, order, output, progress, signals};
+use self::terminal::{detached, input, namespace_option, order, output, progress, signals};
 use crate::base::{Level, with_short_quotes};
 
 /// A distributed configuration service.
@@ -58,9 +59,11 @@ const AFTER_HELP: &str = "\
 Start with `confman dev`, which runs three nodes on this machine. Then, in the same folder:
 `confman set demo greeting hello`, `confman get demo greeting`, `confman status`.
 
+Each node serves the manual at /docs, like http://127.0.0.1:7400/docs.
+
 Exit codes:
   0   success
-  1   not found (serve, dev, config, key, tls: failed)
+  1   not found (serve, dev, init, config, key, tls: failed)
   2   invalid command line or configuration
   3   refused by the cluster
   4   unavailable; nothing was changed
@@ -155,6 +158,8 @@ enum Command {
     Serve(serve::Arguments),
     /// Run a local cluster for development.
     Dev(dev::Arguments),
+    /// Write the certificates, keys, settings and systemd units of a new cluster.
+    Init(init::Arguments),
     /// Measure the cluster under load.
     Bench(bench::Arguments),
     /// Write a backup of a running cluster to a file.
@@ -185,10 +190,18 @@ enum Command {
 pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
     let mut command = Arguments::command().version(version(commit));
     let arguments = order::move_options_after_command(&command, std::env::args_os().collect());
+    let arguments = namespace_option::as_argument(&command, arguments);
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
+        let described = help::with_namespace_option(help::with_examples(command.clone()));
+        if error.kind() == ErrorKind::DisplayHelp
+            && let Some(help) = help::short::for_words(described.clone(), &arguments)
+        {
+            let printed = output::print(&help.to_string());
+            std::process::exit(printed.err().map_or(0, |failure| failure.exit_code.into()));
+        }
         // clap quotes an argument as it is.
         let shown = arguments.iter().map(|argument| output::harmless(&argument.to_string_lossy()));
-        let error = help::with_headings(help::with_examples(command.clone()))
+        let error = help::with_headings(described)
             .try_get_matches_from(shown)
             .err()
             .filter(|other| other.kind() == error.kind())
@@ -236,6 +249,7 @@ pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
         Command::Whoami(arguments) => whoami::run(&arguments),
         Command::Serve(arguments) => serve::run(&arguments, start_node),
         Command::Dev(arguments) => dev::run(&arguments),
+        Command::Init(arguments) => init::run(&arguments),
         Command::Bench(arguments) => bench::run(&arguments),
         Command::Backup(arguments) => backup::run(arguments),
         Command::Restore(arguments) => restore::run(arguments),

@@ -16,8 +16,7 @@ fn a_node_lives_under_the_filter_of_every_unit() {
     if !Command::new(CONFINE).arg("--check").status().is_ok_and(|status| status.success()) {
         return skip("a node under the filter of its unit: systemd-analyze or libseccomp is not installed");
     }
-    let today = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/docs/deploy.md")).expect("the guide");
-    for filter in [RELEASED, &today] {
+    for filter in [RELEASED, include_str!("../../src/cli/nodes/init/units/confman.service")] {
         let mut cluster = Cluster::prepare(1, "[storage]\nsnapshotLogBytes = \"64KiB\"\n");
         let [unit, backup] = ["unit", "backup"].map(|name| cluster.node(1).config.with_file_name(name));
         fs::write(&unit, filter).expect("a file");

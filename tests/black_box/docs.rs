@@ -27,7 +27,7 @@ use crate::support::{ADMIN, Cluster, binary, skip, wait_up_to};
 
 /// How long a whole page may take on a busy machine.
 const PATIENCE: Duration = Duration::from_secs(300);
-const STAND_INS: &[&str] = &["cargo", "install", "journalctl", "scp", "ssh", "sudo", "systemctl", "useradd"];
+const STAND_INS: &[&str] = &["install", "journalctl", "scp", "ssh", "sudo", "systemctl", "useradd"];
 
 /// Waits until all nodes of `confman dev` have applied all writes. A person is much slower from one block to the next.
 const CATCH_UP: &str = r#"for dev_node in http://127.0.0.1:7400 http://127.0.0.1:7401 http://127.0.0.1:7402; do
@@ -43,6 +43,9 @@ fn three_hosts_and_operating_them_as_the_pages_say() {
     let Some(tried) = Tried::pages(&pages, false) else { return };
     tried.says("replaced node 3 with node 4");
     tried.says("hello from there");
+    tried.says("correct-horse");
+    let backups = fs::read_dir(tried.folder.hosts()[0].join("var/backups/confman")).expect("a folder");
+    assert!(backups.count() > 0, "the unit has made no backup");
     tried.says("Later writes that only other nodes had are missing");
     tried.says("added node 5 as a learner");
     tried.says("this node was removed from the cluster");
@@ -50,7 +53,9 @@ fn three_hosts_and_operating_them_as_the_pages_say() {
     for host in tried.folder.hosts() {
         let files = fs::read_dir(host.join("home")).expect("a folder").map(|file| file.expect("a file").file_name());
         assert_eq!(BTreeSet::from_iter(files), ["own.key".into(), "own.pem".into()].into(), "{}", host.display());
-        assert!(!host.join("etc/confman/tls/own.key").exists());
+        for file in ["own.key", "authority.key", "admin.key"] {
+            assert!(!host.join("etc/confman").join(file).exists(), "{file} is on {}", host.display());
+        }
     }
 }
 
@@ -371,7 +376,6 @@ impl Folder {
             .env("HOME", self.path())
             .env("HOSTS", self.path())
             .env("STAND_INS", stand_ins)
-            .env("BINARY", binary())
             .stdin(Stdio::null());
         command
     }

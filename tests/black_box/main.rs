@@ -31,6 +31,7 @@ mod guidance;
 mod history;
 mod hostile;
 mod import;
+mod init;
 mod inspect;
 mod keys;
 mod kill_leader;

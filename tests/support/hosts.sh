@@ -8,7 +8,7 @@ set -euo pipefail
 
 # Paths of the host, as they are below its folder.
 here() { # host's folder
-    sed -E "s#(^|[^A-Za-z0-9./-])/(etc/confman|etc/systemd|usr/local/bin|var/lib/confman|var/backups)#\1$1/\2#g"
+    sed -E "s#(^|[^A-Za-z0-9./-])/(etc/confman|etc/systemd|usr/lib/systemd|usr/local/bin|var/lib/confman|var/backups)#\1$1/\2#g"
 }
 
 unit() { # name: its file
@@ -64,10 +64,6 @@ stop() { # name, signal
 
 name=$(basename "$0")
 case $name in
-cargo)
-    mkdir -p target/full
-    cp "$BINARY" target/full/confman
-    ;;
 ssh)
     HOST=$HOSTS/$1
     export HOST

@@ -14,11 +14,14 @@ use crate::cli::Failure;
 use crate::real::{Readers, replace_file};
 
 const AUTHORITY_DAYS: i64 = 3650;
+const REPLACE: &str =
+    "Create a new authority in another folder, and replace this one: see \"Renew certificates\" in tls.md";
 
 /// The authority of one folder.
 pub(in crate::cli) struct Authority {
     folder: PathBuf,
     issuer: Issuer<'static, KeyPair>,
+    expires_at: OffsetDateTime,
 }
 
 /// Who proves its identity with a certificate.
@@ -36,14 +39,16 @@ impl Authority {
         folder.join("authority.pem")
     }
 
-    /// Opens the authority in a folder, or creates one.
+    /// Opens the authority in a folder, or creates one. Fails if it has expired.
     pub fn open(folder: &Path) -> Result<Authority, Failure> {
         let (certificate, key) = (Authority::certificate_in(folder), folder.join("authority.key"));
-        let issuer = if certificate.exists() {
+        let (issuer, expires_at) = if certificate.exists() {
             let read = |file: &Path| fs::read_to_string(file).map_err(|error| cannot("read", file, &error));
             let invalid = |file: &Path, error: rcgen::Error| cannot("use", file, &error);
             let pair = KeyPair::from_pem(&read(&key)?).map_err(|error| invalid(&key, error))?;
-            Issuer::from_ca_cert_pem(&read(&certificate)?, pair).map_err(|error| invalid(&certificate, error))?
+            let text = read(&certificate)?;
+            let issuer = Issuer::from_ca_cert_pem(&text, pair).map_err(|error| invalid(&certificate, error))?;
+            (issuer, expiry(&text).ok_or_else(|| cannot("use", &certificate, &"it has no valid certificate"))?)
         } else {
             fs::create_dir_all(folder).map_err(|error| cannot("create", folder, &error))?;
             let pair = KeyPair::generate().map_err(|error| cannot("create a key for", folder, &error))?;
@@ -53,16 +58,38 @@ impl Authority {
             let signed = parameters.self_signed(&pair).map_err(|error| cannot("create", &certificate, &error))?;
             write(&key, &pair.serialize_pem(), Readers::Owner)?;
             write(&certificate, &signed.pem(), Readers::AsBefore)?;
-            Issuer::new(parameters, pair)
+            let expires_at = parameters.not_after;
+            (Issuer::new(parameters, pair), expires_at)
         };
-        Ok(Authority { folder: folder.to_owned(), issuer })
+        if expires_at <= OffsetDateTime::now_utc() {
+            let what = format!("the authority {} has expired on {}", certificate.display(), expires_at.date());
+            return Err(Failure::failed(what).advise(REPLACE));
+        }
+        Ok(Authority { folder: folder.to_owned(), issuer, expires_at })
+    }
+
+    /// A warning if certificates for this number of days would stop working earlier, together with the authority.
+    pub fn early_end(&self, days: i64) -> Option<String> {
+        // An authority and a certificate for ten years are not created in the same second.
+        if self.expires_at + Duration::DAY >= OffsetDateTime::now_utc() + Duration::days(days) {
+            return None;
+        }
+        let (file, date) = (Authority::certificate_in(&self.folder), self.expires_at.date());
+        Some(format!(
+            "warning: the authority {} expires on {date}, and its certificates with it. {REPLACE}",
+            file.display()
+        ))
     }
 
     /// Signs a certificate, and writes it to `NAME.pem`. Its private key is in `NAME.key`, and is created if it does
     /// not exist. So renewing a certificate replaces one file, which a running node can read at any moment.
     pub fn issue(&self, name: &str, holder: Holder<'_>, days: i64) -> Result<(), Failure> {
-        let file = |extension: &str| self.folder.join(format!("{name}.{extension}"));
-        let (certificate, key) = (file("pem"), file("key"));
+        self.issue_to(&self.folder.join(name), name, holder, days)
+    }
+
+    /// The same with the files `STEM.pem` and `STEM.key`.
+    pub fn issue_to(&self, stem: &Path, name: &str, holder: Holder<'_>, days: i64) -> Result<(), Failure> {
+        let (certificate, key) = (stem.with_added_extension("pem"), stem.with_added_extension("key"));
         let pair = match fs::read_to_string(&key) {
             Ok(text) => KeyPair::from_pem(&text).map_err(|error| cannot("use", &key, &error))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
@@ -86,6 +113,12 @@ impl Authority {
         let signed = parameters.signed_by(&pair, &self.issuer).map_err(|error| cannot("sign", &certificate, &error))?;
         write(&certificate, &signed.pem(), Readers::AsBefore)
     }
+}
+
+/// The end of the first certificate in a PEM file.
+fn expiry(text: &str) -> Option<OffsetDateTime> {
+    let (_, pem) = parse_x509_pem(text.as_bytes()).ok()?;
+    Some(pem.parse_x509().ok()?.validity().not_after.to_datetime())
 }
 
 /// Whether a file has the certificate of a node.
@@ -112,4 +145,28 @@ fn write(path: &Path, text: &str, readers: Readers) -> Result<(), Failure> {
 
 fn cannot(what: &str, path: &Path, error: &dyn std::fmt::Display) -> Failure {
     Failure::failed(format!("cannot {what} {}: {error}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn open_with_days_left(days: i64) -> Result<Authority, Failure> {
+        let (folder, pair) = (tempfile::tempdir().expect("a folder"), KeyPair::generate().expect("a key"));
+        let mut parameters = parameters(days, "old");
+        parameters.not_before -= Duration::days(AUTHORITY_DAYS);
+        parameters.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+        let certificate = parameters.self_signed(&pair).expect("a certificate");
+        fs::write(Authority::certificate_in(folder.path()), certificate.pem()).expect("a file");
+        fs::write(folder.path().join("authority.key"), pair.serialize_pem()).expect("a file");
+        Authority::open(folder.path())
+    }
+
+    #[test]
+    fn an_authority_does_not_sign_silently_beyond_its_end() {
+        assert!(open_with_days_left(-1).is_err_and(|failure| failure.what.contains("has expired on")));
+        let authority = open_with_days_left(30).expect("it is valid");
+        assert!(authority.early_end(365).is_some_and(|warning| warning.contains("expires on")));
+        assert_eq!(authority.early_end(30), None);
+    }
 }

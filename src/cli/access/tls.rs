@@ -56,6 +56,9 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             .advise("Choose another name for the client"));
     }
     let authority = Authority::open(folder)?;
+    if let Some(warning) = authority.early_end(*days) {
+        output::remark(&warning);
+    }
     let in_folder = |file: &str| folder.join(file).display().to_string();
     let mut text = format!("{}\n  the authority: copy it to all nodes and clients\n", in_folder("authority.pem"));
     text += &format!("{}\n  its private key: keep it secret, and on no node\n", in_folder("authority.key"));

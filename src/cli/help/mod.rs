@@ -2,11 +2,14 @@
 
 mod advice;
 pub(super) mod completions;
+pub(super) mod short;
 mod time_of_day;
 
 use std::fmt::Write;
 
 use clap::Command;
+
+use super::terminal::namespace_option;
 
 /// Each heading, the folder in `cli/` that has its code, and its commands.
 const HEADINGS: &[(&str, &str, &[&str])] = &[
@@ -21,7 +24,7 @@ const HEADINGS: &[(&str, &str, &[&str])] = &[
     ("Review and audit", "review", &["change", "policy", "recent", "audit", "hook"]),
     ("Access and encryption", "access", &["login", "logout", "token", "whoami", "key", "grant", "secrets", "tls"]),
     ("Cluster", "cluster", &["status", "debug", "cluster", "group", "bench"]),
-    ("Nodes", "nodes", &["dev", "serve", "config"]),
+    ("Nodes", "nodes", &["dev", "init", "serve", "config"]),
     ("Backups", "backups", &["backup", "restore", "inspect"]),
     ("Help", "help", &["completions", "help"]),
 ];
@@ -60,6 +63,19 @@ pub(super) fn with_examples(program: Command) -> Command {
                 inner.after_help(format!("Examples:\n{examples}\n\n{own}"))
             }
         })
+    })
+}
+
+/// Says of each argument that `--namespace` can replace that it does.
+pub(super) fn with_namespace_option(command: Command) -> Command {
+    let command = command.mut_subcommands(with_namespace_option);
+    let Some(id) = namespace_option::argument_of(&command).map(|argument| argument.get_id().clone()) else {
+        return command;
+    };
+    // `mut_arg` would move the argument to the end.
+    command.mut_args(|argument| match argument.get_help().filter(|_| *argument.get_id() == id) {
+        Some(help) => argument.clone().help(format!("{help} [or: -n, --namespace]")),
+        None => argument,
     })
 }
 

@@ -1,4 +1,4 @@
-//! The commands that run nodes on this machine.
+//! The commands that configure nodes, and run them on this machine.
 //!
 //! | file | contents |
 //! |---|---|
@@ -6,10 +6,12 @@
 //! | `reload.rs` | what a node does at SIGHUP |
 //! | `journal/` | what a node remembers for `confman debug` |
 //! | `dev/` | `confman dev`: a local cluster of child processes |
+//! | `init/` | `confman init`: the files of a cluster for production |
 //! | `configuration.rs` | loads the configuration of a node; `confman config` |
 
 pub(super) mod configuration;
 pub(super) mod dev;
+pub(super) mod init;
 pub(super) mod journal;
 mod logging;
 mod reload;

@@ -4,6 +4,7 @@ pub(super) mod detached;
 pub(super) mod diff;
 pub(super) mod input;
 pub(super) mod names;
+pub(super) mod namespace_option;
 pub(super) mod order;
 pub(super) mod output;
 pub(super) mod progress;

@@ -4,6 +4,8 @@ use std::ffi::OsString;
 
 use clap::Command;
 
+use super::namespace_option;
+
 /// Moves options that precede the command to the place after it. If they are not options of that command, the line
 /// stays unchanged, and clap reports the error.
 pub(in crate::cli) fn move_options_after_command(command: &Command, words: Vec<OsString>) -> Vec<OsString> {
@@ -39,7 +41,9 @@ fn takes_value(command: &Command, name: &str) -> Option<bool> {
         }
     };
     let own = command.get_arguments().find(is_it).map(|argument| argument.get_action().takes_values());
-    own.or_else(|| command.get_subcommands().find_map(|below| takes_value(below, name)))
+    let is_namespace = namespace_option::is_option(name) && namespace_option::argument_of(command).is_some();
+    own.or(is_namespace.then_some(true))
+        .or_else(|| command.get_subcommands().find_map(|below| takes_value(below, name)))
 }
 
 /// Whether this is a short option with its value, like `-ojson`.
@@ -66,6 +70,7 @@ mod tests {
             ("confman --dev get cluster remove 4", "confman cluster remove --dev get 4"),
             ("confman --dev data cluster remove 4", "confman cluster remove --dev data 4"),
             ("confman --watch run -n a -- get x", "confman run --watch -n a -- get x"),
+            ("confman -n app get mode", "confman get -n app mode"),
             ("confman --timeout 1s status", "confman status --timeout 1s"),
             ("confman get app mode -o json", "confman get app mode -o json"),
             ("confman --version", "confman --version"),

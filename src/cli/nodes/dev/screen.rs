@@ -1,5 +1,6 @@
 //! The output of `confman dev`.
 
+use crate::formats::shell_word;
 use std::path::Path;
 use std::time::Duration;
 
@@ -82,14 +83,14 @@ fn as_text(cluster: &Cluster, children: &Children, leader: Option<u64>, after: D
     let first = cluster.node(leader.unwrap_or(1)).unwrap_or(&cluster.nodes[0]);
     let last = cluster.nodes.iter().rev().find(|node| node.id != first.id).unwrap_or(first);
     let pid = children.pid(last.id).unwrap_or_default();
-    let authority = cluster.authority.as_ref().map(|file| quoted(&file.display().to_string()));
+    let authority = cluster.authority.as_ref().map(|file| shell_word(&file.display().to_string()));
     let curl = authority.map_or_else(|| "curl".to_owned(), |file| format!("curl --cacert {file}"));
     text += &format!(
         "\nWrite a value with the admin key, and read it from another node with the read-only key:\n\n  {curl} -L -X PUT \
          {write}/api/v1/config/demo/greeting -H 'X-API-Key: {admin}' \\\n       -H 'Content-Type: application/json' -d \
          '{{\"value\":\"hello\"}}'\n\n  {curl} {read}/api/v1/config/demo/greeting -H 'X-API-Key: {reader}'\n\nKill a \
-         node, and restart it:\n\n  kill -9 {pid}\n  {again}\n\nConsole: {write}/ui#key={admin}\nAPI documentation: \
-         {read}/swagger\nData, logs and configuration files stay in {folder}. Ctrl-C stops all nodes.\n",
+         node, and restart it:\n\n  kill -9 {pid}\n  {again}\n\nConsole: {write}/ui#key={admin}\nManual: {read}/docs\n\
+         API documentation: {read}/swagger\nData, logs and configuration files stay in {folder}. Ctrl-C stops all nodes.\n",
         write = first.url,
         read = last.url,
         admin = cluster.admin_key,
@@ -103,21 +104,5 @@ fn as_text(cluster: &Cluster, children: &Children, leader: Option<u64>, after: D
 /// The shell command that starts a node.
 fn restart_command(config: &Path) -> String {
     let program = std::env::current_exe().map_or_else(|_| "confman".to_owned(), |path| path.display().to_string());
-    format!("{} serve --config {}", quoted(&program), quoted(&config.display().to_string()))
-}
-
-fn quoted(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || "/._-+@%".contains(c);
-    if text.chars().all(plain) { text.to_owned() } else { format!("'{}'", text.replace('\'', "'\\''")) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn paths_are_quoted_for_the_shell() {
-        assert_eq!(quoted("/a/b-1.toml"), "/a/b-1.toml");
-        assert_eq!(quoted("/a b/it's"), "'/a b/it'\\''s'");
-    }
+    format!("{} serve --config {}", shell_word(&program), shell_word(&config.display().to_string()))
 }

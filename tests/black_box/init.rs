@@ -1,0 +1,79 @@
+//! The files of `confman init`. `docs.rs` starts a cluster from them.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use crate::support::{confman, printed};
+
+#[track_caller]
+fn init(folder: &Path, options: &str, code: i32) -> String {
+    let words = ["init", folder.to_str().expect("UTF-8")].into_iter().chain(options.split(' '));
+    printed(&confman(&Vec::from_iter(words)), code)
+}
+
+/// The content of each file, by its path within the folder.
+fn files(folder: &Path) -> BTreeMap<PathBuf, String> {
+    let list = |folder: &Path| fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let read = |path: PathBuf| {
+        (path.strip_prefix(folder).expect("it is within").to_owned(), fs::read_to_string(&path).expect("a text"))
+    };
+    list(folder).flat_map(|inner| list(&inner)).map(read).collect()
+}
+
+#[test]
+fn each_host_gets_only_what_it_needs() {
+    let temporary = tempfile::tempdir().expect("a folder");
+    let prod = temporary.path().join("prod");
+    let said = init(&prod, "--host a.example,b.example --host fd00::3 --issuer https://id.example --client-id c", 0);
+    let all = files(&prod);
+    let holders = |file: &str| {
+        let secret = all[Path::new(file)].trim();
+        assert!(!said.contains(secret), "{file} is printed");
+        all.values().filter(|content| content.contains(secret)).count()
+    };
+    for file in ["operator/admin.key", "operator/authority.key", "a.example/node.key"] {
+        assert_eq!(holders(file), 1, "{file}");
+    }
+    assert_eq!(["operator/master.key", "operator/peer.secret"].map(holders), [4, 4]);
+    for path in all.keys().filter(|path| path.extension().is_none_or(|extension| extension != "pem")) {
+        let mode = fs::metadata(prod.join(path)).expect("a file").permissions().mode();
+        assert_eq!(mode & 0o077, 0, "{}", path.display());
+    }
+    for host in ["a.example", "b.example", "fd00::3"] {
+        let config = prod.join(host).join("node.toml");
+        let checked = printed(&confman(&["config", "check", "--config", config.to_str().expect("UTF-8")]), 0);
+        assert!(checked.contains("https://id.example") && !checked.contains("warning"), "{checked}");
+    }
+}
+
+#[test]
+fn nothing_is_overwritten_and_a_failure_leaves_nothing() {
+    let temporary = tempfile::tempdir().expect("a folder");
+    let prod = temporary.path().join("prod");
+    assert!(init(&prod, "--host a --issuer http://id.example --client-id c", 2).contains("https://"));
+    assert!(init(&prod, "--host a,A", 2).contains("named twice"));
+    assert!(init(&prod, "--add --host a", 2).contains("is not a folder that confman init has written"));
+    assert!(!prod.exists());
+
+    assert!(init(&prod, "--host a", 0).contains("fewer than three nodes"));
+    let before = files(&prod);
+    assert!(init(&prod, "--host b", 2).contains("use --add"));
+    assert!(init(&prod, "--add --host b,a", 2).contains("exists already"));
+    assert_eq!(files(&prod), before);
+}
+
+#[test]
+fn a_later_host_gets_the_edited_settings_and_an_unused_id() {
+    let temporary = tempfile::tempdir().expect("a folder");
+    let prod = temporary.path().join("prod");
+    init(&prod, "--host a,b,c", 0);
+    let edited = files(&prod)[Path::new("a/node.toml")].clone() + "\n[history]\nretention = \"77d\"\n";
+    fs::write(prod.join("a/node.toml"), edited).expect("a file");
+    assert!(init(&prod, "--add --host d", 0).contains("cluster add 4 --peer d:7500 --url https://d:7400"));
+    fs::remove_dir_all(prod.join("d")).expect("a folder");
+    assert!(init(&prod, "--add --host d", 0).contains("cluster add 5 "));
+    let settings = &files(&prod)[Path::new("d/node.toml")];
+    assert!(settings.contains("\"77d\"") && settings.matches("[[members]]").count() == 4, "{settings}");
+}
