@@ -1,5 +1,7 @@
 //! `confman`: see `confman help`.
 
+mod manual;
+
 use std::alloc::{GlobalAlloc, Layout};
 use std::process::ExitCode;
 
@@ -40,6 +42,7 @@ unsafe impl GlobalAlloc for MiMalloc {
 }
 
 fn main() -> ExitCode {
+    confman_server::http::manual::provide(manual::FILES);
     // `scripts/dist` sets the variable. It is read here, so that a new commit rebuilds only this small crate.
     confman::cli::main(option_env!("CONFMAN_COMMIT"))
 }

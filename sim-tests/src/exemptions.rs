@@ -63,7 +63,7 @@ table! {
         test: "the_archive_has_all_nodes_that_respond_and_no_value_or_credential",
     }
     Stateless {
-        gap: Requests(&["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/api/v1/me", "/api/v1/sign-in"]),
+        gap: Requests(&["/health", "/metrics", "/openapi.json", "/swagger", "/ui", "/docs", "/api/v1/me", "/api/v1/sign-in"]),
         reason: "They have no replicated state, besides the rights of the caller, by which all other requests are judged.",
         file: "tests/black_box/roles.rs",
         test: "every_route_of_the_document_is_closed_to_those_it_is_not_for",

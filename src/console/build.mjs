@@ -31,7 +31,7 @@ export async function bundle() {
       splitting: true,
       chunkNames: "shared",
     }),
-    compile({ entryPoints: { editor: "editor/index.ts" } }),
+    compile({ entryPoints: { editor: "editor/index.ts", manual: "manual/main.tsx" } }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);
   const files = new Map(outputs.map((file) => [basename(file.path), file.text]));

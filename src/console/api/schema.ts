@@ -2120,7 +2120,7 @@ export interface components {
             /** @description The namespaces whose secrets they may read, each with all below it. `*` is all. */
             secrets?: string[];
             /** @example payments */
-            value: components["schemas"]["Value"];
+            value: string;
         };
         /** @description Where to send which events. */
         SetHookRequest: {

@@ -7,6 +7,7 @@ import { lacks } from "../api/me";
 import { reloadNamespaces } from "../api/namespaces";
 import { rulesOf } from "../api/policies";
 import type { Rollout } from "../rollout/syntax";
+import { Track } from "../rollout/track";
 import { Button, Checkbox, Field } from "../ui/controls";
 import { Dialog } from "../ui/dialog";
 import { Notice, count } from "../ui/layout";
@@ -98,11 +99,16 @@ export function SaveDialog(props: Props): VNode {
   const isRevert = wanted.revert !== undefined;
   const repair = repairVerb(wanted);
   const namespaces = [...new Set(shown?.steps.map(({ namespace }) => namespace))];
-  const form = useUnsent(title, { reason: isRevert ? title : "", wantsChange: false, ...NO_TERMS });
-  const { reason, wantsChange } = form.values;
+  const form = useUnsent(title, { reason: isRevert ? title : "", wantsChange: false, skipsStages: false, ...NO_TERMS });
+  const { reason, skipsStages } = form.values;
   const [requirement, setRequirement] = useState<Requirement>();
   const [requiredStages, setRequiredStages] = useState<Rollout>();
-  const rules = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]).data;
+  const [defaultStages, setDefaultStages] = useState<Rollout>();
+  const policies = useLoad((signal) => rulesOf(wanted.namespace ?? "", signal), [wanted.namespace]);
+  const rules = policies.data;
+  // Under the stages of a policy, the main button uses them. A repair must be quick.
+  const prefersStages = rules?.hasStages === true && repair === undefined;
+  const wantsChange = prefersStages ? !skipsStages : form.values.wantsChange;
   const restores = Boolean(shown?.restore?.length);
   const mayRepair = requirement === "stages" ? repair !== undefined : restores && !requirement;
   const overrides = requirement !== undefined && wantsOverride;
@@ -147,7 +153,9 @@ export function SaveDialog(props: Props): VNode {
         await checkOverride(rest, signal, warn).catch(noticeConflict);
       } else if (found || wantsChange) {
         const draft = await checkChange(rest, signal, warn).catch(noticeConflict);
-        if (!signal.aborted) setRequiredStages(draft?.rolloutRequired ? draft.rollout : undefined);
+        if (signal.aborted) return undefined;
+        setRequiredStages(draft?.rolloutRequired ? draft.rollout : undefined);
+        setDefaultStages(draft?.rolloutRequired ? undefined : draft?.rollout);
       }
       return { disarmed: [...disarmed] };
     },
@@ -200,7 +208,21 @@ export function SaveDialog(props: Props): VNode {
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
   const invalid = planning.whyNot ?? (proposes ? problem : undefined);
   const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
-  const busy = action.busy || !(check.data || hasFailed);
+  const busy = action.busy || !(check.data || hasFailed) || !(rules || policies.error);
+  const canStart = proposes && !revertsAtOnce && requirement !== "approvals";
+  const startsByDefault = canStart && !mayRepair && (prefersStages || requirement === "stages");
+  const startButton = canStart && (
+    <Button submit name="start" kind={startsByDefault ? "primary" : undefined} {...{ whyNot, busy }}>
+      {terms.publishAt
+        ? "Schedule"
+        : mayRepair
+          ? repair
+          : terms.rollout || requirement || rules?.hasStages
+            ? "Start rollout"
+            : "Publish now"}
+    </Button>
+  );
+  const skips = !requirement && prefersStages && !proposes;
   const submit = (isStarted: boolean): void => {
     if (!plan || busy || whyNot) return;
     if ((proposes || overrides) && !reason.trim()) toast("Give a reason.");
@@ -223,27 +245,18 @@ export function SaveDialog(props: Props): VNode {
             {summary.filter(Boolean).join(" · ")}
           </span>
           <Button onClick={onClose}>Back</Button>
+          {startsByDefault && startButton}
           <Button
             submit
-            autofocus={edits && !verb}
-            kind={overrides || verb ? "danger" : "primary"}
+            autofocus={edits && !verb && !startsByDefault}
+            kind={startsByDefault ? undefined : overrides || verb || skips ? "danger" : "primary"}
             {...{ whyNot, busy }}
           >
             {proposes && !revertsAtOnce
               ? "Propose change"
-              : `${verb ?? repair ?? "Save"}${overrides ? ` without ${requirement}` : ""}`}
+              : `${verb ?? repair ?? "Save"}${overrides || skips ? ` without ${requirement ?? "stages"}` : ""}`}
           </Button>
-          {proposes && !revertsAtOnce && requirement !== "approvals" && (
-            <Button submit name="start" {...{ whyNot, busy }}>
-              {terms.publishAt
-                ? "Schedule"
-                : mayRepair
-                  ? repair
-                  : terms.rollout || requirement || rules?.hasStages
-                    ? "Start rollout"
-                    : "Publish now"}
-            </Button>
-          )}
+          {!startsByDefault && startButton}
         </>
       }
     >
@@ -256,15 +269,19 @@ export function SaveDialog(props: Props): VNode {
       )}
       <Notes tone="warning" notes={disarmed.map((message) => ({ kind: "disarms-revert", message }))} />
       <Questions of={planning} />
-      {!requirement && !isRevert && shown && (
+      {!requirement && prefersStages && shown && (
+        <Checkbox
+          label="Skip the stages of the policy, and give this to all instances at once"
+          checked={skipsStages}
+          onInput={(skipsStages) => form.set({ skipsStages })}
+        />
+      )}
+      {!requirement && !isRevert && !prefersStages && shown && (
         <Checkbox
           label="Propose a change: for a review, a schedule, a rollout, or a revert unless confirmed"
           checked={wantsChange}
           onInput={(wantsChange) => form.set({ wantsChange })}
         />
-      )}
-      {!requirement && !proposes && !isRevert && rules?.hasStages && !rules.requiresStages && rules.approvals === 0 && (
-        <Notice tone="warning">Saving skips the stages of a policy. Propose a change to roll this out.</Notice>
       )}
       {(proposes || overrides) && (
         <Field
@@ -284,6 +301,7 @@ export function SaveDialog(props: Props): VNode {
       {requirement && namespaces.every((namespace) => !lacks("admin", namespace)) && (
         <Checkbox label="Override the policy as an admin" checked={wantsOverride} onInput={setWantsOverride} />
       )}
+      {proposes && !isRevert && defaultStages && !terms.rollout && <Track rollout={defaultStages} />}
       {proposes && !isRevert && fields}
       {transactions.length > 1 && (
         <Notice tone="warning">

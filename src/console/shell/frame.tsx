@@ -149,6 +149,10 @@ export function Frame({ onSignOut }: { onSignOut: () => void }): VNode {
         )}
         <div class="heading">Administration</div>
         {links(ADMINISTRATION)}
+        <a href="docs" target="_blank">
+          <Icon name="book" />
+          <span class="grow">Manual</span>
+        </a>
       </nav>
       <main ref={main} tabIndex={-1}>
         <Guarded key={`${screen} ${namespace}`} View={View} />

@@ -116,6 +116,7 @@ test("a proposal gets stages, and its rollout is advanced, rejected and aborted"
   await see(card, "Aborted at stage 2, with 4 canaries");
   await see(card, `${MARKUP} rejected pool`);
   await see(card, `${MARKUP} is too small`);
+  assert.deepEqual(await page.getByRole("main").locator(".button.primary").allTextContents(), ["Edit"]);
 
   await submit(page, "Publish…", "Start rollout");
   await submit(page, "Abort…", "Abort", { Reason: " More errors. " });
@@ -133,7 +134,12 @@ test("required stages turn a save into a rollout, and only an override or a repa
   await page.locator("button.entries-value").click();
   await page.getByLabel("Value of pool", { exact: true }).fill("0");
   await page.getByRole("button", { name: /^Preview/ }).click();
-  await see(dialog, "Saving skips the stages");
+  await says(dialog, /5%/);
+  assert.deepEqual(await dialog.locator(".primary").allTextContents(), ["Start rollout"]);
+  assert.equal(await dialog.locator("[type=submit]").first().textContent(), "Start rollout");
+  await page.getByLabel("Skip the stages").check();
+  await button(dialog, "Save without stages").waitFor();
+  await page.getByLabel("Skip the stages").uncheck();
   await button(dialog, "Back").click();
 
   await show(page, "policies?prefix=till");

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 const PATHS = {
   add: "M8 3v10M3 8h10",
   audit: "M4 2h8v12H4zM6 5h4M6 8h4M6 11h2",
+  book: "M8 4.5C6.5 3 4.5 3 2 3v9.5c2.5 0 4.5 0 6 1.5 1.5-1.5 3.5-1.5 6-1.5V3c-2.5 0-4.5 0-6 1.5zM8 4.5V14",
   check: "M3 8.5l3.5 3.5L13 4.5",
   close: "M4 4l8 8M12 4l-8 8",
   cluster: "M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM7 5.5l-3 5M9 5.5l3 5M5.5 12.2h5",

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use axum::body::{Body, Bytes};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use flate2::Compression;
 
@@ -55,8 +55,8 @@ pub(super) static ENDPOINTS: &[Endpoint] = &[
     },
 ];
 
-struct Asset {
-    name: &'static str,
+pub(super) struct Asset {
+    pub name: &'static str,
     content_type: &'static str,
     content: &'static [u8],
     /// The ETag and the compressed content, made for the first request.
@@ -65,24 +65,42 @@ struct Asset {
 
 const fn file_of(name: &'static str, content_type: &'static str, content: &'static [u8]) -> Asset {
     assert!(!matches!(content, [b'.', b'.', b'/', ..]), "this checkout has no symbolic links: set git's core.symlinks");
-    Asset { name, content_type, content, derived: OnceLock::new() }
+    Asset::new(name, content_type, content)
+}
+
+impl Asset {
+    pub const fn new(name: &'static str, content_type: &'static str, content: &'static [u8]) -> Asset {
+        Asset { name, content_type, content, derived: OnceLock::new() }
+    }
+
+    pub fn respond(&self, headers: &HeaderMap) -> Result<Response, Problem> {
+        let (etag, compressed) = self.derived.get_or_init(|| {
+            (shape::content_etag(&sha256(&[self.content])), gzip::compress(self.content, Compression::default()))
+        });
+        conditional::read(headers, etag.clone(), None, || match gzip::is_preferred(headers) {
+            true => gzip::mark(file(self.content_type, compressed.clone())),
+            false => file(self.content_type, self.content.into()),
+        })
+    }
 }
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The files are links into `src/console`. Cargo copies their content when it packages or vendors this crate.
-static ASSETS: [Asset; 7] = [
+static ASSETS: [Asset; 9] = [
     file_of("app.js", SCRIPT, include_bytes!("console/app.js")),
     file_of("shared.js", SCRIPT, include_bytes!("console/shared.js")),
     file_of("admin.js", SCRIPT, include_bytes!("console/admin.js")),
     file_of("editor.js", SCRIPT, include_bytes!("console/editor.js")),
     file_of("app.css", "text/css; charset=utf-8", include_bytes!("console/app.css")),
+    file_of("manual.js", SCRIPT, include_bytes!("console/manual.js")),
+    file_of("manual.css", "text/css; charset=utf-8", include_bytes!("console/manual.css")),
     file_of("licences.txt", "text/plain; charset=utf-8", include_bytes!("console/licences.txt")),
     file_of("icon.svg", "image/svg+xml", include_bytes!("console/icon.svg")),
 ];
 
 /// The location is relative, because a proxy may serve the node below a path of its own.
-async fn redirect(location: &'static str) -> Result<Response, Problem> {
+pub(super) async fn redirect(location: &'static str) -> Result<Response, Problem> {
     let mut response = Response::new(Body::empty());
     *response.status_mut() = StatusCode::FOUND;
     response.headers_mut().insert(header::LOCATION, HeaderValue::from_static(location));
@@ -98,7 +116,7 @@ async fn page(state: HttpState) -> Result<Response, Problem> {
 }
 
 /// Allows no inline script or style, no markup from strings, and requests only to this node and to these URLs.
-fn policy(urls: &[String]) -> HeaderValue {
+pub(super) fn policy(urls: &[String]) -> HeaderValue {
     let mut origins = Vec::from_iter(urls.iter().filter_map(|url| origin(url)));
     origins.dedup();
     let policy = format!(
@@ -119,13 +137,7 @@ fn origin(url: &str) -> Option<&str> {
 async fn asset(call: Call) -> Result<Response, Problem> {
     let found = ASSETS.iter().find(|asset| asset.name == call.param("asset"));
     let asset = found.ok_or_else(|| Problem::new(Slug::NotFound, "the console has no file of this name: see /ui"))?;
-    let (etag, compressed) = asset.derived.get_or_init(|| {
-        (shape::content_etag(&sha256(&[asset.content])), gzip::compress(asset.content, Compression::default()))
-    });
-    conditional::read(&call.headers, etag.clone(), None, || match gzip::is_preferred(&call.headers) {
-        true => gzip::mark(file(asset.content_type, compressed.clone())),
-        false => file(asset.content_type, asset.content.into()),
-    })
+    asset.respond(&call.headers)
 }
 
 #[cfg(test)]

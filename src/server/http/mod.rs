@@ -16,6 +16,8 @@
 mod console;
 mod consul;
 mod endpoint;
+#[doc(hidden)]
+pub mod manual;
 mod openapi;
 mod protocol;
 mod request;

@@ -23,7 +23,7 @@ use super::rest::{
     instances, list, members, metrics, namespaces, past, plans, policies, quotas, recent, rollouts, search, secrets,
     tickets, txn, watch,
 };
-use super::{HttpState, console, consul, openapi, protocol, swagger};
+use super::{HttpState, console, consul, manual, openapi, protocol, swagger};
 use crate::host::BoxFuture;
 use crate::wire::Slug;
 
@@ -83,8 +83,8 @@ pub(super) static GROUPS: &[Group] = &[
     group("Health", "For load balancers and supervisors. No key is needed.", &[health::ENDPOINTS]),
     group(
         "Document",
-        "This document, the console, and a page to try the API. No key is needed.",
-        &[openapi::ENDPOINTS, console::ENDPOINTS, swagger::ENDPOINTS],
+        "This document, the console, the manual, and a page to try the API. No key is needed.",
+        &[openapi::ENDPOINTS, console::ENDPOINTS, manual::ENDPOINTS, swagger::ENDPOINTS],
     ),
 ];
 

@@ -39,7 +39,7 @@ function noticeText(notice: string): string {
 }
 
 /** A change is edited in the table of each of its namespaces. */
-function EditLinks({ change }: { change: Change }): VNode {
+function EditLinks({ change, isMain }: { change: Change; isMain: boolean }): VNode {
   const [all, whyNot] = [namespacesOf(change), whyNotEdit(change)];
   if (whyNot)
     return (
@@ -50,7 +50,7 @@ function EditLinks({ change }: { change: Change }): VNode {
   return (
     <>
       {all.map((ns) => (
-        <a class="button changes-edit" href={link("entries", { ns, change: change.id })}>
+        <a class={`button changes-edit ${isMain ? "primary" : ""}`} href={link("entries", { ns, change: change.id })}>
           <Icon name="edit" />
           <span class="clip">{all.length > 1 ? `Edit ${ns}` : "Edit"}</span>
           {keptIn(scopeOf(ns, change)).edits.size > 0 && <small class="badge warning">unsaved</small>}
@@ -81,6 +81,8 @@ export function Actions({ change, onDone }: Props): VNode {
   const [noApproval, noPublishing] = [whyNotApprove(change), whyNotPublish(change)];
   const noEdit = unread ?? notEditable ?? (stale ? "It is stale. Rebase it first." : undefined);
   const withdrawal = hasApproved(change) && <Button onClick={open(Withdraw)}>Withdraw approval…</Button>;
+  // The same values would most likely fail again. An edit removes the notice.
+  const wasAborted = state === "draft" && change.lastProgress !== undefined && change.notice !== undefined;
   const isPending = state === "draft" || state === "scheduled";
   return (
     <>
@@ -144,7 +146,7 @@ export function Actions({ change, onDone }: Props): VNode {
           )}
           {state === "draft" && (
             <Button
-              kind={noPublishing ? undefined : "primary"}
+              kind={noPublishing || wasAborted ? undefined : "primary"}
               whyNot={unread ?? noPublishing}
               {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
             >
@@ -152,7 +154,7 @@ export function Actions({ change, onDone }: Props): VNode {
               {rollout && "…"}
             </Button>
           )}
-          <EditLinks change={change} />
+          <EditLinks change={change} isMain={wasAborted} />
           <Button icon="history" whyNot={noEdit} onClick={open(Schedule)}>
             Schedule…
           </Button>

@@ -54,7 +54,7 @@ fn path_of(template: &str, namespace: &str) -> String {
     let path =
         template.replace("{namespace}", namespace).replace("{key}", "k").replace("{node}", "1").replace("{group}", "0");
     let path = path.replace("/ui/{asset}", "/ui/icon.svg").replace("{asset}", "start.js").replace("{name}", "ours");
-    match path {
+    match path.replace("{page}", "tutorial").replace("{file}", "pages.json") {
         path if path.contains("/diff/") => path + "?from=5:1",
         path if path.ends_with("/search") => path + "?q=d",
         path => path,
@@ -224,6 +224,10 @@ fn every_endpoint_stays_within_the_grants() {
         GET /ui: 200 200 200 200 200
         GET /ui/: 302 302 302 302 302
         GET /ui/{asset}: 200 200 200 200 200
+        GET /docs: 404 404 404 404 404
+        GET /docs/: 302 302 302 302 302
+        GET /docs/{page}: 404 404 404 404 404
+        GET /docs/files/{file}: 200 200 200 200 200
         GET /swagger: 200 200 200 200 200
         GET /swagger/{asset}: 200 200 200 200 200
     "#]]

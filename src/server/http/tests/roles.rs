@@ -17,6 +17,8 @@ fn path_of(template: &str) -> String {
         .replace("{node}", "1")
         .replace("{group}", "0")
         .replace("{name}", "ci")
+        .replace("{page}", "tutorial")
+        .replace("{file}", "pages.json")
         .replace("/ui/{asset}", "/ui/icon.svg")
         .replace("{asset}", "start.js")
 }
@@ -142,6 +144,10 @@ fn every_endpoint_is_closed_to_those_it_is_not_for() {
         GET /ui [200, 200, 200, 200]
         GET /ui/ [302, 302, 302, 302]
         GET /ui/icon.svg [200, 200, 200, 200]
+        GET /docs [404, 404, 404, 404]
+        GET /docs/ [302, 302, 302, 302]
+        GET /docs/tutorial [404, 404, 404, 404]
+        GET /docs/files/pages.json [200, 200, 200, 200]
         GET /swagger [200, 200, 200, 200]
         GET /swagger/start.js [200, 200, 200, 200]
     "#]]
@@ -235,6 +241,10 @@ fn another_method_is_told_the_ones_there_are() {
         /ui GET, HEAD
         /ui/ GET, HEAD
         /ui/{asset} GET, HEAD
+        /docs GET, HEAD
+        /docs/ GET, HEAD
+        /docs/{page} GET, HEAD
+        /docs/files/{file} GET, HEAD
         /swagger GET, HEAD
         /swagger/{asset} GET, HEAD
     "#]]
