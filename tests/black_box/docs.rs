@@ -100,16 +100,17 @@ fn the_first_screen_as_it_says() {
     tried.says_problems(&[]);
 }
 
-/// The stage of the page has no time, so only a rejection or `change advance` ends it.
+/// The first stage of the rollout has no time, so only a rejection or `change advance` ends it.
 #[test]
-fn the_tutorial_as_it_says() {
-    let Some(tried) = Tried::pages(&["src/docs/tutorial.md"], true) else { return };
-    tried.says("DB_PASSWORD\tsecret");
-    tried.says("direct write: exit code 3");
-    tried.says("rejected POOL_SIZE");
-    tried.says("aborted: exit code 1");
-    tried.says("change.publish\tshop/prod");
-    for (text, times) in [("correct-horse", 0), ("started with a pool of 0", 1), ("3 current", 3)] {
+fn the_guide_prints_what_it_shows() {
+    let later = ["import", "environments", "secrets", "connect", "review", "rollout", "incident"];
+    let pages = later.map(|name| format!("src/docs/guide-{name}.md"));
+    let pages = Vec::from_iter(["src/docs/tutorial.md"].into_iter().chain(pages.iter().map(String::as_str)));
+    let Some(tried) = Tried::pages(&pages, true) else { return };
+    pages.iter().for_each(|page| tried.prints_what_is_shown(page));
+    for (text, times) in
+        [("correct-horse", 0), ("battery-staple", 0), ("started with a pool of 0", 1), ("3 current", 5)]
+    {
         assert_eq!(tried.output.matches(text).count(), times, "{text:?} in\n{}", tried.output);
     }
 }
@@ -154,14 +155,6 @@ fn a_bad_value_and_a_good_one_as_the_page_says() {
 }
 
 #[test]
-fn an_incident_as_the_page_says() {
-    let Some(tried) = Tried::pages(&["src/docs/incidents.md"], true) else { return };
-    tried.says("the shop has crashed");
-    tried.says("+ pool.size: 10");
-    tried.says("pool 10, log debug");
-}
-
-#[test]
 fn plans_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/plans.md"], true) else { return };
     let shown = include_str!("../../src/docs/plans.md").split("```\n").nth(2).expect("the output of the dry run");
@@ -173,15 +166,10 @@ fn plans_as_the_page_says() {
 }
 
 #[test]
-fn environments_as_the_page_says() {
+fn an_erasure_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/environments.md"], true) else { return };
-    tried.says("skipped prod/shop/db.host: it has the label promote:never");
-    tried.says("promoted staging/shop to prod/shop: 1 change");
-    tried.says("db.prod.example.org password-of-prod 60 info");
-    tried.says("dashboard: exit code 3");
-    tried.says("staging/shop\tdb.host\tdb.staging.example.org");
-    tried.says("the timeout is 30");
-    tried.says("deleted namespace staging/shop");
+    tried.says("erased the earlier values of prod/shop/mail.password");
+    assert!(!tried.output.contains("stored-by-mistake"), "{}", tried.output);
 }
 
 /// With the `[[auth.issuers]]` of the page, and a stand-in for the service that gives a job its token.
@@ -290,6 +278,19 @@ impl Tried {
         assert!(self.output.contains(what), "{what:?} is not in\n{}\n{}", self.folder.logs(), self.output);
     }
 
+    /// Checks that the commands of a page have printed the lines of its `text` blocks, in their order.
+    #[track_caller]
+    fn prints_what_is_shown(&self, page: &str) {
+        let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).expect("a page of the guides");
+        let blocks = text.split("```text\n").skip(1).filter_map(|rest| rest.split("```").next());
+        let (_, own) = self.output.split_once(&format!("---- {page}:")).expect("the page has run");
+        let mut printed = own.lines().map(without_what_varies);
+        for line in blocks.flat_map(str::lines).filter(|line| !line.is_empty()) {
+            let shown = without_what_varies(line);
+            assert!(printed.any(|it| it == shown), "{page} shows {line:?}, which is not in\n{own}");
+        }
+    }
+
     /// Checks that exactly the expected problems occurred.
     #[track_caller]
     fn says_problems(&self, expected: &[&str]) {
@@ -301,6 +302,12 @@ impl Tried {
         let refused: BTreeSet<&str> = slugs.into_iter().filter(|slug| !passing.contains(slug)).collect();
         assert_eq!(refused, expected, "{}", self.output);
     }
+}
+
+/// The words of a line, without revisions, times, IDs and the names of instances.
+fn without_what_varies(line: &str) -> Vec<&str> {
+    let varies = |word: &&str| word.contains(|c: char| c.is_ascii_digit()) && word.contains([':', '-']);
+    line.split_whitespace().filter(|word| !varies(word)).collect()
 }
 
 /// A requirement of the pages that this system does not meet.

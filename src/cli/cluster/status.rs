@@ -104,6 +104,9 @@ pub(in crate::cli) fn describe(cluster: &Cluster, screen: Screen) -> String {
         text += &screen.paint(&format!("alarm: {kind}{nodes}: {detail}"), Tone::Bad);
         text.push('\n');
     }
+    if alarms(cluster).next().is_some() {
+        text += "what to do: see /docs/failures#alarms at the address of a node\n";
+    }
     text
 }
 

@@ -15,7 +15,7 @@ export interface Page {
 export const ROOT = new URL("..", import.meta.url);
 export const CONTENTS = "contents";
 /** The files that a node has besides the pages. */
-const ATTACHMENT = /^src\/docs\/.*\.(png|json|yml)$/;
+const ATTACHMENT = /^src\/docs\/.*\.(png|svg|json|yml)$/;
 
 export async function loadPages(): Promise<Page[]> {
   const response = await fetch(new URL("docs/files/pages.json", ROOT));

@@ -64,8 +64,8 @@ test("one corpus gives the same entries and warnings through import, apply and t
     const file = git + extname(name);
     const [notes, ...commands] = await Promise.all([
       importInConsole(page, web, name, content),
-      run(cli, name, content, "import", name, "--namespace", cli),
-      ...(APPLIED.includes(extname(name)) ? [run(git, file, content, "apply", ".", "--yes")] : []),
+      run(cli, name, content, "import", name, "--namespace", cli, "--all-warnings"),
+      ...(APPLIED.includes(extname(name)) ? [run(git, file, content, "apply", ".", "--yes", "--all-warnings")] : []),
     ]);
     const places = (notes) => notes.map(({ kind, line }) => (line ? `${kind} ${line}` : kind)).sort();
     assert.deepEqual([places(notes.warnings), places(notes.problems)], [warnings.toSorted(), problems], name);

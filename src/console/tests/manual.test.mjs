@@ -70,7 +70,9 @@ test("the search finds a section, also with a typo and on the same page", async 
     await page.getByLabel("Search the manual").fill(query);
     await page.getByRole("region", { name: "Results" }).getByRole("link").first().click();
     await page.getByRole("heading", { name: heading }).waitFor();
-    await page.waitForFunction(() => document.querySelector(":target")?.getBoundingClientRect().top < 100);
+    await page.waitForFunction(
+      () => document.getElementById(location.hash.slice(1))?.getBoundingClientRect().top < 100,
+    );
   }
   await page.getByLabel("Search the manual").fill("<b>zzzzqqq");
   await page.getByText("No section has all these words.").waitFor();

@@ -107,7 +107,11 @@ fn assets() -> Vec<Asset> {
         if let Some(name) = page_name(path) {
             pages.push(json!({ "name": name, "path": path, "markdown": String::from_utf8_lossy(content) }));
         } else {
-            let content_type = if path.ends_with(".png") { "image/png" } else { "text/plain; charset=utf-8" };
+            let content_type = match path.rsplit('.').next() {
+                Some("png") => "image/png",
+                Some("svg") => "image/svg+xml",
+                _ => "text/plain; charset=utf-8",
+            };
             assets.push(Asset::new(file_name(path), content_type, content));
         }
     }
