@@ -190,7 +190,8 @@ enum Command {
 pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
     let mut command = Arguments::command().version(version(commit));
     let arguments = order::move_options_after_command(&command, std::env::args_os().collect());
-    let arguments = namespace_option::as_argument(&command, arguments);
+    let arguments = namespace_option::as_argument(&command, &arguments)
+        .unwrap_or_else(|why| clap::Error::raw(ErrorKind::InvalidValue, format!("{why}\n")).exit());
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
         let described = help::with_namespace_option(help::with_examples(command.clone()));
         if error.kind() == ErrorKind::DisplayHelp

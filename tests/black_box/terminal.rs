@@ -143,7 +143,7 @@ fn an_import_asks_before_it_stores_a_password_in_plain_text() {
     std::fs::write(&file, "DB_PASSWORD=lantern-otter-5521\nMAIL_PASSWORD=walnut-heron-7734\n").expect("a file");
     let import = format!("$CONFMAN import {} --namespace app", file.display());
     let script = format!(
-        "{import}; echo \"refused $?\"; $CONFMAN history -n app DB_PASSWORD; echo \"history $?\"; {import} < /dev/null"
+        "{import}; echo \"refused $?\"; $CONFMAN history --namespace app DB_PASSWORD; echo \"history $?\"; {import} < /dev/null"
     );
     let mut screen = Screen::start(&cluster, &script);
     screen.wait_for("and 1 more of this kind (MAIL_PASSWORD)");

@@ -130,7 +130,9 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
             let new = ReplaceMemberRequest { id, peer, url };
             let done = format!("replaced node {old} with node {id}. Node {old} can be stopped");
             change_members(&connection, id, Some(old), &done, async |client| {
-                let removal = Removal::look_up(client, old).await?;
+                let mut removal = Removal::look_up(client, old).await?;
+                // The new node becomes a voter.
+                removal.voters_left += 1;
                 removal.confirm("replace", yes)?;
                 let changed = client.replace_member(old, &new, force).await?;
                 removal.note();

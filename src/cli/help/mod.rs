@@ -74,7 +74,7 @@ pub(super) fn with_namespace_option(command: Command) -> Command {
     };
     // `mut_arg` would move the argument to the end.
     command.mut_args(|argument| match argument.get_help().filter(|_| *argument.get_id() == id) {
-        Some(help) => argument.clone().help(format!("{help} [or: -n, --namespace]")),
+        Some(help) => argument.clone().help(format!("{help} [or: --namespace]")),
         None => argument,
     })
 }

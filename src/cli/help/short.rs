@@ -57,7 +57,7 @@ fn render(command: &Command, (described, named): (&[&Arg], &[&Arg])) -> StyledSt
     }
     let name = command.get_bin_name().unwrap_or_default();
     let examples = after_help(command);
-    if let Some(example) = examples.lines().find(|line| line.starts_with("  ") && line.contains("confman ")) {
+    if let Some(example) = examples.lines().find(|line| line.starts_with("  ") && line.contains(name)) {
         footer += &format!("Example:\n{example}\n\n");
     }
     footer += &format!("`{name} --help` has the details.");

@@ -5,61 +5,74 @@ use std::ffi::OsString;
 use clap::{Arg, Command};
 
 /// The names of the arguments that are namespaces.
-const VALUE_NAMES: [&str; 3] = ["NAMESPACE", "NAMESPACES", "PREFIX"];
+const VALUE_NAMES: [&str; 4] = ["NAMESPACE", "NAMESPACES", "OTHER", "PREFIX"];
+const OPTION: &str = "--namespace";
+const NO_VALUE: &str = "--namespace needs the name of a namespace";
+const TWICE: &str = "the namespace is given twice: use --namespace, or the first argument";
 
 /// The first argument of a command, if it is a namespace and the command has no such option of its own.
 pub(in crate::cli) fn argument_of(command: &Command) -> Option<&Arg> {
-    if command.get_arguments().any(|it| it.get_long() == Some("namespace") || it.get_short() == Some('n')) {
+    if command.get_arguments().any(|it| it.get_long() == Some("namespace")) {
         return None;
     }
-    let first = command.get_positionals().next()?;
-    VALUE_NAMES.contains(&first.get_value_names()?.first()?.as_str()).then_some(first)
+    command.get_positionals().next().filter(|first| is_namespace(first))
 }
 
-/// Whether a word is the option, with or without its value.
+fn is_namespace(argument: &Arg) -> bool {
+    argument.get_value_names().and_then(<[_]>::first).is_some_and(|name| VALUE_NAMES.contains(&name.as_str()))
+}
+
+/// Whether a word is the option, with or without its value. It has no short form: `-n 5` looks like a limit.
 pub(super) fn is_option(word: &str) -> bool {
-    word == "--namespace" || word.starts_with("--namespace=") || word.starts_with("-n")
+    word.split('=').next() == Some(OPTION)
 }
 
-/// Makes the value of the option the first argument. If that is not possible, clap reports the error.
-pub(in crate::cli) fn as_argument(program: &Command, words: Vec<OsString>) -> Vec<OsString> {
+/// Makes the value of the option an argument. The error says what is wrong with the option.
+pub(in crate::cli) fn as_argument(program: &Command, words: &[OsString]) -> Result<Vec<OsString>, &'static str> {
     let (mut command, mut place) = (program, 1);
     while let Some(below) = words.get(place).and_then(|word| command.find_subcommand(word)) {
         command = below;
         place += 1;
     }
-    let Some(argument) = argument_of(command) else { return words };
-    let Some((namespaces, others)) = split(&words[place..]) else { return words };
-    let takes_several = matches!(argument.get_action(), clap::ArgAction::Append);
-    if namespaces.len() > 1 && !takes_several {
-        return words;
+    if argument_of(command).is_none() {
+        return Ok(words.to_vec());
     }
-    [&words[..place], &namespaces, &others].concat()
+    let (mut words, positions) = without_option(words)?;
+    // The two sides of a comparison keep their order.
+    if command.get_positionals().all(is_namespace) {
+        return Ok(words);
+    }
+    let position = match positions[..] {
+        [] => return Ok(words),
+        [position] => position,
+        _ => return Err(TWICE),
+    };
+    let namespace = words.remove(position);
+    if words.get(place) == Some(&namespace) {
+        return Err(TWICE);
+    }
+    words.insert(place, namespace);
+    Ok(words)
 }
 
-/// The values of the option, and all other words. `None` if a value is missing.
-fn split(words: &[OsString]) -> Option<(Vec<OsString>, Vec<OsString>)> {
-    let (mut namespaces, mut others) = (Vec::new(), Vec::new());
+/// The words with only the value of each option, and the positions of those values.
+fn without_option(words: &[OsString]) -> Result<(Vec<OsString>, Vec<usize>), &'static str> {
+    let (mut kept, mut positions) = (Vec::new(), Vec::new());
     let mut rest = words.iter();
     while let Some(word) = rest.next() {
-        let value = match word.to_str() {
-            Some("--") => {
-                others.extend([word].into_iter().chain(rest).cloned());
-                break;
-            }
-            Some("--namespace" | "-n") => rest.next()?.to_str()?,
-            Some(text) if is_option(text) => text.split_once('=').map_or(&text["-n".len()..], |(_, value)| value),
-            _ => {
-                others.push(word.clone());
-                continue;
-            }
-        };
-        if value.starts_with('-') {
-            return None;
+        if word == "--" {
+            kept.extend([word].into_iter().chain(rest).cloned());
+            break;
         }
-        namespaces.push(value.into());
+        let Some(option) = word.to_str().filter(|text| is_option(text)) else {
+            kept.push(word.clone());
+            continue;
+        };
+        let value = option.split_once('=').map(|(_, value)| value).or_else(|| rest.next()?.to_str());
+        positions.push(kept.len());
+        kept.push(value.filter(|value| !value.starts_with('-')).ok_or(NO_VALUE)?.into());
     }
-    Some((namespaces, others))
+    Ok((kept, positions))
 }
 
 #[cfg(test)]
@@ -70,24 +83,29 @@ mod tests {
     use crate::cli::Arguments;
 
     #[test]
-    fn the_option_becomes_the_first_argument() {
+    fn the_option_becomes_an_argument() {
         let program = Arguments::command();
         let changed = |line: &str| {
-            let words = format!("confman {line}").split(' ').map(OsString::from).collect();
-            as_argument(&program, words)[1..].join(" ".as_ref()).into_string().expect("UTF-8")
+            let words = Vec::from_iter(format!("confman {line}").split(' ').map(OsString::from));
+            as_argument(&program, &words).map(|words| words[1..].join(" ".as_ref()).into_string().expect("UTF-8"))
         };
         for (typed, meant) in [
-            ("get --namespace app mode", "get app mode"),
-            ("set mode fast -n app --secret", "set app mode fast --secret"),
-            ("ls --namespace=app", "ls app"),
-            ("policy show -napp", "policy show app"),
-            ("export -n a -n b", "export a b"),
-            ("set -n app flags -- -n", "set app flags -- -n"),
+            ("get --namespace app mode", Ok("get app mode")),
+            ("set mode fast --namespace app --secret", Ok("set app mode fast --secret")),
+            ("ls --namespace=app", Ok("ls app")),
+            ("policy show --namespace app", Ok("policy show app")),
+            ("export --namespace a --namespace b", Ok("export a b")),
+            ("diff a --namespace b", Ok("diff a b")),
+            ("set --namespace app flags -- --namespace", Ok("set app flags -- --namespace")),
+            ("get --namespace a --namespace b", Err(TWICE)),
+            ("set --namespace app app mode", Err(TWICE)),
+            ("get mode --namespace", Err(NO_VALUE)),
+            ("get --namespace -o json", Err(NO_VALUE)),
         ] {
-            assert_eq!(changed(typed), meant);
+            assert_eq!(changed(typed), meant.map(str::to_owned));
         }
-        for line in ["get app mode", "get -n a -n b", "get mode -n", "get -n -o json", "run -n a -- x", "status -n a"] {
-            assert_eq!(changed(line), line);
+        for line in ["get app mode", "audit -n 5", "run --namespace a -- x", "status --namespace a"] {
+            assert_eq!(changed(line).as_deref(), Ok(line));
         }
     }
 

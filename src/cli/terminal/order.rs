@@ -70,7 +70,7 @@ mod tests {
             ("confman --dev get cluster remove 4", "confman cluster remove --dev get 4"),
             ("confman --dev data cluster remove 4", "confman cluster remove --dev data 4"),
             ("confman --watch run -n a -- get x", "confman run --watch -n a -- get x"),
-            ("confman -n app get mode", "confman get -n app mode"),
+            ("confman --namespace app get mode", "confman get --namespace app mode"),
             ("confman --timeout 1s status", "confman status --timeout 1s"),
             ("confman get app mode -o json", "confman get app mode -o json"),
             ("confman --version", "confman --version"),

@@ -17,15 +17,21 @@ esac
 [ $# -gt 0 ] || set -- */node.toml
 
 for argument in "$@"; do
+    [ -e "./${argument%%/*}/node.toml" ] && continue
+    echo "$PWD has no folder for the host $argument" >&2
+    echo "usage: deploy [--start | --reload] [HOST...]" >&2
+    exit 2
+done
+
+# The temporary folder is private, and is removed also after a failure.
+folder=confman.$(od -A n -N 8 -t x1 /dev/urandom | tr -d ' \n')
+# shellcheck disable=SC2029
+for argument in "$@"; do
     host=${argument%%/*}
-    [ -e "$host/node.toml" ] || { echo "$PWD has no folder for the host $host" >&2; exit 2; }
-    # The temporary folder is private, and is removed also after a failure.
-    folder=$(ssh "$host" mktemp -d confman.XXXXXX)
     case $host in *:*) target="[$host]" ;; *) target=$host ;; esac
+    ssh "$host" "mkdir -m 0700 $folder"
     code=0
-    # shellcheck disable=SC2029
     scp -q "$program" "./$host"/* "$target:$folder" && ssh "$host" "sudo sh $folder/install.sh && $afterwards" || code=$?
-    # shellcheck disable=SC2029
     ssh "$host" "rm -r $folder"
     [ "$code" = 0 ] || exit "$code"
     echo "installed $host"

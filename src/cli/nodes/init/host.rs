@@ -39,8 +39,12 @@ impl FromStr for Host {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Host, String> {
-        if let Ok(address) = text.parse() {
-            return Ok(Host::Address(address));
+        match text.parse::<IpAddr>() {
+            Ok(address) if address.is_unspecified() => {
+                return Err("other machines cannot reach this address".to_owned());
+            }
+            Ok(address) => return Ok(Host::Address(address)),
+            Err(_) => {}
         }
         let name = text.to_ascii_lowercase();
         if name == OPERATOR {
@@ -49,7 +53,11 @@ impl FromStr for Host {
         // Such a name is a mistyped address.
         let ends_with_number = name.rsplit('.').next().is_some_and(|last| last.bytes().all(|it| it.is_ascii_digit()));
         if name.len() > NAME_BYTES_MAX || !name.split('.').all(is_label) || ends_with_number {
-            return Err("expected a host name or an IP address, without a user, a scheme or a port".to_owned());
+            return Err(
+                "expected an IP address, or a host name of letters, digits and hyphens with dots between them. \
+                        Leave out the user, the scheme and the port"
+                    .to_owned(),
+            );
         }
         Ok(Host::Name(name))
     }
@@ -80,7 +88,7 @@ mod tests {
         assert_eq!(places("A.example").as_deref(), Ok("a.example:1 0.0.0.0:1"));
         assert_eq!(places("10.0.0.1").as_deref(), Ok("10.0.0.1:1 10.0.0.1:1"));
         assert_eq!(places("fd00::1").as_deref(), Ok("[fd00::1]:1 [fd00::1]:1"));
-        for text in ["", "..", "a/b", "-o", "a:7400", "https://a", "me@a", "a b", "10.0.0.256", "Operator"] {
+        for text in ["", "..", "a/b", "-o", "a:7400", "https://a", "me@a", "a b", "10.0.0.256", "0.0.0.0", "Operator"] {
             assert!(places(text).is_err(), "{text}");
         }
     }

@@ -101,7 +101,8 @@ fn add(arguments: &Arguments) -> Result<(), Failure> {
         let (Member { id, host }, section) = (&node, node.section());
         text += &format!(
             "wrote {}: node {id}\n\nStart the node, and add it to the cluster:\n  {} --start {host}\n  \
-             confman cluster add {id} --peer {} --url {}\n",
+             confman cluster add {id} --peer {} --url {}\n\
+             If it replaces a lost node, write `replace OLD_ID {id}` instead of `add {id}`.\n",
             arguments.folder.join(host.to_string()).display(),
             shell_word(&operator.join("deploy").display().to_string()),
             section["peer"].as_str().unwrap_or_default(),
