@@ -87,7 +87,7 @@ pub fn config(workload: &Workload) -> Option<OidcConfig> {
 
 /// The section `[[auth.issuers]]` of a file, if a workload uses it.
 pub fn section(workload: &Workload) -> String {
-    if !workload.uses(Share::OtherIssuer) {
+    if !workload.uses(Share::OtherIssuer) && !workload.mix.contains_key("setGrant") {
         return String::new();
     }
     let Provider { name, url, audience, principal_claim, rules, .. } = PODS;

@@ -6,7 +6,6 @@ use super::draw::Draw;
 use super::kinds::Kind;
 use crate::model::is_within;
 use crate::plain::Plain;
-use crate::schedule::Share;
 use crate::tokens::{self, FAR_AHEAD, GRANT_CLAIM, PODS};
 
 const GRANTS: &str = "/api/v1/grants";
@@ -32,10 +31,6 @@ impl Draw<'_> {
 
     /// Its team is new, so a token of that team has no other grant.
     fn set_grant(&mut self) -> Plain {
-        // Grants of the cluster apply only to the other issuer.
-        if !self.workload.uses(Share::OtherIssuer) {
-            return Plain::get(GRANTS);
-        }
         let prefix = (!self.one_in(4)).then(|| self.a_parent());
         let grant = json!({ "role": self.pick(&["reader", "writer", "publisher", "admin"]), "prefix": prefix });
         let expires_at = self.one_in(6).then(|| self.soon()).flatten();
