@@ -38,7 +38,7 @@ pub struct Secrets {
     tokens: Lookup<String, Token>,
 }
 
-/// A string of an API key, or the team of a grant of the cluster. No two grants that clients draw have the same team.
+/// A string of an API key, or the team of a grant of the cluster. Clients draw a new team for each grant.
 struct Secret {
     /// `None` if no response has it.
     text: Option<String>,
@@ -145,9 +145,14 @@ impl Secrets {
     }
 
     fn find(&self, credential: &Credential) -> Option<&Secret> {
-        let Credential::Secret(text) = credential else { return None };
-        let text = self.token(credential).and_then(|token| token.team.as_ref()).unwrap_or(text);
-        self.all.iter().rfind(|secret| secret.text.as_ref() == Some(text))
+        self.lives(credential).next_back()
+    }
+
+    /// A team has several if a copy of the request for its grant arrives late.
+    fn lives<'a>(&'a self, credential: &Credential) -> impl DoubleEndedIterator<Item = &'a Secret> + use<'a> {
+        let own = if let Credential::Secret(text) = credential { Some(text) } else { None };
+        let text = self.token(credential).and_then(|token| token.team.as_ref()).or(own).cloned();
+        self.all.iter().filter(move |secret| text.is_some() && secret.text == text)
     }
 
     /// Whose secret it is or was.
@@ -307,7 +312,7 @@ impl Model {
             true => consul::status_of(*status) == told.status,
             false => *status == told.status && (request.is_head || *slug == told.slug()),
         };
-        let has_ended = ended.and_then(|end| self.logs.entry(end)).is_some_and(|end| end.seen <= exchange.ended());
+        let has_ended = self.may_have_ended(exchange, bounds);
         let has_key = secret.is_some() && !has_token;
         let explained = [
             // Other laws check when a node may refuse a ticket, or the key of a token.
@@ -324,6 +329,16 @@ impl Model {
             return Ok(true);
         }
         if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
+    }
+
+    /// Whether a request can have seen the end of its API key or grant, and no new beginning.
+    fn may_have_ended(&self, exchange: &Exchange, bounds: &[Bound]) -> bool {
+        let lives = || self.secrets.lives(&exchange.request.credential);
+        let is_known = |at: LogId| bounds.iter().any(|it| it.version.group() == GroupId::MAIN && it.version >= at);
+        let has_returned =
+            |end: LogId| lives().any(|next| next.made == end || (next.made > end && is_known(next.made)));
+        let is_seen = |end: LogId| self.logs.entry(end).is_some_and(|entry| entry.seen <= exchange.ended());
+        lives().filter_map(|life| life.ended).any(|end| is_seen(end) && !has_returned(end))
     }
 
     /// Whether it creates an API key or a grant whose expiry is not after the time of a log entry that a node can have had.

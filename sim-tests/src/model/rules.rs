@@ -209,6 +209,7 @@ impl Op {
                 Op::Read(Read::Plan(wish)) => wish.is_valid(),
                 Op::Write(Write::Folder { has_value }) => !has_value,
                 Op::Read(Read::Recent { top, .. } | Read::Access(top)) => is_path(&top.as_str()),
+                Op::Write(Write::SetGrant(_, grant)) => is_path(&grants::prefix(grant)),
                 Op::Read(Read::Search(text)) => (1..=256).contains(&text.len()),
                 Op::Write(Write::SetQuota { entries, bytes, .. }) => entries.or(*bytes).is_some(),
                 _ => true,
