@@ -3,17 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use http::Method;
-
-use crate::base::limits::TXN_OPS_MAX;
-use crate::base::literal;
-use crate::client::call::Call;
+use super::heirs::check_call;
 use crate::client::exchange::Round;
-use crate::client::operations::{found, json, parse};
+use crate::client::operations::{found, parse};
 use crate::client::{Client, Error};
 use crate::host::until;
 use crate::plan::{self, Excerpt, Secrets};
-use crate::wire::{self, Namespace, PlanNote, PlanRequest, TxnOp};
+use crate::wire::{self, Namespace, PlanNote, TxnOp};
 
 /// The time for a check, or a fifth of the timeout if that is less.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
@@ -22,11 +18,6 @@ const NAMESPACES_MAX: usize = 16;
 const READS_MAX: usize = 32;
 /// The size of a namespace in which it still finds the references to a deleted key there.
 const ENTRIES_MAX: usize = 200;
-
-fn check_call(ops: &[TxnOp]) -> Call {
-    let body = json(&literal!(PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() }));
-    Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) }
-}
 
 impl Client {
     /// The warnings of these operations. If some may be missing, one of them says so.
@@ -39,20 +30,6 @@ impl Client {
             Some(Err(error)) => vec![plan::unchecked(&error.to_string())],
             None => vec![plan::unchecked("no response in time")],
         }
-    }
-
-    /// Only a node knows the namespaces that this client may not read. Older nodes do not tell.
-    pub(super) async fn warnings_of_unreadable_heirs(&self, deletes: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {
-        let mut warnings = Vec::new();
-        for part in deletes.chunks(TXN_OPS_MAX) {
-            match self.must_find(&check_call(part)).await {
-                Ok(response) => warnings.extend(parse::<wire::Plan>(&response, false)?.warnings),
-                Err(Error::Refused(refusal)) if matches!(refusal.status, 400 | 404 | 405) => break,
-                Err(error) => return Err(error),
-            }
-        }
-        warnings.retain(|warning| warning.kind == plan::kind::UNREADABLE_HEIRS);
-        Ok(warnings)
     }
 
     async fn warnings_of(&self, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Error> {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | here | the client as the source of a plan, and the requests of its writes |
 //! | `check.rs` | the warnings of a single write |
+//! | `heirs.rs` | the warning of descendants that the client may not read |
 //! | `past.rs` | the events of a revision, and lists with erased values |
 //! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
@@ -11,6 +12,7 @@
 #[cfg(feature = "program")]
 mod check;
 mod execution;
+mod heirs;
 mod past;
 mod rehearsal;
 

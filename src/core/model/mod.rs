@@ -26,7 +26,6 @@ mod hook;
 mod inheritance;
 mod keyring;
 mod membership;
-#[cfg(feature = "node")]
 pub mod mentions;
 mod name;
 mod namespace;

@@ -81,8 +81,21 @@ pub struct Session {
     rules: u64,
     /// Older nodes decode sessions too, so a ticket has this after the session.
     #[serde(skip)]
+    person: Arc<Person>,
+}
+
+impl Session {
+    /// The name in the token, and what grants of the cluster may match.
     #[doc(hidden)]
-    pub person: Arc<Person>,
+    pub fn person(&self) -> &Person {
+        &self.person
+    }
+
+    /// Completes a session that was decoded.
+    #[doc(hidden)]
+    pub fn set_person(&mut self, person: Person) {
+        self.person = Arc::new(person);
+    }
 }
 
 /// Why a token is refused. `Display` continues a sentence about the token.

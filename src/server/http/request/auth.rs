@@ -238,7 +238,7 @@ impl Credentials for HttpState {
             Proof::Token(session) => self.issuers().any(|provider| provider.is_valid(session)),
         };
         match &caller.proof {
-            Proof::Token(session) if is_valid && session.person.follows_cluster() => {
+            Proof::Token(session) if is_valid && session.person().follows_cluster() => {
                 match self.main().rights_of(session).all {
                     now if now == caller.rights => Ok(()),
                     now if now.is_empty() => Err(Ended::AllGrants),

@@ -35,7 +35,7 @@ impl HttpState {
     ) -> Result<Arc<Caller>, Problem> {
         let Proof::Token(session) = &caller.proof else { return check(&caller).map(|()| caller) };
         let session = session.clone();
-        if session.person.follows_cluster() {
+        if session.person().follows_cluster() {
             if is_write {
                 Box::pin(self.main().catch_up()).await.map_err(|_| no_leader("nothing was written"))?;
                 caller = self.caller_of_token(session.clone());
@@ -45,7 +45,7 @@ impl HttpState {
             }
         }
         if caller.rights.is_empty() {
-            return Err(has_no_grants(&session.principal, &session.person));
+            return Err(has_no_grants(&session.principal, session.person()));
         }
         check(&caller).map(|()| caller)
     }
@@ -70,7 +70,7 @@ impl HttpState {
     /// Stores the name in the token of a write, so that its author is readable later.
     pub(super) async fn note_name(&self, caller: &Caller, request_id: &RequestId) {
         if let Proof::Token(session) = &caller.proof
-            && let Some(name) = &session.person.name
+            && let Some(name) = &session.person().name
             && caller.grants.allow_somewhere(Role::Writer)
         {
             Box::pin(self.main().note_name(&caller.principal, name, request_id)).await;

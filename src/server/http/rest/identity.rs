@@ -63,7 +63,7 @@ async fn me(state: HttpState, call: Call) -> Result<Response, Problem> {
         Proof::KeyInFile { name, .. } => me.key = Some(name.clone()),
         Proof::KeyInCluster { name, .. } => me.key = Some(name.to_string()),
         Proof::Token(session) => {
-            let (person, rights) = (&session.person, state.main().rights_of(session));
+            let (person, rights) = (session.person(), state.main().rights_of(session));
             me.name = person.name.clone();
             me.sources.extend(rights.of_cluster.iter().map(|named| access::of_cluster_grant(named)));
             me.sources.extend(person.file_grants.iter().map(|section| access::of_file_grant(&person.issuer, section)));

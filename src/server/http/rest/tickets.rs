@@ -56,7 +56,7 @@ fn holder(caller: &Caller) -> Bytes {
         }
         Proof::Token(session) => {
             let encoded =
-                postcard::to_extend(&(session, &session.person), vec![0; 32]).expect("a session can be encoded");
+                postcard::to_extend(&(session, session.person()), vec![0; 32]).expect("a session can be encoded");
             encoded.into()
         }
     }
@@ -66,7 +66,7 @@ fn holder(caller: &Caller) -> Bytes {
 fn decode_session(bytes: &[u8]) -> Option<Session> {
     let (mut session, rest) = postcard::take_from_bytes::<Session>(bytes).ok()?;
     if !rest.is_empty() {
-        session.person = postcard::from_bytes(rest).ok()?;
+        session.set_person(postcard::from_bytes(rest).ok()?);
     }
     Some(session)
 }

@@ -32,12 +32,12 @@ impl ApiHandle {
     /// never displace older ones.
     pub fn rights_of(&self, session: &Session) -> TokenRights {
         let mut rights = TokenRights { all: session.grants.clone(), of_cluster: Vec::new(), ignored: Vec::new() };
-        if session.person.values.is_empty() {
+        if session.person().values.is_empty() {
             return rights;
         }
         let view = self.shared.backend.state.view();
         let people = view.api_keys().people();
-        let mut matching = Vec::from_iter(session.person.values.iter().flat_map(|value| people.grants_for(value)));
+        let mut matching = Vec::from_iter(session.person().values.iter().flat_map(|value| people.grants_for(value)));
         matching.retain(|named| !self.has_expired(&named.grant));
         matching.sort_unstable_by_key(|named| named.set_at);
         let mut all = Vec::from_iter(session.grants.iter().cloned());

@@ -65,7 +65,7 @@ impl Caller {
     }
 
     pub fn has_token_that_follows_cluster(&self) -> bool {
-        matches!(&self.proof, Proof::Token(session) if session.person.follows_cluster())
+        matches!(&self.proof, Proof::Token(session) if session.person().follows_cluster())
     }
 
     pub fn may_take_backups(&self) -> bool {
