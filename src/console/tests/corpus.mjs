@@ -63,7 +63,7 @@ labels:
   {
     name: "appsettings.json",
     content: utf16('{ // c\n\t"a": {"b": [1.10, 2], "c": "\\u00e9//", "d": null},\n"n": 1E3,}').swap16(),
-    entries: ["a.b json [1.10, 2]", "a.c string é//", "a.d json null", "n number 1E3"],
+    entries: ["a.b json [1.10,2]", "a.c string é//", "a.d json null", "n number 1E3"],
   },
   {
     name: "windows.env",
