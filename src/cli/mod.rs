@@ -193,7 +193,7 @@ pub fn main(commit: Option<&str>, start_node: StartNode) -> ExitCode {
     let arguments = namespace_option::as_argument(&command, &arguments)
         .unwrap_or_else(|why| clap::Error::raw(ErrorKind::InvalidValue, format!("{why}\n")).exit());
     let matches = command.clone().try_get_matches_from(&arguments).unwrap_or_else(|error| {
-        let described = help::with_namespace_option(help::with_examples(command.clone()));
+        let described = help::with_namespace_option(help::with_manual(help::with_examples(command.clone())));
         if error.kind() == ErrorKind::DisplayHelp
             && let Some(help) = help::short::for_words(described.clone(), &arguments)
         {
@@ -288,33 +288,35 @@ struct Failure {
     what: String,
     /// What to do next.
     advice: Option<String>,
+    /// Where the manual explains it: a path, or a URL once the node is known.
+    docs: Option<String>,
     exit_code: u8,
 }
 
 impl Failure {
     /// Exit code 2: the command line, a file or the configuration is invalid.
     fn invalid(what: impl Into<String>) -> Failure {
-        Failure { what: what.into(), advice: None, exit_code: 2 }
+        Failure { what: what.into(), advice: None, docs: None, exit_code: 2 }
     }
 
     /// Exit code 1: the command failed.
     fn failed(what: impl Into<String>) -> Failure {
-        Failure { what: what.into(), advice: None, exit_code: 1 }
+        Failure { what: what.into(), advice: None, docs: None, exit_code: 1 }
     }
 
     /// Exit code 1: the entry, namespace or revision does not exist.
     fn not_found(what: impl Into<String>) -> Failure {
-        Failure { what: what.into(), advice: None, exit_code: NOT_FOUND }
+        Failure { what: what.into(), advice: None, docs: None, exit_code: NOT_FOUND }
     }
 
     /// Exit code 3: the cluster refused the request, or its data does not allow it.
     fn refused(what: impl Into<String>) -> Failure {
-        Failure { what: what.into(), advice: None, exit_code: 3 }
+        Failure { what: what.into(), advice: None, docs: None, exit_code: 3 }
     }
 
     /// Exit code 4: no node could execute the request, and nothing was changed.
     fn unavailable(what: impl Into<String>) -> Failure {
-        Failure { what: what.into(), advice: None, exit_code: UNAVAILABLE }
+        Failure { what: what.into(), advice: None, docs: None, exit_code: UNAVAILABLE }
     }
 
     /// Adds a line that says what to do next. A sentence with an option that the command lacks is not printed.
@@ -329,10 +331,13 @@ impl fmt::Display for Failure {
             let line_break = if n == 0 { "" } else { "\n" };
             write!(f, "{line_break}error: {}", with_short_quotes(line))?;
         }
-        match &self.advice {
-            Some(advice) => write!(f, "\n  {advice}"),
-            None => Ok(()),
+        if let Some(advice) = &self.advice {
+            write!(f, "\n  {advice}")?;
         }
+        if let Some(docs) = &self.docs {
+            write!(f, "\n  Manual: {docs}")?;
+        }
+        Ok(())
     }
 }
 

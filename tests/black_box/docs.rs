@@ -39,7 +39,7 @@ done
 /// Each page continues from the previous one.
 #[test]
 fn three_hosts_and_operating_them_as_the_pages_say() {
-    let pages = ["src/docs/deploy.md", "src/docs/operate.md", "src/docs/backup.md"];
+    let pages = ["src/docs/deploy.md", "src/docs/upgrade.md", "src/docs/operate.md", "src/docs/backup.md"];
     let Some(tried) = Tried::pages(&pages, false) else { return };
     tried.says("replaced node 3 with node 4");
     tried.says("hello from there");

@@ -23,6 +23,17 @@ fn json_of(output: &Output) -> Value {
 }
 
 #[test]
+fn a_refusal_and_the_help_link_to_the_manual() {
+    let cluster = Cluster::start(1, "");
+    let writer = User::with(&cluster, json!({ "name": "w", "grants": [{ "role": "writer", "prefix": "shop" }] }));
+    let said = printed(&typed(&writer, "set other k v", &[]), 3);
+    assert!(said.ends_with(&format!("\n  Manual: {}/docs/errors#forbidden\n", cluster.url(1))), "{said}");
+    assert!(!printed(&typed(&writer, "get shop k", &[]), 1).contains("Manual"));
+    let help = typed(&writer, "change publish --help", &[]).stdout;
+    assert!(String::from_utf8_lossy(&help).contains("Manual: /docs/reviews,"));
+}
+
+#[test]
 fn an_empty_result_names_the_readable_namespaces_below() {
     let cluster = Cluster::start(1, "");
     let admin = User::admin(&cluster);

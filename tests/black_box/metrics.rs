@@ -175,7 +175,7 @@ tests:
           - exp_labels: { job: confman, severity: warning }
             exp_annotations:
               summary: confman has had no backup for a day and a half
-              runbook: src/docs/monitoring.md#no-backup
+              runbook: src/docs/alarms.md#no-backup
 "#;
 
 #[test]

@@ -37,6 +37,7 @@ fn a_lost_majority_is_an_alarm_and_the_last_data_directory_restores_what_was_com
         status.contains("no-majority") && status.contains("writes are impossible") && !status.contains("leader\t"),
         "{status}"
     );
+    assert!(status.contains(&format!("what to do: {}/docs/alarms#no-majority\n", cluster.url(last))), "{status}");
     let status: Value = serde_json::from_str(&run(&cluster, "status --output json")).expect("JSON");
     assert_eq!(status["alarms"][0]["kind"], "no-majority");
 

@@ -22,7 +22,7 @@ pub const LAGGARDS: &str = "a follower that lags keeps nothing on the other disk
 
 /// Source: "Tight disk" in the guide on failures.
 pub const TIGHT_DISK: &str = "work that does not fit waits, and says how much space it needs";
-/// Source: the table of troubles in the guide on monitoring.
+/// Source: the guide on alarms.
 pub const SETBACKS: &str = "whatever cannot advance has an alarm";
 /// Source: "Repairs" in the guide on rollouts.
 pub const WAY_BACK: &str = "without stages, an application gets only what has worked for it before";

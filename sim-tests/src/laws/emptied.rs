@@ -3,7 +3,7 @@ use crate::observation::Observation;
 /// The other members refuse a member whose data was deleted. It has forgotten its votes and the entries that it has
 /// acknowledged, so it must not vote or store entries under its old ID.
 ///
-/// Source: ARCHITECTURE.md, "Two kinds of storage", rule 8; "Node refused by the cluster" in the guide on failures.
+/// Source: ARCHITECTURE.md, "Two kinds of storage", rule 8; `not-a-member` in the guide on alarms.
 pub const NAME: &str = "a member without its data is refused";
 
 /// Checks the report of such a node.

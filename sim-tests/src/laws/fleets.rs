@@ -29,6 +29,7 @@ const STAGE_SLACK: Duration = Duration::from_secs(90);
 const FAULT_SLACK: Duration = Duration::from_secs(150);
 /// A rolling restart or a deployment ends all instances within this time.
 pub const ROLLING_TIME: Duration = Duration::from_secs(20);
+/// A value is harmful if it raises the share of failed requests by this many percentage points.
 const HARMFUL_POINTS: u32 = 25;
 /// Enough requests: so many in each second, for so long.
 const ENOUGH_REQUESTS: u32 = 10;

@@ -13,7 +13,7 @@ pub const NAME: &str = "an upgraded cluster uses its new formats";
 /// The cluster uses the new formats only after every member has run the new version for `upgrade.finishAfter`, or when
 /// an operator finishes the upgrade. Until then, each member can return to the old version.
 ///
-/// Source: "Upgrade" in the guide on deployment.
+/// Source: the guide on upgrades.
 pub const EARLY: &str = "an upgrade waits for the last member";
 
 /// The namespace for entries that the old version cannot store.

@@ -15,7 +15,7 @@ use crate::real::{Readers, replace_file};
 
 const AUTHORITY_DAYS: i64 = 3650;
 const REPLACE: &str =
-    "Create a new authority in another folder, and replace this one: see \"Renew certificates\" in tls.md";
+    "Create a new authority in another folder, and replace this one: see /docs/tls#renew-certificates on a node";
 
 /// The authority of one folder.
 pub(in crate::cli) struct Authority {

@@ -93,7 +93,7 @@ fn check_name(name: &str) -> Result<(), Failure> {
 fn sections(name: &str) -> String {
     format!(
         "\n# Add these sections to the configuration file of each node, with its own certificate next to that file. To \
-         change a\n# running cluster, follow the steps for it in the documentation: src/docs/tls.md.\n\
+         change a\n# running cluster, follow the steps for it in the manual, which each node has at /docs/tls.\n\
          [http.tls]\nmode = \"required\"\ncertificate = \"{name}.pem\"\nkey = \"{name}.key\"\n\n\
          [peer.tls]\nmode = \"required\"\ncertificate = \"{name}.pem\"\nkey = \"{name}.key\"\nauthority = \
          \"authority.pem\"\n"

@@ -1,5 +1,7 @@
 //! `confman status`: the nodes of the cluster and their state.
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
 use crate::cli::Failure;
@@ -76,7 +78,7 @@ fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
             AlarmKind::ClocksDiffer => "clocks-differ",
             AlarmKind::NotAMember => "not-a-member",
         };
-        Warning { kind: kind.to_owned(), nodes, detail }
+        Warning::new(kind, nodes, detail)
     });
     named.chain(cluster.warnings.iter().cloned())
 }
@@ -104,10 +106,15 @@ pub(in crate::cli) fn describe(cluster: &Cluster, screen: Screen) -> String {
         text += &screen.paint(&format!("alarm: {kind}{nodes}: {detail}"), Tone::Bad);
         text.push('\n');
     }
-    if alarms(cluster).next().is_some() {
-        text += "what to do: see /docs/failures#alarms at the address of a node\n";
-    }
-    text
+    text + &screen.paint(&runbooks(cluster), Tone::Plain)
+}
+
+/// A link for each kind of alarm, into the manual of the node that has responded.
+fn runbooks(cluster: &Cluster) -> String {
+    let responding = cluster.nodes.iter().find(|node| node.node == cluster.node);
+    let url = responding.map_or("", |node| node.url.trim_end_matches('/'));
+    let kinds = BTreeSet::from_iter(alarms(cluster).map(|alarm| alarm.kind));
+    kinds.iter().map(|kind| format!("what to do: {url}/docs/alarms#{kind}\n")).collect()
 }
 
 /// What an upgrade in progress waits for.
@@ -161,4 +168,18 @@ fn row(node: &ClusterNode) -> Vec<Cell> {
         plain(node.version.clone().unwrap_or_else(|| "-".to_owned())),
         plain(&node.url),
     ]
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::base::ALARMS;
+
+    #[test]
+    fn each_alarm_has_a_runbook() {
+        let page =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/alarms.md")).expect("the page");
+        for alarm in ALARMS {
+            assert!(page.contains(&format!("\n### {alarm}\n")), "src/docs/alarms.md needs an entry for {alarm}");
+        }
+    }
 }

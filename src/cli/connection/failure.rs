@@ -17,6 +17,12 @@ impl Failure {
         let failure = Failure::from(error);
         if is_missing { Failure::not_found(failure.what) } else { failure }
     }
+
+    /// Completes the link to the manual with the address of a node.
+    pub(super) fn with_manual_at(self, address: &str) -> Failure {
+        let docs = self.docs.map(|path| format!("{}{path}", address.trim_end_matches('/')));
+        Failure { docs, ..self }
+    }
 }
 
 impl From<Error> for Failure {
@@ -35,8 +41,17 @@ impl From<Error> for Failure {
             }
             Error::Unexpected { .. } => Failure::unavailable(what),
         };
-        Failure { advice: advice(&error), ..failure }
+        Failure { advice: advice(&error), docs: docs(&error), ..failure }
     }
+}
+
+/// The path that the node names for its problem. The manual has nothing to add about a typo.
+fn docs(error: &Error) -> Option<String> {
+    let Error::Refused(Refusal { status, problem: Some(problem) }) = error else { return None };
+    if matches!(status, 400 | 404) {
+        return None;
+    }
+    Some(problem.members.get("docs")?.as_str()?.to_owned())
 }
 
 /// Another text for the problems that a node can describe only in terms of HTTP.

@@ -170,6 +170,7 @@ fn with_client<T>(
     consistency: Consistency,
     work: impl AsyncFnOnce(Client) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
+    let address = endpoints.addresses.first().cloned().unwrap_or_default();
     let mut result = None;
     let slot = &mut result;
     run_boxed(
@@ -177,7 +178,7 @@ fn with_client<T>(
         consistency,
         Box::new(move |client| Box::pin(async move { *slot = Some(work(client).await) })),
     )?;
-    result.expect("the work has run to its end")
+    result.expect("the work has run to its end").map_err(|failure| failure.with_manual_at(&address))
 }
 
 fn run_boxed<'a>(

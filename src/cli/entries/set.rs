@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::warnings::Warnings;
-use super::{nesting, not_found, warn_of_old_values};
+use super::{erase, nesting, not_found, warn_of_old_values};
 use crate::base::literal;
 use crate::cli::connection::WriteOptions;
 use crate::cli::review::change::{self, ReviewOptions};
@@ -181,7 +181,9 @@ impl<'a> Prepared<'a> {
     fn print_warnings(&self) {
         self.warnings.print();
         if self.warnings.has_credential() {
-            output::note("use --secret to store a value encrypted");
+            let Set { namespace, key, .. } = self.arguments;
+            let erase = erase::command_line(namespace, key);
+            output::note(&format!("use --secret to store a value encrypted. Then `{erase}` removes the plain one"));
         }
     }
 

@@ -2,6 +2,9 @@
 
 mod advice;
 pub(super) mod completions;
+mod manual;
+#[cfg(test)]
+mod reference;
 pub(super) mod short;
 mod time_of_day;
 
@@ -9,6 +12,7 @@ use std::fmt::Write;
 
 use clap::Command;
 
+pub(super) use self::manual::with_manual;
 use super::terminal::namespace_option;
 
 /// Each heading, the folder in `cli/` that has its code, and its commands.

@@ -1705,6 +1705,8 @@ export interface components {
             current?: string | null;
             /** @description What happened this time, and what to do next. */
             detail: string;
+            /** @description The path at which each node explains this kind of problem. */
+            docs?: string;
             /** @description Of compacted: the entry whose value was erased. `oldest` is the revision of that value. */
             erased?: string;
             /** @description Of precondition-failed: the comparisons of a transaction that do not hold. */

@@ -47,6 +47,15 @@ test("each link leads to a section or a file, and a link leads to each page", as
   for (const [, name, anchor] of alerts.matchAll(/runbook: src\/docs\/(\S+)\.md(#\S+)/g)) {
     links.set(`${cluster.url}/docs/${name}${anchor}`, "alerts.yml");
   }
+  // The help, errors and messages of the program.
+  for (const folder of ["src/cli", "src/real"]) {
+    for (const file of readdirSync(join(ROOT, folder), { recursive: true }).filter((it) => it.endsWith(".rs"))) {
+      const source = readFileSync(join(ROOT, folder, file), "utf8");
+      for (const [, path] of source.matchAll(/[ "](\/docs\/[a-z-]+(#[a-z-]+)?)/g)) links.set(cluster.url + path, file);
+    }
+  }
+  const { components } = await (await fetch(`${cluster.url}/openapi.json`)).json();
+  for (const { value } of Object.values(components.examples)) links.set(cluster.url + value.docs, value.type);
   const broken = [];
   for (const [link, from] of links) {
     const works = link.includes("/docs/files/") ? (await fetch(link)).ok : targets.has(link);

@@ -101,6 +101,11 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => void }
           </div>
         ))}
       </div>
+      {problem?.docs && (
+        <a href={`.${problem.docs}`} target="_blank">
+          Help
+        </a>
+      )}
       {retry && <Button onClick={retry}>Try again</Button>}
     </div>
   );

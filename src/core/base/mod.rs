@@ -1,5 +1,6 @@
 //! Ids, limits, time and text: the types that all other modules share. It imports no other module.
 
+mod alarms;
 #[cfg(feature = "node")]
 mod build;
 mod ids;
@@ -22,6 +23,7 @@ mod trace;
 mod trouble;
 mod versioned;
 
+pub use alarms::ALARMS;
 #[cfg(feature = "node")]
 pub use build::IS_OPTIMISED;
 pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};

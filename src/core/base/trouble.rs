@@ -4,14 +4,14 @@ use std::sync::{Arc, Mutex, Weak};
 
 use serde::{Deserialize, Serialize};
 
-use super::NodeId;
+use super::{ALARMS, NodeId};
 
 /// A condition of one node that needs an operator. It becomes a warning of `GET /api/v1/cluster` on every node.
 ///
 /// It is sent between nodes, so the order of fields is fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trouble {
-    /// Like `disk-full`. Each kind has a runbook in monitoring.md.
+    /// One of [`ALARMS`], like `disk-full`. A newer node may send others.
     pub kind: String,
     /// The cause and the next step. It continues a sentence that begins with "node 3 ".
     pub detail: String,
@@ -33,6 +33,7 @@ pub enum Subject {
 
 impl Trouble {
     pub fn new(kind: &'static str, detail: impl Into<String>) -> Trouble {
+        debug_assert!(ALARMS.contains(&kind), "the alarm {kind} needs a runbook");
         Trouble { kind: kind.to_owned(), detail: detail.into(), subject: Subject::Own }
     }
 

@@ -64,7 +64,7 @@ fn introduction(table: &str) -> &'static str {
              1.0 to 1.3 s. If machines or networks pause for longer than that, raise both. For a faster failover on a \
              LAN, set them to `150ms` and `250ms`.\n\n"
         }
-        "upgrade" => "[How to upgrade](deploy.md#upgrade).\n\n",
+        "upgrade" => "[How to upgrade](upgrade.md).\n\n",
         "history" => "[How to size it](operate.md#how-far-back-history-goes).\n\n",
         "monitoring" => "[How to monitor a cluster](monitoring.md).\n\n",
         "tracing" => "[What traces show](monitoring.md#traces).\n\n",

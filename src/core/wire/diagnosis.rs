@@ -70,6 +70,7 @@ impl<'a> FailedCall<'a> {
 impl Warning {
     #[doc(hidden)]
     pub fn new(kind: &str, nodes: impl IntoIterator<Item = u64>, detail: String) -> Warning {
+        debug_assert!(crate::base::ALARMS.contains(&kind), "the alarm {kind} needs a runbook");
         Warning { kind: kind.to_owned(), nodes: nodes.into_iter().collect(), detail }
     }
 }

@@ -63,6 +63,15 @@ impl Problem {
         Problem { type_uri: format!("{TYPE_BASE}{ROLLOUT_REQUIRED}"), title: "Rollout required".to_owned(), ..self }
     }
 
+    /// Adds the member `docs`: the path of this kind of problem in the manual, which each node serves.
+    #[cfg(feature = "node")]
+    #[doc(hidden)]
+    pub fn with_docs(mut self) -> Problem {
+        let slug = self.type_uri.trim_start_matches(TYPE_BASE);
+        self.members.insert("docs".to_owned(), format!("/docs/errors#{slug}").into());
+        self
+    }
+
     /// The slug, where it is one that this release knows.
     pub fn slug(&self) -> Option<Slug> {
         let text = self.type_uri.strip_prefix(TYPE_BASE)?;

@@ -10,6 +10,7 @@ use super::limits::Cost;
 use super::meter;
 
 const WIDTH_MAX: u64 = 10_000;
+/// The maximum size of one compiled regular expression.
 pub const PROGRAM_BYTES_MAX: usize = 4 << 20;
 /// For the states that an expression remembers between matches.
 pub const CACHE_BYTES_MAX: usize = 64 << 10;

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::document::{DRAFTS, Part, address, draft_name, is_only_reference, parts, pointer, quote};
 
+/// The number of warnings that a policy gets.
 const WARNINGS_MAX: usize = 10;
 /// Bounds the search for similar keywords.
 const FINDINGS_MAX: usize = 2_000;

@@ -70,7 +70,7 @@ impl ServerProblem {
         let ServerProblem { status, slug, title, detail } = self;
         let body = format!(
             "{{\"type\":\"https://confman/errors/{slug}\",\"title\":\"{title}\",\"status\":{},\"detail\":\"{detail}\",\
-             \"instance\":\"{path}\",\"requestId\":\"{id_text}\"}}",
+             \"instance\":\"{path}\",\"requestId\":\"{id_text}\",\"docs\":\"/docs/errors#{slug}\"}}",
             status.as_u16()
         );
         let mut response = Response::new(Bytes::from(body));

@@ -90,7 +90,7 @@ fn trouble(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<T
         }
     }
     let detail =
-        || format!("needs new certificates: {}. Renew them, or new connections fail: see tls.md", ending.join(", "));
+        || format!("needs new certificates: {}. Renew them, or new connections fail: see /docs/tls", ending.join(", "));
     (!ending.is_empty()).then(|| Trouble::new("certificate-expires", detail()))
 }
 

@@ -48,6 +48,7 @@ fn single_writes_warn_once_of_each_mistake() {
         ("set prod url ${db.host}", "", ""),
         ("set prod typo ${db.hsot}", "", "\"db.hsot\", which does not exist"),
         ("set prod password hunter2", "", "looks like a credential"),
+        ("set prod mq.password hunter2", "", "Then `confman erase prod mq.password` removes the plain one"),
         ("set prod token hunter2", "", "overrides a secret"),
         ("set prod DB_HOST h", "", "the variable DB_HOST"),
         ("set prod PORT=8080 HOST=x", "", "`confman set prod PORT 8080`"),

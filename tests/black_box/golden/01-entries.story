@@ -18,7 +18,8 @@ An entry that nobody set.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/payments/db.url",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 The first set creates it, and its namespace.
@@ -382,7 +383,8 @@ Delete, and delete what is not there.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/payments/db.url",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader HEAD /api/v1/config/payments/db.url
@@ -401,7 +403,8 @@ Delete, and delete what is not there.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/payments/db.url",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 Set again, it counts from one.

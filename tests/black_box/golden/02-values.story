@@ -15,6 +15,7 @@
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
 <   "column": 2,
+<   "docs": "/docs/errors#invalid-value",
 <   "line": 1
 < }
 
@@ -33,6 +34,7 @@
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
 <   "column": 1,
+<   "docs": "/docs/errors#invalid-value",
 <   "line": 1
 < }
 
@@ -51,6 +53,7 @@
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
 <   "column": 6,
+<   "docs": "/docs/errors#invalid-value",
 <   "line": 2
 < }
 
@@ -69,6 +72,7 @@
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
 <   "column": 1,
+<   "docs": "/docs/errors#invalid-value",
 <   "line": 2
 < }
 
@@ -85,7 +89,8 @@
 <   "status": 400,
 <   "detail": "invalid body: unknown variant `xml`, expected one of `string`, `number`, `boolean`, `json`, `yaml` at line 1 column 25. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -101,7 +106,8 @@
 <   "status": 400,
 <   "detail": "invalid body: invalid type: integer `5`, expected a string at line 1 column 10. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -117,7 +123,8 @@
 <   "status": 400,
 <   "detail": "invalid body: invalid type: null, expected a string at line 1 column 13. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -133,7 +140,8 @@
 <   "status": 400,
 <   "detail": "invalid body: missing field `value` at line 1 column 17. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -149,7 +157,8 @@
 <   "status": 400,
 <   "detail": "invalid body: unknown field `kind`, expected one of `value`, `type`, `labels`, `secret` at line 1 column 19. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -165,7 +174,8 @@
 <   "status": 400,
 <   "detail": "invalid body: duplicate field `value` at line 1 column 20. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -181,7 +191,8 @@
 <   "status": 400,
 <   "detail": "invalid body: it is not a JSON object. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -197,7 +208,8 @@
 <   "status": 400,
 <   "detail": "invalid body: EOF while parsing an object at line 1 column 12. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 A body that is none, and no body.
@@ -214,7 +226,8 @@ A body that is none, and no body.
 <   "status": 400,
 <   "detail": "invalid body: it is not a JSON object. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -228,7 +241,8 @@ A body that is none, and no body.
 <   "status": 400,
 <   "detail": "invalid body: it is empty. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 Half of a surrogate pair is no text, nor are bytes that are not UTF-8.
@@ -245,7 +259,8 @@ Half of a surrogate pair is no text, nor are bytes that are not UTF-8.
 <   "status": 400,
 <   "detail": "invalid body: unexpected end of hex escape at line 1 column 17. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -261,7 +276,8 @@ Half of a surrogate pair is no text, nor are bytes that are not UTF-8.
 <   "status": 400,
 <   "detail": "invalid body: line 1 is not valid UTF-8 at byte 11: save it as UTF-8 (Windows-1252 and Latin-1 are other encodings). Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 What curl -d sends when nothing is said, and other types.
@@ -278,7 +294,8 @@ What curl -d sends when nothing is said, and other types.
 <   "status": 415,
 <   "detail": "the body came as a form, which is what curl -d sends: add -H 'Content-Type: application/json'",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#unsupported-media-type"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -293,7 +310,8 @@ What curl -d sends when nothing is said, and other types.
 <   "status": 415,
 <   "detail": "send JSON, and say so: Content-Type: application/json",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#unsupported-media-type"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -309,7 +327,8 @@ What curl -d sends when nothing is said, and other types.
 <   "status": 415,
 <   "detail": "send JSON, and say so: Content-Type: application/json",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#unsupported-media-type"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -325,7 +344,8 @@ What curl -d sends when nothing is said, and other types.
 <   "status": 415,
 <   "detail": "send the body in UTF-8",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#unsupported-media-type"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -343,7 +363,8 @@ What curl -d sends when nothing is said, and other types.
 <   "status": 415,
 <   "detail": "send the body without Content-Encoding \"gzip\"",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#unsupported-media-type"
 < }
 
 A value of one byte too many, and a body.
@@ -360,7 +381,8 @@ A value of one byte too many, and a body.
 <   "status": 413,
 <   "detail": "the value has 1048577 bytes, the limit is 1048576",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#payload-too-large"
 < }
 
 > leader admin PUT /api/v1/config/values/k
@@ -377,7 +399,8 @@ A value of one byte too many, and a body.
 <   "status": 413,
 <   "detail": "a body is at most 8388608 bytes",
 <   "instance": "/api/v1/config/values/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#payload-too-large"
 < }
 
 Nothing of this was written.

@@ -10,7 +10,8 @@
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/a%20b/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/-a/k
@@ -23,7 +24,8 @@
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/-a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a%2F%2Fb/k
@@ -36,7 +38,8 @@
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/a%2F%2Fb/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/b%2F%2Fc
@@ -49,7 +52,8 @@
 <   "status": 400,
 <   "detail": "a key has no empty, '.' or '..' segment, and no '/' at its end",
 <   "instance": "/api/v1/config/a/b%2F%2Fc",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/%C2%A0
@@ -62,7 +66,8 @@
 <   "status": 400,
 <   "detail": "invalid character U+00A0 in a key: a key has no control, invisible or direction characters",
 <   "instance": "/api/v1/config/a/%C2%A0",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/b%00c
@@ -75,7 +80,8 @@
 <   "status": 400,
 <   "detail": "invalid character U+0000 in a key: a key has no control, invisible or direction characters",
 <   "instance": "/api/v1/config/a/b%00c",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 A namespace of nine segments, a segment of 65 characters, a key of 513.
@@ -89,7 +95,8 @@ A namespace of nine segments, a segment of 65 characters, a key of 513.
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/a/b/c/d/e/f/g/h/i/-/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/{{65 times a}}/k
@@ -102,7 +109,8 @@ A namespace of nine segments, a segment of 65 characters, a key of 513.
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/{{513 times k}}
@@ -115,7 +123,8 @@ A namespace of nine segments, a segment of 65 characters, a key of 513.
 <   "status": 400,
 <   "detail": "a key has 1 to 512 bytes",
 <   "instance": "/api/v1/config/a/kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 Dots are names only where they are part of one.
@@ -129,7 +138,8 @@ Dots are names only where they are part of one.
 <   "status": 400,
 <   "detail": "a key has no empty, '.' or '..' segment, and no '/' at its end",
 <   "instance": "/api/v1/config/a/-/../k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/%2e%2e
@@ -142,7 +152,8 @@ Dots are names only where they are part of one.
 <   "status": 400,
 <   "detail": "a key has no empty, '.' or '..' segment, and no '/' at its end",
 <   "instance": "/api/v1/config/a/%2e%2e",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/../cluster
@@ -155,7 +166,8 @@ Dots are names only where they are part of one.
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/../cluster",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/%2e%2e/cluster
@@ -168,7 +180,8 @@ Dots are names only where they are part of one.
 <   "status": 400,
 <   "detail": "a namespace is 1 to 8 segments joined by '/', each a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
 <   "instance": "/api/v1/config/%2e%2e/cluster",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 Percent signs that say nothing, and bytes that are no UTF-8.
@@ -182,7 +195,8 @@ Percent signs that say nothing, and bytes that are no UTF-8.
 <   "status": 400,
 <   "detail": "a '%' in a URL is followed by two hexadecimal digits; a '%' itself is written %25",
 <   "instance": "/api/v1/config/%zz/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/%f
@@ -195,7 +209,8 @@ Percent signs that say nothing, and bytes that are no UTF-8.
 <   "status": 400,
 <   "detail": "a '%' in a URL is followed by two hexadecimal digits; a '%' itself is written %25",
 <   "instance": "/api/v1/config/a/%f",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/%ff/k
@@ -208,7 +223,8 @@ Percent signs that say nothing, and bytes that are no UTF-8.
 <   "status": 400,
 <   "detail": "what is percent-encoded in a URL must be UTF-8",
 <   "instance": "/api/v1/config/%ff/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 Paths that there are not. Case counts, and so does every slash.
@@ -223,6 +239,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -237,6 +254,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -251,6 +269,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v2/config/a/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -265,6 +284,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/API/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -279,6 +299,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "//api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -293,6 +314,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/config",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -307,6 +329,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -321,6 +344,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -335,6 +359,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/b/c",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -349,6 +374,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/health/",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -364,6 +390,7 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -382,5 +409,6 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }

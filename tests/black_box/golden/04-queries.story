@@ -11,6 +11,7 @@
 <   "detail": "unknown query parameter \"colour\": this path accepts at, effective, reveal, resolve, format, consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "colour"
 < }
 
@@ -25,6 +26,7 @@
 <   "detail": "unknown query parameter \"pretty\": this path accepts none",
 <   "instance": "/api/v1/cluster",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "pretty"
 < }
 
@@ -39,6 +41,7 @@
 <   "detail": "unknown query parameter \"pretty\": this path accepts none",
 <   "instance": "/health",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "pretty"
 < }
 
@@ -52,7 +55,8 @@
 <   "status": 400,
 <   "detail": "limit is a number from 1 to 1000",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?limit=1001
@@ -65,7 +69,8 @@
 <   "status": 400,
 <   "detail": "limit is a number from 1 to 1000",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?limit=ten
@@ -78,7 +83,8 @@
 <   "status": 400,
 <   "detail": "limit is a number from 1 to 1000",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?limit=
@@ -91,7 +97,8 @@
 <   "status": 400,
 <   "detail": "limit is a number from 1 to 1000",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?limit=1&limit=2
@@ -104,7 +111,8 @@
 <   "status": 400,
 <   "detail": "query parameter \"limit\" is given twice: give it once",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?prefix=%f
@@ -117,7 +125,8 @@
 <   "status": 400,
 <   "detail": "a '%' in a URL is followed by two hexadecimal digits; a '%' itself is written %25",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a?cursor=abc
@@ -130,7 +139,8 @@
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader admin PUT /api/v1/config/a/k?hop=x
@@ -146,7 +156,8 @@
 <   "status": 400,
 <   "detail": "hop counts redirects and is for Confman's own use: leave it out",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 How new a read is can be asked for by name.
@@ -162,7 +173,8 @@ How new a read is can be asked for by name.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 What the client accepts.
@@ -177,7 +189,8 @@ What the client accepts.
 <   "status": 406,
 <   "detail": "the response is application/json or text/plain: send Accept: application/json, or no Accept header",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-acceptable"
 < }
 
 > leader reader GET /api/v1/config/a/k
@@ -192,7 +205,8 @@ What the client accepts.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader GET /api/v1/config/a/k
@@ -207,7 +221,8 @@ What the client accepts.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 A request id of the client's own is in the answer; one that is none of ours is replaced.
@@ -224,7 +239,8 @@ A request id of the client's own is in the answer; one that is none of ours is r
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "order-66"
+<   "requestId": "order-66",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader GET /api/v1/config/a/k
@@ -240,5 +256,6 @@ A request id of the client's own is in the answer; one that is none of ours is r
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }

@@ -50,6 +50,7 @@
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/lists/a/1",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -278,7 +279,8 @@ The cursor is of its query: not of another namespace, prefix or list.
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/config/payments",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader reader GET /api/v1/config/lists?limit=2&prefix=a&cursor={{cursor}}
@@ -291,7 +293,8 @@ The cursor is of its query: not of another namespace, prefix or list.
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/config/lists",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader reader GET /api/v1/namespaces?cursor={{cursor}}
@@ -304,7 +307,8 @@ The cursor is of its query: not of another namespace, prefix or list.
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/namespaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 The other form of the path is the same list.
@@ -349,7 +353,8 @@ Without a key, with one that nobody knows, and with two.
 <   "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
 <   "instance": "/api/v1/config/lists",
 <   "requestId": "<request id>",
-<   "cause": "missing API key"
+<   "cause": "missing API key",
+<   "docs": "/docs/errors#unauthorized"
 < }
 
 > leader stranger GET /api/v1/config/lists
@@ -364,7 +369,8 @@ Without a key, with one that nobody knows, and with two.
 <   "detail": "invalid API key: it is unknown, was revoked, or has expired. Send a valid one as 'X-API-Key: ...' or 'Authorization: Bearer ...', not both",
 <   "instance": "/api/v1/config/lists",
 <   "requestId": "<request id>",
-<   "cause": "invalid API key: it is unknown, was revoked, or has expired"
+<   "cause": "invalid API key: it is unknown, was revoked, or has expired",
+<   "docs": "/docs/errors#unauthorized"
 < }
 
 > leader reader GET /api/v1/config/lists
@@ -380,5 +386,6 @@ Without a key, with one that nobody knows, and with two.
 <   "detail": "invalid API key: it is unknown, was revoked, or has expired. Send a valid one as 'X-API-Key: ...' or 'Authorization: Bearer ...', not both",
 <   "instance": "/api/v1/config/lists",
 <   "requestId": "<request id>",
-<   "cause": "invalid API key: it is unknown, was revoked, or has expired"
+<   "cause": "invalid API key: it is unknown, was revoked, or has expired",
+<   "docs": "/docs/errors#unauthorized"
 < }

@@ -12,7 +12,8 @@
 <   "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
 <   "instance": "/api/v1/namespaces/spaces%2Fpay",
 <   "requestId": "<request id>",
-<   "cause": "the namespace does not exist"
+<   "cause": "the namespace does not exist",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin PUT /api/v1/namespaces/spaces%2Fpay
@@ -207,7 +208,8 @@ One with entries is not deleted.
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/spaces)",
 <   "instance": "/api/v1/namespaces/spaces",
 <   "requestId": "<request id>",
-<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
+<   "docs": "/docs/errors#namespace-not-empty"
 < }
 
 > leader admin DELETE /api/v1/config/spaces/k
@@ -230,7 +232,8 @@ One with entries is not deleted.
 <   "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
 <   "instance": "/api/v1/namespaces/spaces",
 <   "requestId": "<request id>",
-<   "cause": "the namespace does not exist"
+<   "cause": "the namespace does not exist",
+<   "docs": "/docs/errors#not-found"
 < }
 
 Bodies that do not fit.
@@ -247,7 +250,8 @@ Bodies that do not fit.
 <   "status": 400,
 <   "detail": "invalid body: missing field `owner`. Send one like {\"description\":\"...\",\"owner\":\"team@example.org\"}",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/namespaces/spaces
@@ -263,7 +267,8 @@ Bodies that do not fit.
 <   "status": 400,
 <   "detail": "a namespace requires an owner",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/namespaces/spaces
@@ -279,7 +284,8 @@ Bodies that do not fit.
 <   "status": 413,
 <   "detail": "a description is at most 4096 bytes, this one has 4097",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#payload-too-large"
 < }
 
 > leader admin PUT /api/v1/namespaces/spaces
@@ -295,7 +301,8 @@ Bodies that do not fit.
 <   "status": 413,
 <   "detail": "an owner is at most 256 bytes, this one has 257",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#payload-too-large"
 < }
 
 > leader reader PUT /api/v1/namespaces/spaces
@@ -311,5 +318,6 @@ Bodies that do not fit.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/namespaces/spaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }

@@ -78,7 +78,8 @@ What changed nothing is no event.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/audited/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin PUT /api/v1/namespaces/audited
@@ -270,7 +271,8 @@ The same on every node; in pages.
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/audit/payments",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 All of it is for admins.
@@ -312,7 +314,8 @@ All of it is for admins.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/audit",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin HEAD /api/v1/audit
@@ -355,7 +358,8 @@ The whole chain.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/audit/verify",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin GET /api/v1/audit/verify?limit=1
@@ -369,6 +373,7 @@ The whole chain.
 <   "detail": "unknown query parameter \"limit\": this path accepts consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/audit/verify",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "limit"
 < }
 

@@ -165,7 +165,8 @@
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/backup",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin GET /api/v1/backup
@@ -179,7 +180,8 @@
 <   "status": 406,
 <   "detail": "the response is application/octet-stream: send Accept: application/octet-stream, or no Accept header",
 <   "instance": "/api/v1/backup",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-acceptable"
 < }
 
 > leader admin GET /api/v1/backup?at=5:42
@@ -193,6 +195,7 @@
 <   "detail": "unknown query parameter \"at\": this path accepts consistency, minVersion, timeout, onStale",
 <   "instance": "/api/v1/backup",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "at"
 < }
 
@@ -207,7 +210,8 @@ Only an admin reads the report of a node.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/debug",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 The cluster is new, so there is no upgrade to finish.

@@ -111,5 +111,6 @@ The metrics of a node are for those who have a key.
 <   "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
 <   "instance": "/metrics",
 <   "requestId": "<request id>",
-<   "cause": "missing API key"
+<   "cause": "missing API key",
+<   "docs": "/docs/errors#unauthorized"
 < }

@@ -337,5 +337,6 @@
 <   "status": 404,
 <   "detail": "the page loads nothing of this name: see /swagger",
 <   "instance": "/swagger/nothing.js",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }

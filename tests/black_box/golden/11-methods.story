@@ -11,7 +11,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD, PUT, DELETE",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin POST /api/v1/config/a
@@ -25,7 +26,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin PUT /api/v1/config/a
@@ -42,7 +44,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/api/v1/config/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin DELETE /api/v1/audit
@@ -56,7 +59,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/api/v1/audit",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin POST /api/v1/namespaces
@@ -73,7 +77,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/api/v1/namespaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader nobody POST /health
@@ -87,7 +92,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/health",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader nobody OPTIONS /api/v1/config/a/k
@@ -101,7 +107,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD, PUT, DELETE",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader nobody OPTIONS /health
@@ -115,7 +122,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/health",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin HEAD /api/v1/txn
@@ -134,7 +142,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD",
 <   "instance": "/health",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader admin BREW /api/v1/config/a/k
@@ -148,7 +157,8 @@
 <   "status": 405,
 <   "detail": "this path accepts GET, HEAD, PUT, DELETE",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#method-not-allowed"
 < }
 
 > leader nobody OPTIONS *
@@ -162,6 +172,7 @@
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "*",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 
@@ -176,6 +187,7 @@
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
 

@@ -174,7 +174,8 @@ A write needs none, and may have one.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 A version of no write in this cluster's history: in another term, or beyond all that there is.
@@ -190,6 +191,7 @@ A version of no write in this cluster's history: in another term, or beyond all 
 <   "detail": "<r3> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/config/versions/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "77:1"
 < }
 
@@ -204,6 +206,7 @@ A version of no write in this cluster's history: in another term, or beyond all 
 <   "detail": "<r4> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/config/versions/k",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "1:999999999"
 < }
 
@@ -219,7 +222,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "read-your-writes requires a version: send the X-Confman-Version of your last write as X-Confman-Min-Version, or as ?minVersion=",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/versions/k?consistency=strong
@@ -232,7 +236,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "consistency is eventual, read-your-writes or linearizable",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/versions/k?minVersion=five
@@ -246,7 +251,8 @@ What cannot be meant.
 <   "detail": "invalid version \"five\": send an X-Confman-Version or a revision unchanged",
 <   "instance": "/api/v1/config/versions/k",
 <   "requestId": "<request id>",
-<   "cause": "invalid version \"five\""
+<   "cause": "invalid version \"five\"",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/versions/k?timeout=soon
@@ -259,7 +265,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "timeout is a number and a unit: 500ms, 3s",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/versions/k?onStale=wait
@@ -272,7 +279,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "onStale is redirect, or is left out",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/versions/k?minVersion=1:1
@@ -286,7 +294,8 @@ What cannot be meant.
 <   "status": 400,
 <   "detail": "x-confman-min-version and minVersion contradict each other: send only one of them",
 <   "instance": "/api/v1/config/versions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/cluster?minVersion=1:1
@@ -300,5 +309,6 @@ What cannot be meant.
 <   "detail": "unknown query parameter \"minVersion\": this path accepts none",
 <   "instance": "/api/v1/cluster",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "unknownParameter": "minVersion"
 < }

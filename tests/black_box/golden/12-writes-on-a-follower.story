@@ -16,6 +16,7 @@
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -116,6 +117,7 @@ A browser cannot follow to another origin.
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -135,6 +137,7 @@ A browser cannot follow to another origin.
 <   "instance": "/api/v1/namespaces/routed",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -152,6 +155,7 @@ Redirects are counted.
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -167,7 +171,8 @@ Redirects are counted.
 <   "detail": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing: try again after the time in Retry-After",
 <   "instance": "/api/v1/config/routed/k",
 <   "requestId": "<request id>",
-<   "cause": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing"
+<   "cause": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing",
+<   "docs": "/docs/errors#no-leader"
 < }
 
 Who may not write is told so here.
@@ -181,5 +186,6 @@ Who may not write is told so here.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/config/routed/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }

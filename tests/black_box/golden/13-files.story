@@ -151,7 +151,8 @@ Nothing that the client takes.
 <   "status": 406,
 <   "detail": "the response is application/json or text/plain: send Accept: application/json, or no Accept header",
 <   "instance": "/api/v1/config/files/motd",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-acceptable"
 < }
 
 > leader reader GET /api/v1/config/files/motd?format=raw
@@ -165,7 +166,8 @@ Nothing that the client takes.
 <   "status": 406,
 <   "detail": "the response is text/plain: send Accept: text/plain, or no Accept header",
 <   "instance": "/api/v1/config/files/motd",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-acceptable"
 < }
 
 > leader reader GET /api/v1/config/files/motd?format=xml
@@ -178,7 +180,8 @@ Nothing that the client takes.
 <   "status": 400,
 <   "detail": "format is raw, for the value alone, or json",
 <   "instance": "/api/v1/config/files/motd",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 Only some members, only one type.
@@ -238,7 +241,8 @@ Only some members, only one type.
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader reader GET /api/v1/config/files?type=number&fields=key,type
@@ -271,7 +275,8 @@ Only some members, only one type.
 <   "status": 400,
 <   "detail": "type is one of string, number, boolean, json, yaml",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/files?fields=key,colour
@@ -284,7 +289,8 @@ Only some members, only one type.
 <   "status": 400,
 <   "detail": "invalid fields \"colour\": use a comma-separated list of namespace, key, value, type, version, revision, createdAt, updatedAt, updatedBy, labels, secret, from",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 The namespace as a file.
@@ -368,7 +374,8 @@ The namespace as a file.
 <   "status": 400,
 <   "detail": "format is one of env, dotenv, properties, yaml, json, toml",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/files?format=env&limit=10
@@ -381,7 +388,8 @@ The namespace as a file.
 <   "status": 400,
 <   "detail": "a file has no pages: omit either format or limit",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/files?format=yaml
@@ -395,7 +403,8 @@ The namespace as a file.
 <   "status": 406,
 <   "detail": "the response is application/yaml: send Accept: application/yaml, or no Accept header",
 <   "instance": "/api/v1/config/files",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-acceptable"
 < }
 
 What a format cannot say: two keys that are one variable, and a variable that would begin with a digit.
@@ -432,6 +441,7 @@ What a format cannot say: two keys that are one variable, and a variable that wo
 <   "detail": "cannot be written as env: the keys \"db-url\" and \"db.url\" would be one variable, DB_URL. Use another format, or leave it out with prefix or type",
 <   "instance": "/api/v1/config/files",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-value",
 <   "keys": [
 <     "db-url",
 <     "db.url"
@@ -471,6 +481,7 @@ What a format cannot say: two keys that are one variable, and a variable that wo
 <   "detail": "cannot be written as env: the key \"9lives\" is not a valid variable name: it starts with a digit. Use another format, or leave it out with prefix or type",
 <   "instance": "/api/v1/config/files",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-value",
 <   "keys": [
 <     "9lives"
 <   ]

@@ -41,7 +41,8 @@ Now there is one: nothing is written, and it is told which.
 <   "detail": "nothing was written: the current revision is <r1>. Read it again before you write",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
-<   "current": "<r1>"
+<   "current": "<r1>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 The ETag came with the refusal.
@@ -85,7 +86,8 @@ Another revision; a weak ETag, which no write is sure of; and the revision that 
 <   "detail": "nothing was written: the current revision is <r3>. Read it again before you write",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
-<   "current": "<r3>"
+<   "current": "<r3>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 A proxy that compresses makes a weak ETag of it, which names the same state.
@@ -128,7 +130,8 @@ A proxy that compresses makes a weak ETag of it, which names the same state.
 <   "detail": "nothing was written: the current revision is <r5>. Read it again before you write",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
-<   "current": "<r5>"
+<   "current": "<r5>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 Both must hold.
@@ -170,7 +173,8 @@ Through a follower it is decided in the same place.
 <   "detail": "nothing was written: the current revision is <r7>. Read it again before you write",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
-<   "current": "<r7>"
+<   "current": "<r7>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > follower admin DELETE /api/v1/config/conditions/k
@@ -187,6 +191,7 @@ Through a follower it is decided in the same place.
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -223,7 +228,8 @@ Reads.
 <   "status": 412,
 <   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/config/conditions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader reader GET /api/v1/config/conditions/k
@@ -251,7 +257,8 @@ What is absent is absent, whatever the condition.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/conditions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader GET /api/v1/config/conditions/k
@@ -266,7 +273,8 @@ What is absent is absent, whatever the condition.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/conditions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 A write of it needs to be told that it may be.
@@ -286,7 +294,8 @@ A write of it needs to be told that it may be.
 <   "detail": "nothing was written: it does not exist",
 <   "instance": "/api/v1/config/conditions/k",
 <   "requestId": "<request id>",
-<   "current": null
+<   "current": null,
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 Namespaces.
@@ -307,7 +316,8 @@ Namespaces.
 <   "detail": "nothing was written: the current revision is <r1>. Read it again before you write",
 <   "instance": "/api/v1/namespaces/conditions",
 <   "requestId": "<request id>",
-<   "current": "<r1>"
+<   "current": "<r1>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader admin DELETE /api/v1/namespaces/conditions
@@ -324,7 +334,8 @@ Namespaces.
 <   "detail": "nothing was written: the current revision is <r1>. Read it again before you write",
 <   "instance": "/api/v1/namespaces/conditions",
 <   "requestId": "<request id>",
-<   "current": "<r1>"
+<   "current": "<r1>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader reader GET /api/v1/namespaces/conditions
@@ -340,7 +351,8 @@ Namespaces.
 <   "status": 412,
 <   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/namespaces/conditions",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader admin PUT /api/v1/namespaces/conditions
@@ -396,7 +408,8 @@ While it has entries, that is what is told.
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/conditions)",
 <   "instance": "/api/v1/namespaces/conditions",
 <   "requestId": "<request id>",
-<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
+<   "docs": "/docs/errors#namespace-not-empty"
 < }
 
 Lists have an ETag too, weak as the page names the revision of the whole state.
@@ -500,7 +513,8 @@ A write elsewhere leaves it as it is; one in the namespace changes it.
 <   "status": 412,
 <   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/config/conditions",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 So has the list of namespaces, and a list that never was.
@@ -529,7 +543,8 @@ So has the list of namespaces, and a list that never was.
 <   "status": 412,
 <   "detail": "the resource has a different ETag: see the header, and read it without If-Match",
 <   "instance": "/api/v1/namespaces",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader reader HEAD /api/v1/config/never
@@ -553,7 +568,8 @@ What is no ETag.
 <   "status": 400,
 <   "detail": "If-Match takes ETags as they came, with their quotes and commas between them, or * alone",
 <   "instance": "/api/v1/config/conditions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/conditions/k
@@ -570,7 +586,8 @@ What is no ETag.
 <   "status": 400,
 <   "detail": "If-None-Match takes ETags as they came, with their quotes and commas between them, or * alone",
 <   "instance": "/api/v1/config/conditions/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/namespaces/conditions
@@ -584,7 +601,8 @@ What is no ETag.
 <   "status": 400,
 <   "detail": "If-None-Match takes ETags as they came, with their quotes and commas between them, or * alone",
 <   "instance": "/api/v1/namespaces/conditions",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 What has no ETag.
@@ -599,7 +617,8 @@ What has no ETag.
 <   "status": 400,
 <   "detail": "this resource has no ETag: leave out If-Match and If-None-Match",
 <   "instance": "/api/v1/audit/conditions",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin DELETE /api/v1/cluster/members/9
@@ -613,7 +632,8 @@ What has no ETag.
 <   "status": 400,
 <   "detail": "this resource has no ETag: leave out If-Match and If-None-Match",
 <   "instance": "/api/v1/cluster/members/9",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin DELETE /api/v1/namespaces/conditions

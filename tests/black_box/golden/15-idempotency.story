@@ -124,7 +124,8 @@ Another request under that key: another value, another condition, another path, 
 <   "status": 422,
 <   "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#idempotency-mismatch"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -143,7 +144,8 @@ Another request under that key: another value, another condition, another path, 
 <   "status": 422,
 <   "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#idempotency-mismatch"
 < }
 
 > leader admin PUT /api/v1/namespaces/once
@@ -161,7 +163,8 @@ Another request under that key: another value, another condition, another path, 
 <   "status": 422,
 <   "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
 <   "instance": "/api/v1/namespaces/once",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#idempotency-mismatch"
 < }
 
 > leader admin DELETE /api/v1/config/once/k
@@ -176,7 +179,8 @@ Another request under that key: another value, another condition, another path, 
 <   "status": 422,
 <   "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#idempotency-mismatch"
 < }
 
 What was refused stays refused.
@@ -198,7 +202,8 @@ What was refused stays refused.
 <   "detail": "nothing was written: the current revision is <r2>. Read it again before you write",
 <   "instance": "/api/v1/config/once/k",
 <   "requestId": "<request id>",
-<   "current": "<r2>"
+<   "current": "<r2>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 > leader admin DELETE /api/v1/config/once/k
@@ -224,7 +229,8 @@ What was refused stays refused.
 <   "detail": "nothing was written: the current revision is <r2>. Read it again before you write",
 <   "instance": "/api/v1/config/once/k",
 <   "requestId": "<request id>",
-<   "current": "<r2>"
+<   "current": "<r2>",
+<   "docs": "/docs/errors#precondition-failed"
 < }
 
 A delete, of what was there and of what was not.
@@ -276,7 +282,8 @@ A delete, of what was there and of what was not.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -312,7 +319,8 @@ A delete, of what was there and of what was not.
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 Namespaces.
@@ -347,7 +355,8 @@ Namespaces.
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/once)",
 <   "instance": "/api/v1/namespaces/once",
 <   "requestId": "<request id>",
-<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
+<   "docs": "/docs/errors#namespace-not-empty"
 < }
 
 > leader admin DELETE /api/v1/config/once/k
@@ -367,7 +376,8 @@ Namespaces.
 <   "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/once)",
 <   "instance": "/api/v1/namespaces/once",
 <   "requestId": "<request id>",
-<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first"
+<   "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
+<   "docs": "/docs/errors#namespace-not-empty"
 < }
 
 > leader admin DELETE /api/v1/namespaces/once
@@ -468,7 +478,8 @@ What is no key.
 <   "status": 400,
 <   "detail": "Idempotency-Key: an idempotency key is 1 to 255 visible ASCII characters, with or without quotes around them",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -485,7 +496,8 @@ What is no key.
 <   "status": 400,
 <   "detail": "Idempotency-Key: an idempotency key is 1 to 255 visible ASCII characters, with or without quotes around them",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -502,7 +514,8 @@ What is no key.
 <   "status": 400,
 <   "detail": "Idempotency-Key: an idempotency key is 1 to 255 visible ASCII characters, with or without quotes around them",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -519,7 +532,8 @@ What is no key.
 <   "status": 400,
 <   "detail": "Idempotency-Key: an idempotency key is 1 to 255 visible ASCII characters, with or without quotes around them",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/config/once/k
@@ -537,7 +551,8 @@ What is no key.
 <   "status": 400,
 <   "detail": "Idempotency-Key is given twice: give it once",
 <   "instance": "/api/v1/config/once/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 The members are no state.
@@ -552,5 +567,6 @@ The members are no state.
 <   "status": 400,
 <   "detail": "cluster changes do not support an Idempotency-Key: omit it. A change that is already in effect is not repeated",
 <   "instance": "/api/v1/cluster/members/9",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }

@@ -143,6 +143,7 @@ A comparison names the revision that an entry must be at, or null. Where one doe
 <   "detail": "nothing was written: 2 of 3 comparisons do not hold, see `failed`. Read those entries, and decide again",
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#precondition-failed",
 <   "failed": [
 <     {
 <       "current": "<r1>",
@@ -238,7 +239,8 @@ Under an idempotency key it is done once.
 <   "status": 422,
 <   "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#idempotency-mismatch"
 < }
 
 A follower sends it to the leader.
@@ -258,6 +260,7 @@ A follower sends it to the leader.
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -275,7 +278,8 @@ What is no transaction.
 <   "status": 400,
 <   "detail": "a transaction has 1 to 512 operations, this one has 0",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/txn
@@ -291,7 +295,8 @@ What is no transaction.
 <   "status": 400,
 <   "detail": "txn/-/a is changed twice: name each key in one operation",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/txn
@@ -307,7 +312,8 @@ What is no transaction.
 <   "status": 400,
 <   "detail": "invalid body: missing field `revision` at line 1 column 90. Send one like {\"compare\":[{\"namespace\":\"a\",\"key\":\"k\",\"revision\":\"<r6>\"}],\"ops\":[{\"set\":{\"namespace\":\"a\",\"key\":\"k\",\"value\":\"...\"}},{\"delete\":{\"namespace\":\"a\",\"key\":\"old\"}}]}",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/txn
@@ -325,6 +331,7 @@ What is no transaction.
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
 <   "column": 1,
+<   "docs": "/docs/errors#invalid-value",
 <   "line": 1,
 <   "op": 0
 < }
@@ -343,6 +350,7 @@ What is no transaction.
 <   "detail": "op 0: a key has no empty, '.' or '..' segment, and no '/' at its end",
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request",
 <   "op": 0
 < }
 
@@ -360,7 +368,8 @@ What is no transaction.
 <   "status": 400,
 <   "detail": "this resource has no ETag: say in `compare` what must be so",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader POST /api/v1/txn
@@ -376,5 +385,6 @@ What is no transaction.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/txn",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }

@@ -195,7 +195,8 @@ Newest first, the delete too.
 <   "status": 404,
 <   "detail": "this key was never set, or was deleted so long ago that no history is kept: GET the namespace to see its keys",
 <   "instance": "/api/v1/config/past/never/history",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 As it was.
@@ -278,7 +279,8 @@ As it was.
 <   "status": 400,
 <   "detail": "at is a revision like <r6>, or a time like 2026-01-02T03:<r7>Z: a '+' in a URL is written %2B",
 <   "instance": "/api/v1/config/past/limits",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 The write behind a version token is not there.
@@ -293,6 +295,7 @@ The write behind a version token is not there.
 <   "detail": "<r8> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/config/past/limits",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "9999:1"
 < }
 
@@ -307,6 +310,7 @@ The write behind a version token is not there.
 <   "detail": "<r8> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/config/past",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "9999:1"
 < }
 
@@ -435,7 +439,8 @@ What differs.
 <   "status": 400,
 <   "detail": "from is missing: say since when, by a revision or a time. Without to it is up to now",
 <   "instance": "/api/v1/diff/past",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/diff/past?from=9999:1
@@ -449,6 +454,7 @@ What differs.
 <   "detail": "<r8> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/diff/past",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "9999:1"
 < }
 
@@ -566,7 +572,8 @@ Back to the first revision: a new one, and nothing is taken out of history.
 <   "status": 404,
 <   "detail": "the history of this key has no revision <r8>: GET the history to see those it has",
 <   "instance": "/api/v1/config/past/limits/rollback",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin POST /api/v1/config/past/limits/rollback
@@ -582,7 +589,8 @@ Back to the first revision: a new one, and nothing is taken out of history.
 <   "status": 400,
 <   "detail": "revision is one of the key's history, like <r6>: GET the history to see them",
 <   "instance": "/api/v1/config/past/limits/rollback",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader POST /api/v1/config/past/limits/rollback
@@ -598,7 +606,8 @@ Back to the first revision: a new one, and nothing is taken out of history.
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/config/past/limits/rollback",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 Back to where it was deleted: deleted again, and then there is nothing to delete.
@@ -659,5 +668,6 @@ Back to where it was deleted: deleted again, and then there is nothing to delete
 <   "status": 404,
 <   "detail": "that revision deleted the entry, and there is none now: there is nothing to delete",
 <   "instance": "/api/v1/config/past/limits/rollback",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }

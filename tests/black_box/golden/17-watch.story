@@ -177,6 +177,7 @@ From now on, there is nothing yet.
 <   "detail": "<r4> is not in the history of this cluster: a backup was restored since, or the version belongs to another cluster. Read again without it",
 <   "instance": "/api/v1/watch",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#version-unknown",
 <   "version": "1:999999"
 < }
 
@@ -190,7 +191,8 @@ From now on, there is nothing yet.
 <   "status": 400,
 <   "detail": "wait is a number and a unit: 500ms, 30s, 5m",
 <   "instance": "/api/v1/watch",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader POST /api/v1/watch/ticket
@@ -214,5 +216,6 @@ From now on, there is nothing yet.
 <   "detail": "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer. POST /api/v1/watch/ticket gives a new one",
 <   "instance": "/api/v1/watch",
 <   "requestId": "<request id>",
-<   "cause": "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer"
+<   "cause": "the ticket is not good: it was used, is older than 30 seconds, or the node that gave it does not answer",
+<   "docs": "/docs/errors#unauthorized"
 < }

@@ -12,7 +12,8 @@
 <   "status": 431,
 <   "detail": "a request's line and headers have at most 32768 bytes and 100 headers: send less",
 <   "instance": "",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#header-too-large"
 < }
 
 > leader reader GET /api/v1/config/a/{{40000 times k}}
@@ -26,7 +27,8 @@
 <   "status": 431,
 <   "detail": "a request's line and headers have at most 32768 bytes and 100 headers: send less",
 <   "instance": "",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#header-too-large"
 < }
 
 > leader reader GET /api/v1/config/a/k
@@ -41,7 +43,8 @@
 <   "status": 400,
 <   "detail": "malformed HTTP/1.1 request: correct the request line and the headers",
 <   "instance": "",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/k with a space
@@ -55,7 +58,8 @@
 <   "status": 400,
 <   "detail": "malformed HTTP/1.1 request: correct the request line and the headers",
 <   "instance": "",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/config/a/ä
@@ -69,7 +73,8 @@
 <   "status": 404,
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/ä",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader GET /api/v1/config/a/k
@@ -84,5 +89,6 @@
 <   "status": 400,
 <   "detail": "an HTTP/1.1 request must have exactly one Host header",
 <   "instance": "/api/v1/config/a/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }

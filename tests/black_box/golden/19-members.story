@@ -63,7 +63,8 @@
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/7",
 <   "requestId": "<request id>",
-<   "cause": "node 7 is not a member of the cluster"
+<   "cause": "node 7 is not a member of the cluster",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader GET /api/v1/cluster/members/two
@@ -76,7 +77,8 @@
 <   "status": 400,
 <   "detail": "a node is named by its id, a number from 1",
 <   "instance": "/api/v1/cluster/members/two",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader GET /api/v1/cluster/members/0
@@ -89,7 +91,8 @@
 <   "status": 400,
 <   "detail": "a node is named by its id, a number from 1",
 <   "instance": "/api/v1/cluster/members/0",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 A node that does not run is not added, nor one that is a member, nor one without an address.
@@ -106,7 +109,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 409,
 <   "detail": "node 4 does not respond at <peer 4>: the peer cannot be reached: connecting to <peer 4>: Connection refused (os error <number>). Start it with an empty data directory and with the name and secret of this cluster, then try again",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#membership-conflict"
 < }
 
 > leader admin POST /api/v1/cluster/members
@@ -122,7 +126,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 409,
 <   "detail": "node 2 is already a member, at <peer 2> and http://<node 2>. Give the new node an id that was never used, such as 4",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#membership-conflict"
 < }
 
 > leader admin POST /api/v1/cluster/members
@@ -138,7 +143,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 400,
 <   "detail": "peer is where other nodes reach the node, host and port like 10.0.0.4:7500",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/cluster/members
@@ -154,7 +160,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 400,
 <   "detail": "url is where clients reach the node, like http://10.0.0.4:7400",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/cluster/members
@@ -170,7 +177,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 400,
 <   "detail": "id is a number from 1 that was never used in this cluster",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader reader POST /api/v1/cluster/members
@@ -186,7 +194,8 @@ A node that does not run is not added, nor one that is a member, nor one without
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 A follower says who leads.
@@ -206,6 +215,7 @@ A follower says who leads.
 <   "instance": "/api/v1/cluster/members",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: send the request to the leader at http://<node 1>",
+<   "docs": "/docs/errors#not-leader",
 <   "leader": "http://<node 1>"
 < }
 
@@ -281,7 +291,8 @@ Then it gets a vote. There is no way back but to remove it.
 <   "status": 400,
 <   "detail": "a voter cannot become a learner again: remove it, or leave it unchanged",
 <   "instance": "/api/v1/cluster/members/4",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin PUT /api/v1/cluster/members/7
@@ -298,7 +309,8 @@ Then it gets a vote. There is no way back but to remove it.
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/7",
 <   "requestId": "<request id>",
-<   "cause": "node 7 is not a member of the cluster"
+<   "cause": "node 7 is not a member of the cluster",
+<   "docs": "/docs/errors#not-found"
 < }
 
 Another one leads, and hands it back.
@@ -338,7 +350,8 @@ Another one leads, and hands it back.
 <   "detail": "node 7 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/leader",
 <   "requestId": "<request id>",
-<   "cause": "node 7 is not a member of the cluster"
+<   "cause": "node 7 is not a member of the cluster",
+<   "docs": "/docs/errors#not-found"
 < }
 
 A node takes the place of another only where it runs.
@@ -355,7 +368,8 @@ A node takes the place of another only where it runs.
 <   "status": 409,
 <   "detail": "node 5 does not respond at 127.0.0.1:1: the peer cannot be reached: connecting to 127.0.0.1:1: Connection refused (os error <number>). Start it with an empty data directory and with the name and secret of this cluster, then try again",
 <   "instance": "/api/v1/cluster/members/4/replace",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#membership-conflict"
 < }
 
 Removed is removed.
@@ -374,7 +388,8 @@ Removed is removed.
 <   "detail": "node 4 is not a member of the cluster: see GET /api/v1/cluster/members",
 <   "instance": "/api/v1/cluster/members/4",
 <   "requestId": "<request id>",
-<   "cause": "node 4 is not a member of the cluster"
+<   "cause": "node 4 is not a member of the cluster",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin DELETE /api/v1/cluster/members/4?force=perhaps
@@ -387,7 +402,8 @@ Removed is removed.
 <   "status": 400,
 <   "detail": "force is true or false",
 <   "instance": "/api/v1/cluster/members/4",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/cluster/members
@@ -403,7 +419,8 @@ Removed is removed.
 <   "status": 409,
 <   "detail": "node 4 at <peer 4> already has data, of this cluster or of another. Stop it, give it an empty data directory and an id that was never used, and start it again. Its [[members]] must list the nodes of this cluster as well as itself, so that it does not form a cluster of its own",
 <   "instance": "/api/v1/cluster/members",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#membership-conflict"
 < }
 
 > leader reader GET /api/v1/cluster/members

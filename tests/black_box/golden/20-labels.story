@@ -226,7 +226,8 @@
 <   "status": 400,
 <   "detail": "invalid label name \"-env\": a letter or digit, followed by up to 63 of A-Z a-z 0-9 . _ / -",
 <   "instance": "/api/v1/config/labelled/k",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/txn

@@ -45,7 +45,8 @@
 <   "status": 409,
 <   "detail": "nothing was written: there is an API key with this name. Use another name, or rotate that key",
 <   "instance": "/api/v1/keys",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#api-key-exists"
 < }
 
 > leader admin POST /api/v1/keys
@@ -62,7 +63,8 @@
 <   "status": 400,
 <   "detail": "cluster changes do not support an Idempotency-Key: omit it. A change that is already in effect is not repeated",
 <   "instance": "/api/v1/keys",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin GET /api/v1/keys
@@ -103,7 +105,8 @@
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/keys",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin GET /api/v1/keys/payments-ci
@@ -233,7 +236,8 @@
 <   "detail": "no API key with this name that you may manage: GET /api/v1/keys lists those that you may",
 <   "instance": "/api/v1/keys/payments-ci",
 <   "requestId": "<request id>",
-<   "cause": "no API key with this name that you may manage"
+<   "cause": "no API key with this name that you may manage",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin HEAD /api/v1/keys

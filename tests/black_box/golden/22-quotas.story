@@ -55,6 +55,7 @@
 <   "detail": "nothing was written: the quota of shops, together with all namespaces below it, is 1 entry. Delete entries there, or ask for a higher quota",
 <   "instance": "/api/v1/config/shops/billing/-/url",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#quota-exceeded",
 <   "quota": "shops"
 < }
 
@@ -117,7 +118,8 @@
 <   "detail": "this namespace has no quota of its own: GET /api/v1/quotas lists them",
 <   "instance": "/api/v1/quotas/shops/payments/-",
 <   "requestId": "<request id>",
-<   "cause": "this namespace has no quota of its own"
+<   "cause": "this namespace has no quota of its own",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader PUT /api/v1/quotas/shops
@@ -133,7 +135,8 @@
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/quotas/shops",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin DELETE /api/v1/quotas/shops
@@ -152,5 +155,6 @@
 <   "detail": "this namespace has no quota of its own: GET /api/v1/quotas lists them",
 <   "instance": "/api/v1/quotas/shops",
 <   "requestId": "<request id>",
-<   "cause": "this namespace has no quota of its own"
+<   "cause": "this namespace has no quota of its own",
+<   "docs": "/docs/errors#not-found"
 < }

@@ -63,7 +63,8 @@
 <   "detail": "there is no group 1: see GET /api/v1/groups",
 <   "instance": "/api/v1/groups/1",
 <   "requestId": "<request id>",
-<   "cause": "there is no group 1"
+<   "cause": "there is no group 1",
+<   "docs": "/docs/errors#not-found"
 < }
 
 # A dry run changes nothing.
@@ -131,7 +132,8 @@
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/groups",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin POST /api/v1/groups
@@ -147,7 +149,8 @@
 <   "status": 400,
 <   "detail": "say what the new group takes: namespaces in take, or hash slots in slots",
 <   "instance": "/api/v1/groups",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/groups
@@ -163,7 +166,8 @@
 <   "status": 400,
 <   "detail": "slots are numbers and ranges from 0 to 255, like 7,128-255",
 <   "instance": "/api/v1/groups",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/groups/0/move
@@ -179,7 +183,8 @@
 <   "status": 400,
 <   "detail": "a group has three or five different voters",
 <   "instance": "/api/v1/groups/0/move",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }
 
 > leader admin POST /api/v1/groups/0/move
@@ -195,7 +200,8 @@
 <   "status": 409,
 <   "detail": "group 0 is on all nodes: change its voters with `confman cluster`",
 <   "instance": "/api/v1/groups/0/move",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#group-conflict"
 < }
 
 > leader admin DELETE /api/v1/groups/0
@@ -208,7 +214,8 @@
 <   "status": 409,
 <   "detail": "group 0 is not being prepared, and groups cannot be joined again",
 <   "instance": "/api/v1/groups/0",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#group-conflict"
 < }
 
 > leader reader GET /api/v1/config/depot/a
@@ -222,5 +229,6 @@
 <   "status": 400,
 <   "detail": "invalid X-Confman-Session: send that of a response unchanged",
 <   "instance": "/api/v1/config/depot/a",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }

@@ -115,6 +115,7 @@ A direct write needs an override, which skips no schema.
 <   "instance": "/api/v1/config/prod/db.port",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: the policy of prod requires approvals",
+<   "docs": "/docs/errors#change-required",
 <   "policy": "prod"
 < }
 
@@ -133,6 +134,7 @@ A direct write needs an override, which skips no schema.
 <   "detail": "nothing was written: a schema refuses prod/-/db.port: the value is a string, but the schema requires integer: set the entry's type to number. Correct the values",
 <   "instance": "/api/v1/config/prod/db.port",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#schema-violation",
 <   "violations": [
 <     {
 <       "key": "db.port",
@@ -203,7 +205,8 @@ A change is published with its approvals.
 <   "status": 409,
 <   "detail": "nothing was written: the change has 0 of the 1 approvals that it needs. Ask a publisher to approve it",
 <   "instance": "/api/v1/changes/<change 1>/publish",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#approval-missing"
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/approve
@@ -346,6 +349,7 @@ A change is published with its approvals.
 <   "detail": "nothing was written: the state of the change is published, which does not allow this step",
 <   "instance": "/api/v1/changes/<change 1>/withdraw",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#change-conflict",
 <   "state": "published"
 < }
 
@@ -483,6 +487,7 @@ Its revert is a draft, which a write makes stale.
 <   "detail": "nothing was written: somebody has changed prod/-/db.port in the meantime. Propose a new change, or edit this one if it is a draft",
 <   "instance": "/api/v1/changes/<change 2>/publish",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#change-stale",
 <   "keys": [
 <     "db.port"
 <   ]
@@ -755,7 +760,8 @@ Without `hooks.allow`, hooks are off.
 <   "status": 422,
 <   "detail": "nothing was written: hooks are off: the setting hooks.allow names no receiver. Ask the operator",
 <   "instance": "/api/v1/hooks/ci",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#hook-not-allowed"
 < }
 
 > leader admin GET /api/v1/hooks
@@ -791,7 +797,8 @@ Without `hooks.allow`, hooks are off.
 <   "status": 404,
 <   "detail": "no such hook that you may read",
 <   "instance": "/api/v1/hooks/ci",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin HEAD /api/v1/hooks/ci
@@ -811,7 +818,8 @@ Without `hooks.allow`, hooks are off.
 <   "status": 404,
 <   "detail": "no such hook that you may read",
 <   "instance": "/api/v1/hooks/ci/test",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin DELETE /api/v1/hooks/ci
@@ -825,5 +833,6 @@ Without `hooks.allow`, hooks are off.
 <   "status": 404,
 <   "detail": "no such hook that you may read",
 <   "instance": "/api/v1/hooks/ci",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }

@@ -55,7 +55,8 @@
 <   "status": 409,
 <   "detail": "nothing was written: defaults would inherit from itself",
 <   "instance": "/api/v1/namespaces/defaults",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#inheritance-conflict"
 < }
 
 > leader reader GET /api/v1/config/live/timeout
@@ -70,6 +71,7 @@
 <   "detail": "the namespace does not have this entry itself, but inherits it from defaults: add ?effective=true",
 <   "instance": "/api/v1/config/live/timeout",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found",
 <   "from": "defaults"
 < }
 
@@ -110,7 +112,8 @@
 <   "status": 409,
 <   "detail": "nothing was written: live/-/password is a secret, and cannot become plain. Delete it first",
 <   "instance": "/api/v1/config/live/password",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#secret-conflict"
 < }
 
 > leader reader GET /api/v1/config/live/password
@@ -126,6 +129,7 @@
 <   "instance": "/api/v1/config/live/password",
 <   "requestId": "<request id>",
 <   "cause": "password is a secret: reading it requires the right `secrets` on live",
+<   "docs": "/docs/errors#forbidden",
 <   "withheld": [
 <     "password"
 <   ]

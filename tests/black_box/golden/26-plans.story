@@ -242,7 +242,8 @@
 <   "status": 404,
 <   "detail": "the namespace plan-typo does not exist",
 <   "instance": "/api/v1/plans",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader reader POST /api/v1/plans
@@ -259,5 +260,6 @@
 <   "status": 400,
 <   "detail": "send one of file, edits, promote, rollback, revert and check, like {\"namespace\":\"a\",\"edits\":[{\"key\":\"k\",\"set\":{\"value\":\"...\"}},{\"key\":\"old\"}]}",
 <   "instance": "/api/v1/plans",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-request"
 < }

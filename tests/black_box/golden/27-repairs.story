@@ -34,6 +34,7 @@
 <   "detail": "cannot resolve url: \"url\" refers to \"host\", which does not exist",
 <   "instance": "/api/v1/config/repairs/url",
 <   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-value",
 <   "keys": [
 <     "url"
 <   ]
@@ -71,7 +72,8 @@
 <   "status": 404,
 <   "detail": "no such hook that you may read",
 <   "instance": "/api/v1/hooks/ci/skip",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin POST /api/v1/hooks/ci/rotate
@@ -89,7 +91,8 @@
 <   "status": 404,
 <   "detail": "no such hook that you may read",
 <   "instance": "/api/v1/hooks/ci/rotate",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader admin POST /api/v1/keyring/reset
@@ -102,5 +105,6 @@
 <   "status": 409,
 <   "detail": "nothing was changed: the master key 27e857d2ea6de712 is not lost. Copy the file of node 1 to the others",
 <   "instance": "/api/v1/keyring/reset",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#secret-conflict"
 < }

@@ -12,7 +12,8 @@ Lists of instances depend on the speed of the other nodes, so only their refusal
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/instances/shop",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader reader HEAD /api/v1/instances/shop?cursor=x
@@ -74,7 +75,8 @@ Lists of instances depend on the speed of the other nodes, so only their refusal
 <   "status": 400,
 <   "detail": "the cursor belongs to another query: start again without it, and use the same path and query for all pages",
 <   "instance": "/api/v1/changes/<change 1>/instances",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#invalid-cursor"
 < }
 
 > leader reader HEAD /api/v1/changes/{{change}}/instances?cursor=x
@@ -97,7 +99,8 @@ Without an instance, it does not roll out.
 <   "status": 409,
 <   "detail": "nothing was written: no instance that would get the change reports, so no stage can pass. Start one that has the labels of the first stage and an allowed principal, or publish with --no-rollout (\"noRollout\":true)",
 <   "instance": "/api/v1/changes/<change 1>/publish",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#change-conflict"
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/advance
@@ -114,7 +117,8 @@ Without an instance, it does not roll out.
 <   "status": 409,
 <   "detail": "nothing was written: the change is not rolling out",
 <   "instance": "/api/v1/changes/<change 1>/advance",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#change-conflict"
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/abort
@@ -131,7 +135,8 @@ Without an instance, it does not roll out.
 <   "status": 409,
 <   "detail": "nothing was written: the change is not rolling out",
 <   "instance": "/api/v1/changes/<change 1>/abort",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#change-conflict"
 < }
 
 > leader admin POST /api/v1/changes/{{change}}/publish

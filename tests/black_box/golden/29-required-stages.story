@@ -106,6 +106,7 @@ Required stages refuse it, and a change with stages of its own.
 <   "instance": "/api/v1/config/till/pool",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: the policy of till requires stages",
+<   "docs": "/docs/errors#rollout-required",
 <   "policy": "till"
 < }
 
@@ -125,6 +126,7 @@ Required stages refuse it, and a change with stages of its own.
 <   "instance": "/api/v1/changes",
 <   "requestId": "<request id>",
 <   "cause": "nothing was written: the policy of till requires stages, so a change cannot name its own",
+<   "docs": "/docs/errors#rollout-required",
 <   "policy": "till"
 < }
 

@@ -102,7 +102,8 @@
 <   "status": 403,
 <   "detail": "requires role admin: the API key 'reader' has the role reader",
 <   "instance": "/api/v1/grants",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#forbidden"
 < }
 
 > leader admin GET /api/v1/access?namespace=teams/payments
@@ -264,7 +265,8 @@
 <   "status": 404,
 <   "detail": "the manual has nothing of this name: see /docs",
 <   "instance": "/docs/nothing",
-<   "requestId": "<request id>"
+<   "requestId": "<request id>",
+<   "docs": "/docs/errors#not-found"
 < }
 
 > leader nobody GET /docs/files/rollout.svg

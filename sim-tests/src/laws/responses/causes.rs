@@ -7,9 +7,9 @@ use crate::host::files::DiskFault;
 use crate::schedule::{Expect, Scene, Schedule};
 use crate::world::{RESTORED, World};
 
-/// Source: "Errors" in the guide on the REST API, and "Full disk" in the one on failures.
+/// Source: the guide on errors, and "Full disk" in the one on failures.
 pub const REFUSALS: &str = "a refusal names its true cause";
-/// Source: "Alarms" in the guide on failures, and "Trouble" in the one on monitoring.
+/// Source: the guide on alarms.
 pub const ALARMS: &str = "an alarm names only what has happened";
 
 pub(super) fn check_refusal(served: &Served<'_>, slug: &str) -> Result<(), String> {

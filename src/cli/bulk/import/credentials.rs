@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::cli::bulk::plan::notes::WarningOptions;
+use crate::cli::entries::erase;
 use crate::cli::output::count;
 use crate::cli::{Failure, output};
-use crate::formats::shell_word;
 use crate::plan::{Plan, kind};
 use crate::wire::PlanNote;
 
@@ -41,6 +41,5 @@ fn erasure<'a>(notes: impl Iterator<Item = &'a PlanNote>) -> Option<String> {
     let names = BTreeSet::from_iter(notes.filter_map(|note| note.namespace.as_ref().zip(note.key.as_ref())));
     let (namespace, key) = names.first()?;
     let others = if names.len() > 1 { ", and the same for the other keys" } else { "" };
-    let separator = if key.starts_with('-') { "-- " } else { "" };
-    Some(format!("`confman erase {namespace} {separator}{}`{others}", shell_word(key)))
+    Some(format!("`{}`{others}", erase::command_line(namespace, key)))
 }

@@ -1,4 +1,4 @@
-// The groups of a cluster, and what needs an operator. The advice is that of docs/failures.md.
+// The groups of a cluster, and what needs an operator. The advice is that of docs/alarms.md.
 
 import type { Schemas } from "../../api/client";
 
@@ -102,12 +102,19 @@ export interface Finding {
   title: string;
   detail?: string;
   advice: string;
+  /** The entry in the manual's page of alarms. */
+  runbook?: string;
 }
 
 export function findingsOf(cluster: Cluster): Finding[] {
   const found: Finding[] = [];
-  const add = (tone: Finding["tone"], title: string, detail: string | undefined, advice: string): void =>
-    void found.push({ tone, title, detail, advice });
+  const add = (
+    tone: Finding["tone"],
+    title: string,
+    detail: string | undefined,
+    advice: string,
+    runbook?: string,
+  ): void => void found.push({ tone, title, detail, advice, runbook });
   for (const { kind, nodes, detail } of [...(cluster.warnings ?? []), ...cluster.alarms]) {
     if (DERIVED.has(kind)) continue;
     // Later versions may add kinds.
@@ -115,13 +122,19 @@ export function findingsOf(cluster: Cluster): Finding[] {
       TITLES.get(kind) ?? kind,
       "See `confman status`.",
     ];
-    add("danger", nodes.length > 0 ? `${title} (node ${nodes.join(", ")})` : title, detail, advice);
+    add("danger", nodes.length > 0 ? `${title} (node ${nodes.join(", ")})` : title, detail, advice, kind);
   }
   for (const { node, reachable, error, groups, unencrypted = [] } of cluster.nodes) {
     if (!reachable) {
       const advice = "Restart the node. If its data is lost, replace it with `confman cluster replace`.";
       const cause = cluster.warnings?.find(({ kind, nodes }) => kind === "unreachable" && nodes.includes(node));
-      add("danger", `Node ${node} is unreachable`, cause?.detail ?? error, cause ? "See `confman status`." : advice);
+      add(
+        "danger",
+        `Node ${node} is unreachable`,
+        cause?.detail ?? error,
+        cause ? "See `confman status`." : advice,
+        "unreachable",
+      );
     }
     if (groups.some(({ lag }) => lag > LAG_MAX)) {
       const advice = "Check its disk and its CPU. After a restart, the lag decreases by itself.";
@@ -136,7 +149,7 @@ export function findingsOf(cluster: Cluster): Finding[] {
     const spare = voters.length - down.length - (Math.floor(voters.length / 2) + 1);
     if (leader === null && spare >= 0) {
       const advice = "An election takes a few seconds at most. If it lasts, check the network between the voters.";
-      add("danger", `Group ${group} has no leader`, "its writes wait", advice);
+      add("danger", `Group ${group} has no leader`, "its writes wait", advice, "no-leader");
     }
     for (const { node } of cluster.nodes.filter(({ node, reachable }) => reachable && down.includes(node))) {
       add("warning", `Node ${node} has no working replica of group ${group}`, undefined, "Check the log of the node.");

@@ -18,12 +18,17 @@ function Findings({ cluster }: { cluster: Schemas["Cluster"] }): VNode {
           <Icon name="check" /> All nodes respond, and none reports an alarm.
         </Notice>
       )}
-      {findings.map(({ tone, title, detail, advice }) => (
+      {findings.map(({ tone, title, detail, advice, runbook }) => (
         <Notice tone={tone}>
           <Icon name="warning" />
           <div class="grow">
             <strong>{title}.</strong> {detail && messageOf(detail)}
             <p>What to do: {advice.split("`").map((part, at) => (at % 2 ? <code>{part}</code> : part))}</p>
+            {runbook && (
+              <a href={`docs/alarms#${runbook}`} target="_blank">
+                Runbook
+              </a>
+            )}
           </div>
         </Notice>
       ))}

@@ -322,7 +322,7 @@ pub static SETTINGS: &[Setting] = &[
         "hooks.allow",
         Form::Text,
         Other("none: hooks are off"),
-        "The receivers that [hooks](reviews.md) may call, the same on all nodes: a list like `[\"hooks.slack.com\", \
+        "The receivers that [hooks](hooks.md) may call, the same on all nodes: a list like `[\"hooks.slack.com\", \
          \"*.example.org\", \"10.0.0.0/8\", \"10.1.2.3:8443\"]`, or one string with commas. A name allows only its \
          public addresses: also list the network of a private receiver.",
     ),

@@ -1,6 +1,8 @@
 //! The OpenAPI 3.1 document, generated from the declarations of the endpoints. The tests check every response that
 //! they receive against it.
 
+#[cfg(test)]
+mod error_page;
 pub(super) mod forms;
 mod problems;
 mod schemas;

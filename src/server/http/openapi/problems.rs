@@ -19,7 +19,7 @@ use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 const TOO_SLOW: u16 = 408;
 
 /// The meaning of `rollout-required`. An endpoint declares that problem as [`Slug::ChangeRequired`].
-const STAGES_REQUIRED: &str = "A policy requires stages that the request would skip. Nothing was written.";
+pub(super) const STAGES_REQUIRED: &str = "A policy requires stages that the request would skip. Nothing was written.";
 
 /// The headers that only problems have.
 pub(super) const HEADERS: &[Header] = &[
@@ -139,12 +139,12 @@ pub(super) fn examples() -> Value {
     examples.insert(example_name(TOO_SLOW, Slug::InvalidRequest), example(TOO_SLOW, Slug::InvalidRequest));
     let mut stages = problem(403, Slug::ChangeRequired).into_rollout_required();
     stages.detail = stages.detail.replace("approvals", "stages");
-    examples.insert(ROLLOUT_REQUIRED.to_owned(), json!({ "summary": STAGES_REQUIRED, "value": stages }));
+    examples.insert(ROLLOUT_REQUIRED.to_owned(), json!({ "summary": STAGES_REQUIRED, "value": stages.with_docs() }));
     Value::Object(examples)
 }
 
 fn example(status: u16, slug: Slug) -> Value {
-    json!({ "summary": meaning(status, slug), "value": problem(status, slug) })
+    json!({ "summary": meaning(status, slug), "value": problem(status, slug).with_docs() })
 }
 
 fn problem(status: u16, slug: Slug) -> wire::Problem {

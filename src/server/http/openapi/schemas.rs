@@ -214,6 +214,7 @@ fn problem() -> Value {
             "title": text("The same for every occurrence."),
             "status": { "type": "integer", "minimum": 300, "maximum": 599 },
             "detail": text("What happened this time, and what to do next."),
+            "docs": text("The path at which each node explains this kind of problem."),
             "cause": text("`detail` without its advice about headers, parameters and paths. Absent if it has none."),
             "ifForced": text("What the same request does with `force=true`. Absent if that changes nothing."),
             "unknownParameter": text("Of invalid-request: the query parameter that the path does not accept."),

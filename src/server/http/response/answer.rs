@@ -239,7 +239,7 @@ fn give_problem_its_body(response: &mut Response, context: &Context, method: &Me
     let body = wire::Problem::new(problem.slug, problem.detail, instance, request_id, problem.members);
     let body = if problem.is_rollout_required { body.into_rollout_required() } else { body };
     *response.status_mut() = StatusCode::from_u16(body.status).expect("the table of slugs has valid status codes");
-    let bytes = serde_json::to_vec(&body).expect("a problem is plain data with string keys");
+    let bytes = serde_json::to_vec(&body.with_docs()).expect("a problem is plain data with string keys");
     let headers = response.headers_mut();
     headers.insert(header::CONTENT_LENGTH, HeaderValue::from(bytes.len()));
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(wire::PROBLEM_CONTENT_TYPE));

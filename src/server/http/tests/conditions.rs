@@ -26,6 +26,7 @@ fn a_write_under_a_condition_is_made_or_told_what_is_there() {
         {
           "current": null,
           "detail": "nothing was written: it does not exist",
+          "docs": "/docs/errors#precondition-failed",
           "instance": "/api/v1/config/a/k",
           "status": 412,
           "title": "Precondition failed",
@@ -41,6 +42,7 @@ fn a_write_under_a_condition_is_made_or_told_what_is_there() {
         {
           "current": "5:2",
           "detail": "nothing was written: the current revision is 5:2. Read it again before you write",
+          "docs": "/docs/errors#precondition-failed",
           "instance": "/api/v1/config/a/k",
           "status": 412,
           "title": "Precondition failed",
@@ -102,6 +104,7 @@ fn a_read_under_a_condition() {
         content-type: application/problem+json
         {
           "detail": "the resource has a different ETag: see the header, and read it without If-Match",
+          "docs": "/docs/errors#precondition-failed",
           "instance": "/api/v1/config/a",
           "status": 412,
           "title": "Precondition failed",
@@ -158,6 +161,7 @@ fn a_request_with_an_idempotency_key_is_done_once() {
         content-type: application/problem+json
         {
           "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
+          "docs": "/docs/errors#idempotency-mismatch",
           "instance": "/api/v1/config/a/k",
           "status": 422,
           "title": "Idempotency key used for another request",

@@ -14,6 +14,7 @@ fn an_entry_is_set_read_and_deleted() {
         content-type: application/problem+json
         {
           "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
+          "docs": "/docs/errors#not-found",
           "instance": "/api/v1/config/payments/db.url",
           "status": 404,
           "title": "Not found",
@@ -69,6 +70,7 @@ fn an_entry_is_set_read_and_deleted() {
         content-type: application/problem+json
         {
           "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
+          "docs": "/docs/errors#not-found",
           "instance": "/api/v1/config/payments/db.url",
           "status": 404,
           "title": "Not found",

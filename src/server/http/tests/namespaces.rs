@@ -25,6 +25,7 @@ fn a_namespace_is_set_read_and_deleted() {
         {
           "cause": "the namespace does not exist",
           "detail": "the namespace does not exist: create it with PUT, or by setting an entry in it. GET /api/v1/namespaces lists all namespaces",
+          "docs": "/docs/errors#not-found",
           "instance": "/api/v1/namespaces/teams%2Fpayments",
           "status": 404,
           "title": "Not found",
@@ -84,6 +85,7 @@ fn the_first_entry_makes_a_namespace_and_the_last_one_lets_it_go() {
         {
           "cause": "the namespace is not empty, nothing was deleted: delete its entries first",
           "detail": "the namespace is not empty, nothing was deleted: delete its entries first (GET /api/v1/config/a)",
+          "docs": "/docs/errors#namespace-not-empty",
           "instance": "/api/v1/namespaces/a",
           "status": 409,
           "title": "Namespace not empty",

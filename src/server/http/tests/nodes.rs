@@ -20,6 +20,7 @@ fn readiness_needs_a_leader_and_a_recovered_node() {
         {
           "cause": "this node is running, but cannot accept or forward writes: the cluster has no leader. If this persists, no majority of the nodes is running and connected",
           "detail": "this node is running, but cannot accept or forward writes: the cluster has no leader. If this persists, no majority of the nodes is running and connected. Try again after the time in Retry-After, and see GET /api/v1/cluster",
+          "docs": "/docs/errors#no-leader",
           "instance": "/health/ready",
           "status": 503,
           "title": "No leader",
@@ -67,6 +68,7 @@ fn a_broken_store_is_an_internal_error_without_its_words() {
         content-type: application/problem+json
         {
           "detail": "internal error: see the log of the node for this request id, or try another node",
+          "docs": "/docs/errors#internal",
           "instance": "/api/v1/config/a/k",
           "status": 500,
           "title": "Internal error",

@@ -262,6 +262,7 @@ fn what_a_key_lacks_is_named() {
         content-type: application/problem+json
         {
           "detail": "requires role admin: the API key 'watcher' has the role reader",
+          "docs": "/docs/errors#forbidden",
           "instance": "/api/v1/config/a/k",
           "status": 403,
           "title": "Not permitted",
@@ -275,6 +276,7 @@ fn what_a_key_lacks_is_named() {
         {
           "cause": "missing API key",
           "detail": "missing API key: send it as 'X-API-Key: ...' or 'Authorization: Bearer ...'",
+          "docs": "/docs/errors#unauthorized",
           "instance": "/api/v1/config/a/k",
           "status": 401,
           "title": "Authentication required",

@@ -107,6 +107,7 @@ fn a_comparison_that_fails_is_named_and_nothing_is_made() {
         content-type: application/problem+json
         {
           "detail": "nothing was written: 2 of 3 comparisons do not hold, see `failed`. Read those entries, and decide again",
+          "docs": "/docs/errors#precondition-failed",
           "failed": [
             {
               "current": "5:1",

@@ -23,6 +23,7 @@ fn a_follower_redirects_with_path_query_and_a_count() {
         {
           "cause": "nothing was written: send the request to the leader at http://n1:7400",
           "detail": "nothing was written: send the request to the leader at http://n1:7400, or follow the Location",
+          "docs": "/docs/errors#not-leader",
           "instance": "/api/v1/config/teams/pay/-/db/url",
           "leader": "http://n1:7400",
           "status": 307,
@@ -39,6 +40,7 @@ fn a_follower_redirects_with_path_query_and_a_count() {
         {
           "cause": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing",
           "detail": "nothing was written: 2 redirects brought the request here, and this node does not lead either. The leadership is changing: try again after the time in Retry-After",
+          "docs": "/docs/errors#no-leader",
           "instance": "/api/v1/config/a/k",
           "status": 503,
           "title": "No leader",
@@ -103,6 +105,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         {
           "cause": "nothing was written: too many requests are waiting",
           "detail": "nothing was written: too many requests are waiting. Try again after the time in Retry-After",
+          "docs": "/docs/errors#overloaded",
           "instance": "/api/v1/config/a/k",
           "status": 503,
           "title": "Overloaded",
@@ -112,6 +115,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         content-type: application/problem+json
         {
           "detail": "nothing was written: only 10 bytes of disk are free, less than the reserve. `confman status` names the nodes: free space there, or keep less history; writes then resume by themselves",
+          "docs": "/docs/errors#storage-full",
           "freeBytes": 10,
           "instance": "/api/v1/config/a/k",
           "status": 507,
@@ -122,6 +126,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         content-type: application/problem+json
         {
           "detail": "the outcome of the write is unknown, and it may still be applied: read the entry before you write again",
+          "docs": "/docs/errors#outcome-unknown",
           "instance": "/api/v1/config/a/k",
           "status": 504,
           "title": "Outcome unknown",
@@ -141,6 +146,7 @@ fn errors_say_whether_the_write_may_have_happened() {
         {
           "cause": "nothing was written: the cluster has no leader. If this persists, no majority of the nodes is running and connected",
           "detail": "nothing was written: the cluster has no leader. If this persists, no majority of the nodes is running and connected. Try again after the time in Retry-After, and see GET /api/v1/cluster",
+          "docs": "/docs/errors#no-leader",
           "instance": "/api/v1/config/a/k",
           "status": 503,
           "title": "No leader",

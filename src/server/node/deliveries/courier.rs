@@ -17,6 +17,7 @@ limits! {
     /// The pause after a failure. It doubles with each further one.
     pub(super) BACKOFF_MIN: Duration = Duration::from_secs(1);
     BACKOFF_MAX: Duration = Duration::from_secs(300);
+    /// The longest pause that a receiver can ask for with `Retry-After`.
     RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
     /// The size of the parts of a message that is too large. Each further refusal halves it.
     PART_BYTES: usize = 64 << 10;

@@ -15,6 +15,7 @@ limits! {
     EXTENSION_MIN: Duration = Duration::from_millis(250);
     /// While the leader itself waits for instances or for more requests, it postpones the deadline in these steps.
     POSTPONEMENT: Duration = Duration::from_secs(30);
+    /// So these waits move the deadline of a stage by at most three minutes.
     POSTPONEMENTS_MAX: u32 = 6;
 }
 

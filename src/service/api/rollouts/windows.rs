@@ -13,6 +13,7 @@ use crate::base::limits::limits;
 use crate::model::{InstanceId, PastFailures};
 
 limits! {
+    /// The canaries are judged by this many windows.
     WINDOWS: usize = 5;
     BAD_WINDOWS_MIN: usize = 3;
     /// A window stays open until it has this many requests, or is bad.

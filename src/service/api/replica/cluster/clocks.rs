@@ -52,10 +52,9 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
     let detail = format!(
         "log time is {log_time}, which is ahead of the clocks ({most}). Until they reach it, it stands still, API \
          keys that expire earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, \
-         correct them. Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time: see \
-         \"Log time is ahead\" in failures.md"
+         correct them. Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time"
     );
-    Some(Warning { kind: "log-time-ahead".to_owned(), nodes: Vec::new(), detail })
+    Some(Warning::new("log-time-ahead", [], detail))
 }
 
 /// A warning if log time waits for a slow clock. Call it if too few clocks are known to outvote that one.
@@ -81,7 +80,7 @@ pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> 
         "{cause}, and too few other voters respond to outvote that. With a slow clock, API keys do not expire, and timers \
          wait. Correct the wrong clock, or start the other voters"
     );
-    Some(Warning { kind: "log-time-stopped".to_owned(), nodes: certainly_slow, detail })
+    Some(Warning::new("log-time-stopped", certainly_slow, detail))
 }
 
 /// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not

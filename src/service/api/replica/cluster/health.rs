@@ -130,14 +130,16 @@ impl ApiHandle {
 }
 
 fn of_trouble(reporter: NodeId, Trouble { kind, detail, subject }: &Trouble) -> Warning {
-    match *subject {
-        Subject::Own => Warning::new(kind, [reporter.0], format!("node {reporter} {detail}")),
+    let (nodes, detail) = match subject {
+        Subject::Own => (vec![reporter.0], format!("node {reporter} {detail}")),
         Subject::Link(other) => {
-            Warning::new(kind, BTreeSet::from([reporter.0, other.0]), format!("node {reporter} {detail}"))
+            (Vec::from_iter(BTreeSet::from([reporter.0, other.0])), format!("node {reporter} {detail}"))
         }
-        Subject::Member(node) => Warning::new(kind, [node.0], format!("node {node} {detail}")),
-        Subject::Cluster => Warning::new(kind, [], detail.clone()),
-    }
+        Subject::Member(node) => (vec![node.0], format!("node {node} {detail}")),
+        Subject::Cluster => (Vec::new(), detail.clone()),
+    };
+    // A newer node may report a kind that this version does not know.
+    Warning { kind: kind.clone(), nodes, detail }
 }
 
 fn of_safety_nets(
@@ -163,8 +165,7 @@ fn of_safety_nets(
         format!("the time of these changes has passed, and they still wait: {ids}. Node {node} reports no cause: check its other alarms")
     });
     let all = [("master-key-missing", missing), ("change-failed", failed), (OVERDUE, overdue)];
-    all.into_iter()
-        .filter_map(move |(kind, detail)| Some(Warning { kind: kind.to_owned(), nodes: vec![node.0], detail: detail? }))
+    all.into_iter().filter_map(move |(kind, detail)| Some(Warning::new(kind, [node.0], detail?)))
 }
 
 /// Whether a group has a leader, and all voters that follow it make no progress.
@@ -199,7 +200,7 @@ fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupV
     let has_data = seconds < AGE_WITHOUT_DATA.get().as_secs();
     let data = if has_data { format!("its data may be {seconds} s old") } else { "it has no data yet".to_owned() };
     let detail = format!("node {node} makes no progress{place}, and {data}. {advice}");
-    Some(Warning { kind: "no-progress".to_owned(), nodes: vec![node.0], detail })
+    Some(Warning::new("no-progress", [node.0], detail))
 }
 
 fn slow_link(config: &RaftConfig, health: &BTreeMap<NodeId, Health>) -> Option<Warning> {
@@ -218,7 +219,7 @@ fn slow_link(config: &RaftConfig, health: &BTreeMap<NodeId, Health>) -> Option<W
         format_duration(advice.election_timeout_max)
     );
     let nodes = Vec::from_iter(BTreeSet::from_iter(links.into_keys().flatten()));
-    Some(Warning { kind: "slow-link".to_owned(), nodes, detail })
+    Some(Warning::new("slow-link", nodes, detail))
 }
 
 #[cfg(test)]
