@@ -31,6 +31,8 @@ fn a_refusal_and_the_help_link_to_the_manual() {
     assert!(!printed(&typed(&writer, "get shop k", &[]), 1).contains("Manual"));
     let help = typed(&writer, "change publish --help", &[]).stdout;
     assert!(String::from_utf8_lossy(&help).contains("Manual: /docs/reviews,"));
+    let help = typed(&writer, "change abort --help", &[]).stdout;
+    assert!(String::from_utf8_lossy(&help).contains("Manual: /docs/rollouts#steps,"));
 }
 
 #[test]

@@ -96,8 +96,8 @@ fn advice(error: &Error) -> Option<String> {
         }
         Error::Unavailable { why } if why.contains("certificate") => "Nothing was changed",
         Error::Unavailable { .. } => {
-            "Nothing was changed. Check that the nodes are running, and that --address or CONFMAN_ADDRESS has their \
-             http.listen addresses. Then try again"
+            "Nothing was changed. `confman status` shows what the cluster lacks. If no node answers, check that --address or \
+             CONFMAN_ADDRESS has their http.listen addresses. Then try again"
         }
         _ if error.may_have_happened() => {
             "The write may have been applied: read the current state before you write again"

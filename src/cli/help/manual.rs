@@ -24,6 +24,7 @@ const PAGES: &[(&str, &[&str])] = &[
     ("/docs/operate", &["cluster"]),
     ("/docs/people", &["login", "logout", "token"]),
     ("/docs/reviews", &["change", "policy"]),
+    ("/docs/rollouts#steps", &["change follow", "change advance", "change abort"]),
     ("/docs/tls", &["tls"]),
     ("/docs/tutorial", &["dev"]),
 ];
@@ -32,15 +33,21 @@ pub(super) fn page_of(command: &str) -> Option<&'static str> {
     PAGES.iter().find(|(_, commands)| commands.contains(&command)).map(|(page, _)| *page)
 }
 
-/// Ends the help of each command, and of its subcommands, with its page.
+/// Ends the help of each command with its page. A subcommand without one has that of its command.
 pub(in crate::cli) fn with_manual(program: Command) -> Command {
     program.mut_subcommands(|command| match page_of(command.get_name()) {
-        Some(page) => with_page(command, page),
+        Some(page) => {
+            let name = command.get_name().to_owned();
+            with_page(command, &name, page)
+        }
         None => command,
     })
 }
 
-fn with_page(command: Command, page: &str) -> Command {
+fn with_page(command: Command, name: &str, page: &str) -> Command {
     let help = format!("{}\n\nManual: {page}, at the address of any node.", after_help(&command).trim_end());
-    command.after_help(help).mut_subcommands(|below| with_page(below, page))
+    command.after_help(help).mut_subcommands(|below| {
+        let name = format!("{name} {}", below.get_name());
+        with_page(below, &name, page_of(&name).unwrap_or(page))
+    })
 }

@@ -20,7 +20,10 @@ fn remedy(slug: Slug) -> &'static str {
     match slug {
         Slug::NotFound => "Check the names of the namespace and the key, and the path.",
         Slug::MethodNotAllowed | Slug::NotAcceptable => "Each node describes its routes at `/swagger`.",
-        Slug::Unauthorized => "Sign in again with `confman login`, or send a valid [API key](access.md).",
+        Slug::Unauthorized => {
+            "Sign in again with `confman login`, or send a valid [API key](access.md). If only some nodes refuse it, see \
+             [`api-keys-differ`](alarms.md#api-keys-differ)."
+        }
         Slug::Forbidden => "`confman whoami` shows your grants. Ask an admin for [more](access.md).",
         Slug::InvalidRequest => {
             "Unknown parameters and members are refused too. The status is 408 if the request has arrived too slowly."

@@ -117,7 +117,7 @@ fn the_cluster_is_shown_with_what_is_wrong() {
               ]
             },
             {
-              "detail": "not all nodes accept the same API keys and tokens: give all nodes the same [auth] settings and send them SIGHUP",
+              "detail": "not all nodes accept the same API keys and tokens: give all nodes the same [auth] settings and send them SIGHUP, or restart a node whose identity provider differs",
               "kind": "api-keys-differ",
               "nodes": [
                 1,

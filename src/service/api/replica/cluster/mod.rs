@@ -472,7 +472,7 @@ fn key_sets_that_differ(members: &[MemberView]) -> Option<Alarm> {
     let mut nodes: Vec<NodeId> = by_set.into_values().flatten().collect();
     nodes.sort();
     let detail = "not all nodes accept the same API keys and tokens: give all nodes the same [auth] settings and send them \
-                  SIGHUP";
+                  SIGHUP, or restart a node whose identity provider differs";
     Some(Alarm { kind: AlarmKind::ApiKeysDiffer, nodes, detail: detail.to_owned() })
 }
 
