@@ -93,11 +93,13 @@ impl Reading<'_> {
         let plan = &self.told.body;
         let writes = Vec::from_iter(selected.iter().copied().filter(|it| is_of_entry(it)));
         let is_partial = others.into_iter().any(is_of_entry);
+        let is_forbidden = is_partial && within.is_empty();
+        let wrote_no_entry = writes.is_empty() && !is_forbidden;
         let has = |member: &str, kind: &str| items(&plan[member]).iter().any(|note| note["kind"] == kind);
         let facts = [
-            ("a part is unreadable", has("problems", "forbidden"), is_partial && within.is_empty()),
+            ("a part is unreadable", has("problems", "forbidden"), is_forbidden),
             ("a part is outside of the namespace", has("skipped", "outside"), is_partial && !within.is_empty()),
-            ("it wrote no entry", has("problems", "irreversible") || has("problems", "settings"), writes.is_empty()),
+            ("it wrote no entry", has("problems", "irreversible") || has("problems", "settings"), wrote_no_entry),
         ];
         if let Some((fact, _, is_true)) = facts.iter().find(|(_, is_told, is_true)| is_told != is_true) {
             return Err(format!("it is {is_true} that {fact}"));
