@@ -80,6 +80,7 @@ fn a_revert_names_all_that_it_leaves() {
 
     let policy = revision(admin.send("PUT policies/c", json!({ "approvals": 1 })).expect(201).json());
     admin.says(&format!("revert {policy}"), 3, "confman policy delete c");
+    admin.says(&format!("revert {policy} --namespace c"), 3, "wrote no entries in c:");
     admin.inherit("child", &["a"]).expect(201);
     let moved = revision(admin.inherit("child", &["unseen"]).expect(200).json());
     assert_eq!(admin.plan_revert(&moved)["problems"][0]["kind"], "settings");

@@ -2,8 +2,9 @@
 
 use crate::wire::AuditEvent;
 
-pub(super) fn for_event(event: &AuditEvent) -> String {
-    format!("{} wrote no entries: it is a {}. {}", event.revision, event.action, remedy(event))
+pub(super) fn for_event(event: &AuditEvent, within: Option<&str>) -> String {
+    let place = within.map(|top| format!(" in {top}")).unwrap_or_default();
+    format!("{} wrote no entries{place}: it is a {}. {}", event.revision, event.action, remedy(event))
 }
 
 fn remedy(event: &AuditEvent) -> String {

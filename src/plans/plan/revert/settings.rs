@@ -22,7 +22,8 @@ pub(super) async fn take_back<S: Source>(
         ("namespace.delete", _) => None,
         ("namespace.set", Some(parents)) if event.old_digest.is_some() => Some(parents),
         _ => {
-            wanted.notes.problems.push(general_note(kind::IRREVERSIBLE, advice::for_event(event)));
+            let why = advice::for_event(event, revert.within.as_deref());
+            wanted.notes.problems.push(general_note(kind::IRREVERSIBLE, why));
             return Ok(());
         }
     };
