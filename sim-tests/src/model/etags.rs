@@ -47,9 +47,16 @@ impl Reading<'_> {
     /// Checks a response without a body for a list of namespaces. The state of its ETag must be new enough.
     pub(super) fn check_etag_of_namespaces(&self, is_listed: impl Fn(&Id) -> bool) -> Result<(), String> {
         let known = self.told.etag.as_ref().and_then(|etag| self.learned.etags.of_namespaces.get(etag));
-        match known {
-            Some(cut) if self.request.cursor.is_none() => self.check_fresh(cut, |it: &Change| is_listed(&it.id)),
-            _ => Ok(()),
-        }
+        let Some(cut) = known.filter(|_| self.request.cursor.is_none()) else { return Ok(()) };
+        // The ETag is a hash of the items, so a namespace that came and went leaves it the same.
+        let came_and_went = |id: &Id| self.state.row(id, cut).is_none() && self.can_be_deleted(id);
+        self.check_fresh(cut, |it: &Change| is_listed(&it.id) && !came_and_went(&it.id))
+    }
+
+    /// Whether a row is absent from a state that is new enough for the request.
+    fn can_be_deleted(&self, id: &Id) -> bool {
+        let least = Cut::from_iter(self.bounds.iter().map(|bound| bound.version));
+        let deletes_later = |it: &Change| it.after.is_none() && !least.has(it.stamp.at);
+        self.state.row(id, &least).is_none() || self.state.changes(id).any(deletes_later)
     }
 }
