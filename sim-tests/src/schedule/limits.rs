@@ -106,6 +106,9 @@ const LOW_OF_FEATURES: &[(&str, &[usize])] = &[
     ("audit::actor::HIDDEN_BEFORE_INDEX", &[1, 5]),
 ];
 
+/// No seed lowers these, because a low value suits only small entries. A schedule file can.
+const NEVER_DRAWN: &[(&str, &[usize])] = &[("peer::calls::QUEUE_BYTES_MAX", &[])];
+
 /// Lowers some of [`LOW_OF_FEATURES`], unless a seed has the normal limits.
 pub(super) fn add_those_of_features(rng: &mut StdRng, low: &mut BTreeMap<String, usize>) {
     for (name, choices) in LOW_OF_FEATURES {
@@ -155,9 +158,8 @@ pub(super) fn draw(rng: &mut StdRng) -> BTreeMap<String, usize> {
 
 /// Checks that all limits exist.
 pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
-    let unknown = limits
-        .keys()
-        .find(|name| !LOW.iter().chain(LOW_OF_MODULES).chain(LOW_OF_FEATURES).any(|(known, _)| known == name));
+    let known = [LOW.as_slice(), LOW_OF_MODULES, LOW_OF_FEATURES, NEVER_DRAWN].concat();
+    let unknown = limits.keys().find(|name| !known.iter().any(|(known, _)| known == name));
     unknown.map_or(Ok(()), |name| Err(format!("there is no limit {name}")))
 }
 
@@ -196,7 +198,7 @@ mod tests {
 
     #[test]
     fn the_limits_of_modules_exist() {
-        for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES) {
+        for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES).chain(NEVER_DRAWN) {
             let Some((module, name)) = place(path) else { continue };
             let crates = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../src")).unwrap();
             let stems = crates.map(|folder| folder.unwrap().path().join(module.replace("::", "/")));
