@@ -264,7 +264,7 @@ fn has_one_path(node: &FakeNode, router: &axum::Router, namespace: &Namespace, k
     match key {
         Some(key) => {
             paths.push(format!("/api/v1/config/{escaped}/{}", escape(key.as_str())));
-            paths.push(format!("/api/v1/config/{plain}/-/{key}"));
+            paths.push(format!("/api/v1/config/{plain}/-/{}", escape_except(key.as_str(), b"/-._~:@")));
         }
         None => {
             for collection in ["config", "namespaces", "audit"] {
@@ -290,8 +290,13 @@ fn has_one_path(node: &FakeNode, router: &axum::Router, namespace: &Namespace, k
 
 /// Escapes everything except letters and digits, so that no character has a special meaning.
 fn escape(name: &str) -> String {
+    escape_except(name, b"")
+}
+
+fn escape_except(name: &str, plain: &[u8]) -> String {
     let one = |byte: u8| {
-        if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("%{byte:02x}") }
+        let is_plain = byte.is_ascii_alphanumeric() || plain.contains(&byte);
+        if is_plain { char::from(byte).to_string() } else { format!("%{byte:02x}") }
     };
     name.bytes().map(one).collect()
 }
