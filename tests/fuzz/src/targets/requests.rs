@@ -162,7 +162,7 @@ pub fn answer_to(data: &[u8]) -> Option<Answer> {
     Some(send(&node, &node.router(), request))
 }
 
-/// A healthy node must not fail, and must report each error as a problem.
+/// A healthy node must not fail, and must report each error as a problem, or in the form of Consul.
 fn is_well_formed(asked: &Asked, answer: &Answer) {
     let status = answer.status;
     assert!(!status.is_server_error() || status == StatusCode::NOT_IMPLEMENTED, "{status}: {:?}", answer.body);
@@ -175,7 +175,11 @@ fn is_well_formed(asked: &Asked, answer: &Answer) {
         return;
     }
     let content_type = text(header::CONTENT_TYPE);
-    if status.is_client_error() || status.is_server_error() {
+    let is_error = status.is_client_error() || status.is_server_error();
+    let is_plain = content_type == Some("text/plain; charset=utf-8") || answer.body.is_empty();
+    if is_error && is_plain && asked.uri.path().starts_with("/v1/") {
+        std::str::from_utf8(&answer.body).expect("an error of Consul's API is text");
+    } else if is_error {
         assert_eq!(content_type, Some("application/problem+json"), "{status}");
         let problem: serde_json::Value = serde_json::from_slice(&answer.body).expect("a problem is JSON");
         assert_eq!(problem["status"], u64::from(status.as_u16()));
