@@ -43,7 +43,10 @@ class ActuatorTest extends Trial {
         eventually(() -> assertThat(nextReport()).contains("\"ok\":3", "\"failed\":3"));
 
         HttpRequest stream = HttpRequest.newBuilder(uri("server", "/stream")).build();
-        client.send(stream, HttpResponse.BodyHandlers.ofInputStream()).body().close();
+        // For about one lost client in a thousand, Spring MVC names /error as the URI, and WebFlux reports no end.
+        for (int lost = 0; lost < 10; lost++) {
+            client.send(stream, HttpResponse.BodyHandlers.ofInputStream()).body().close();
+        }
         MeterRegistry meters = context.getBean(MeterRegistry.class);
         eventually(() -> assertThat(meters.find("http.server.requests").tag("uri", "/stream").timer()).isNotNull());
         // Spring may present a lost client as a complete response, which is a success.
