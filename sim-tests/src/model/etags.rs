@@ -53,10 +53,10 @@ impl Reading<'_> {
         self.check_fresh(cut, |it: &Change| is_listed(&it.id) && !came_and_went(&it.id))
     }
 
-    /// Whether a row is absent from a state that is new enough for the request.
+    /// Whether a row is absent from a state that is new enough for the request, and not newer than its response.
     fn can_be_deleted(&self, id: &Id) -> bool {
         let least = Cut::from_iter(self.bounds.iter().map(|bound| bound.version));
-        let deletes_later = |it: &Change| it.after.is_none() && !least.has(it.stamp.at);
-        self.state.row(id, &least).is_none() || self.state.changes(id).any(deletes_later)
+        let is_in_time = |it: &Change| !least.has(it.stamp.at) && it.stamp.asked <= self.exchange.ended();
+        self.state.row(id, &least).is_none() || self.state.changes(id).any(|it| it.after.is_none() && is_in_time(it))
     }
 }
