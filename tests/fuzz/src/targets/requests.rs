@@ -8,6 +8,7 @@ use confman::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_
 use confman::model::{self, Content, Key, Namespace, Op, TxnOp};
 use confman::wire::ValueType;
 use http_body_util::BodyExt;
+use percent_encoding::percent_decode_str;
 use tower::ServiceExt;
 
 use super::frames::has_names;
@@ -176,8 +177,8 @@ fn is_well_formed(asked: &Asked, answer: &Answer) {
     }
     let content_type = text(header::CONTENT_TYPE);
     let is_error = status.is_client_error() || status.is_server_error();
-    let is_plain = content_type == Some("text/plain; charset=utf-8") || answer.body.is_empty();
-    if is_error && is_plain && asked.uri.path().starts_with("/v1/") {
+    if is_error && has_route_of_consul(asked) {
+        assert!(content_type == Some("text/plain; charset=utf-8") || answer.body.is_empty(), "{status}");
         std::str::from_utf8(&answer.body).expect("an error of Consul's API is text");
     } else if is_error {
         assert_eq!(content_type, Some("application/problem+json"), "{status}");
@@ -188,6 +189,20 @@ fn is_well_formed(asked: &Asked, answer: &Answer) {
     } else if content_type == Some("application/json") {
         serde_json::from_slice::<serde_json::Value>(&answer.body).expect("what says to be JSON is JSON");
     }
+}
+
+/// Whether Consul's API responds to the request. Other methods and malformed paths are refused before that.
+fn has_route_of_consul(Asked { method, uri, .. }: &Asked) -> bool {
+    let path = uri.path();
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let is_well_formed = path.split('%').skip(1).all(is_escape) && percent_decode_str(path).decode_utf8().is_ok();
+    let has_method = match path.strip_prefix("/v1/") {
+        None | Some("") => false,
+        Some("status/leader" | "agent/self" | "catalog/services") => method == Method::GET,
+        Some(rest) if rest.starts_with("kv/") => [Method::GET, Method::PUT, Method::DELETE].contains(method),
+        Some(_) => [Method::GET, Method::PUT, Method::POST, Method::DELETE].contains(method),
+    };
+    is_well_formed && has_method
 }
 
 /// A request without a key must not read the state. A request without an admin's key must not change it.
