@@ -53,10 +53,11 @@ REST = [
     Part("console-lint", "prettier, eslint, tsc, and the bundle", "scripts/console lint", exit_3=SKIPPED),
     Part("sdk-lint", "the linters of all languages", "scripts/sdk lint", exit_3=SKIPPED),
     Part("clients-lint", "Error Prone, go vet, staticcheck, mypy", "scripts/clients lint", exit_3=SKIPPED),
+    # The part `sdk` uses the same build.
     Part(
         "client-alone",
         "the feature client, without the others",
-        "cargo check -q --locked --no-default-features --features client --target-dir target/client",
+        "cargo build -q --locked --no-default-features --features client --target-dir target/client",
     ),
     Part("host", "the contract of the host's traits", "scripts/tests run host_contract", "build"),
     Part("fuzz-seeds", "the fuzz targets on their seeds", "scripts/tests run fuzz_seeds", "build"),
