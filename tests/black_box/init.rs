@@ -52,7 +52,8 @@ fn each_host_gets_only_what_it_needs() {
 fn nothing_is_overwritten_and_a_failure_leaves_nothing() {
     let temporary = tempfile::tempdir().expect("a folder");
     let prod = temporary.path().join("prod");
-    assert!(init(&prod, "--host a --issuer http://id.example --client-id c", 2).contains("https://"));
+    let refusal = init(&prod, "--host a --issuer http://id.example --client-id c", 2);
+    assert!(refusal.contains("error: `auth.oidc.issuer` is") && refusal.contains("https://"), "{refusal}");
     assert!(init(&prod, "--host a,A", 2).contains("named twice"));
     assert!(init(&prod, "--add --host a", 2).contains("is not a folder that confman init has written"));
     assert!(!prod.exists());

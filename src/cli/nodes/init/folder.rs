@@ -128,7 +128,7 @@ impl ClusterFolder {
         let backup_key = read(&operator.join("backup.key"))?;
         create_file(&folder.join("backup.env"), &backup_variables(node, members, backup_key.trim()), PRIVATE)?;
         create_file(&folder.join("node.toml"), &settings.file_of(node, members), PRIVATE)?;
-        read_config(&folder.join("node.toml")).map_err(|failure| failure.advise("Nothing was kept"))?;
+        check_new_settings(&folder.join("node.toml"))?;
         self.new_nodes += &format!("{} {name}\n", node.id);
         Ok(())
     }
@@ -160,6 +160,17 @@ impl Drop for ClusterFolder {
             let _ = fs::remove_dir_all(folder);
         }
     }
+}
+
+/// A failure names no line of the file, because the file is removed then.
+fn check_new_settings(file: &Path) -> Result<(), Failure> {
+    let Err(failure) = read_config(file) else { return Ok(()) };
+    let path = format!("{}:", file.display());
+    let errors = failure.what.lines().map(|error| match error.strip_prefix(&path) {
+        Some(rest) => rest.trim_start_matches(|it: char| it.is_ascii_digit() || it == ':').trim_start(),
+        None => error,
+    });
+    Err(Failure::invalid(Vec::from_iter(errors).join("\n")).advise("Nothing was kept"))
 }
 
 /// A host asks its own node for the backup, and the others if that is down.
