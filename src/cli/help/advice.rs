@@ -80,6 +80,8 @@ mod tests {
                     --override REASON. See `confman change --help`";
         assert_eq!(advice("confman set a b c", &review).as_deref(), Some(both));
         assert_eq!(advice("confman change confirm 1", &review).as_deref(), Some("See `confman change --help`"));
+        let unavailable = advice("confman get a b", &Error::Unavailable { why: "no leader".to_owned() });
+        assert!(unavailable.is_some_and(|it| it.contains("`confman status`") && it.contains("--address")));
         let of_new_node = refused(Slug::MembershipConflict, "no", json!({ "ifForced": "does it anyway" }));
         let of_old_node = refused(Slug::MembershipConflict, "no. force=true does it anyway", json!({}));
         for error in [of_new_node, of_old_node] {

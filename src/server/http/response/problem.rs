@@ -249,7 +249,7 @@ impl From<ReadError> for Problem {
                 Problem::new(Slug::CursorExpired, "the cursor has expired: start again without it")
                     .version(Some(current))
             }
-            ReadError::NoLeader => no_leader("nothing was read"),
+            ReadError::NoLeader => no_leader("nothing was done"),
             ReadError::BehindTime { log_time } => Problem::new(
                 Slug::VersionNotReached,
                 format!(
@@ -292,7 +292,7 @@ impl From<ReadError> for Problem {
             ),
             ReadError::GroupUnavailable(group) => Problem::new(
                 Slug::NoLeader,
-                format!("nothing was read: group {group} has no leader, or does not respond"),
+                format!("nothing was done: group {group} has no leader, or does not respond"),
             )
             .rest_advice(". Try again after the time in Retry-After. If this persists, see GET /api/v1/groups")
             .retry_later(),
