@@ -57,14 +57,13 @@ impl Screen {
         self.keys.write_all(keys.as_bytes()).expect("the terminal takes it");
     }
 
-    /// Waits for a text after the one of the last call.
-    fn wait_for(&mut self, text: &str) {
+    /// Waits for a text after the one of the last call. Returns all that has appeared between them.
+    fn wait_for(&mut self, text: &str) -> String {
         wait_for(&format!("{text:?} on the screen"), || {
             self.text.extend(self.seen.try_iter().map(|seen| String::from_utf8_lossy(&seen).into_owned()));
             let end = self.text.find(text).ok_or_else(|| self.text.clone())? + text.len();
-            self.text.drain(..end);
-            Ok(())
-        });
+            Ok(self.text.drain(..end).collect())
+        })
     }
 }
 
@@ -133,6 +132,21 @@ fn a_person_is_asked_before_a_split_and_sees_values_as_text() {
     screen.press("n\n");
     screen.wait_for("code 1");
     wait_end("the shell", &mut screen.shell);
+}
+
+#[test]
+fn a_person_sees_default_stages_and_the_reason_of_an_override() {
+    let cluster = Cluster::start(1, "");
+    let script = "$CONFMAN policy set app --approvals 1 --rollout 50%:5m,100%:5m; $CONFMAN set app k 1 --override hurry; \
+                  echo listed; $CONFMAN audit app; \
+                  echo piped; $CONFMAN audit app | cat; $CONFMAN policy list | cat; echo ended";
+    let mut screen = Screen::start(&cluster, script);
+    for text in ["STAGES", "50%:5m", "listed", "override: \"hurry\"", "piped"] {
+        screen.wait_for(text);
+    }
+    let piped = screen.wait_for("ended");
+    assert!(piped.contains("config.set\tapp") && !piped.contains("hurry") && !piped.contains("50%"), "{piped}");
+    assert!(wait_end("the shell", &mut screen.shell).success());
 }
 
 #[test]

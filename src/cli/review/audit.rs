@@ -3,7 +3,7 @@
 use crate::cli::Failure;
 use crate::cli::connection::ReadOptions;
 use crate::cli::namespaces::below;
-use crate::cli::output::{self, Listing, Screen, plain};
+use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::terminal::times;
 use crate::client::{Error, Pages};
 use crate::wire::{AuditEvent, Slug};
@@ -66,8 +66,8 @@ impl Filters {
 }
 
 const EXAMPLES: &str = "\
-Lists changes, newest first: time, action, namespace, key, actor, revision. JSON output also has the values, their
-digests and the hash chain.
+Lists changes, newest first: time, action, namespace, key, actor, revision. A terminal also shows the reason of an
+override. JSON output has that, the values, their digests and the hash chain.
 
 Examples:
   confman audit payments
@@ -80,10 +80,6 @@ Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { namespace, effective, limit, filters, options } = arguments;
     let mut listing = Listing::new(options.format()?, &["TIME", "ACTION", "NAMESPACE", "KEY", "ACTOR", "REVISION"]);
-    let row = |event: AuditEvent| {
-        let key = event.key.unwrap_or_default();
-        [event.timestamp, event.action, event.namespace, key, event.actor, event.revision].map(plain).to_vec()
-    };
     options.run(async |client| {
         let pages = match namespace.as_deref() {
             Some(heir) if *effective => client.effective_audit(heir),
@@ -103,6 +99,14 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Ok(())
     })?;
     listing.end()
+}
+
+fn row(event: AuditEvent) -> Vec<Cell> {
+    let key = event.key.unwrap_or_default();
+    let cells = [event.timestamp, event.action, event.namespace, key, event.actor, event.revision];
+    // Scripts know the columns of a pipe.
+    let reason = event.override_reason.filter(|_| Screen::stdout().is_terminal());
+    cells.into_iter().chain(reason.map(|reason| format!("override: \"{reason}\""))).map(plain).collect()
 }
 
 fn with_advice(error: Error) -> Failure {

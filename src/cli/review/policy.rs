@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, count, plain};
+use crate::cli::output::{self, Cell, Listing, Screen, count, plain};
 use crate::wire::{Policy, PolicyCheck, Violation};
 
 #[derive(clap::Args)]
@@ -67,7 +67,7 @@ enum Command {
     },
 }
 
-const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS", "REQUIRED STAGES"];
+const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS", "STAGES"];
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
@@ -147,11 +147,11 @@ pub(in crate::cli) fn violation_line(violation: &Violation) -> String {
 }
 
 fn row(policy: Policy) -> Vec<Cell> {
-    let stages = if policy.rollout_required == Some(true) { stages(&policy) } else { None };
+    // In a pipe, scripts expect six columns for a policy that requires no stages.
+    let stages = stages(&policy).filter(|_| policy.rollout_required == Some(true) || Screen::stdout().is_terminal());
     let patterns = Vec::from_iter(policy.schemas.into_keys()).join(", ");
     let own = if policy.self_approval { "yes" } else { "no" }.to_owned();
     let cells = [policy.prefix, policy.approvals.to_string(), own, policy.updated_at, policy.updated_by, patterns];
-    // Scripts read the rows of other policies with six columns.
     cells.into_iter().chain(stages).map(plain).collect()
 }
 
