@@ -27,6 +27,20 @@ fn wait_alarm(cluster: &Cluster, at: &[u64], kind: &str, node: u64) -> String {
 }
 
 #[test]
+fn a_new_cluster_says_that_it_waits_for_a_member() {
+    let mut cluster = Cluster::prepare(3, "");
+    for id in [1, 2] {
+        cluster.node(id).run();
+    }
+    let urls = format!("{},{}", cluster.url(1), cluster.url(2));
+    let status = wait_for("both nodes", || {
+        let output = confman(&["status", "--address", &urls, "--key", ADMIN, "--timeout", "60s"]);
+        printed(&output, 0).such_that(|text| text.contains("nodes 1, 2: a new cluster forms only when"))
+    });
+    assert!(!status.contains("upgrade") && !status.contains("removed"), "{status}");
+}
+
+#[test]
 fn a_node_that_is_cut_off_is_named_with_the_cause_and_not_believed() {
     let mut cluster = Cluster::start(3, "");
     cluster.node(1).stop();

@@ -90,7 +90,8 @@ pub(in crate::cli) fn describe(cluster: &Cluster, screen: Screen) -> String {
     }
     let rows: Vec<_> = cluster.nodes.iter().map(row).collect();
     text += &screen.table(&["NODE", "ROLE", "TERM", "APPLIED", "LAG", "VERSION", "ADDRESS"], &rows);
-    if let Some(upgrade) = cluster.formats.as_ref().and_then(upgrade) {
+    // A node without a cluster has the first level, but nothing to upgrade.
+    if let Some(upgrade) = cluster.formats.as_ref().filter(|_| !cluster.nodes.is_empty()).and_then(upgrade) {
         text += &screen.paint(&format!("{upgrade}\n"), Tone::Plain);
     }
     if !cluster.groups.is_empty() {

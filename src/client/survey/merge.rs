@@ -1,15 +1,23 @@
 //! Merges the views of several nodes into one report. The result does not depend on their order.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use crate::wire::diagnosis::{self, diagnose, log_id};
 use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Warning};
 
 const IF_MAJORITY_IS_SILENT: &str =
     "They may still serve in another part of the network. Only if they are lost for good, see `confman restore`";
+const NOT_FORMED: &str = "a new cluster forms only when all of its members run and are connected. The log of the member \
+    with the lowest id names those that are missing";
 
 fn is_member(view: &Cluster) -> bool {
     view.member(view.node).is_some() && !view.has_alarm(AlarmKind::NotAMember, view.node)
+}
+
+/// Whether the node has no data, and no member has refused it.
+fn is_new(view: &Cluster) -> bool {
+    view.nodes.is_empty() && !view.has_alarm(AlarmKind::NotAMember, view.node)
 }
 
 /// Whether the node reaches its leader, and gets its changes.
@@ -56,7 +64,7 @@ pub(super) fn merge(mut all: Vec<&Cluster>) -> Option<Cluster> {
         member.voter = known.voter;
     }
     report.alarms = alarms(&views);
-    report.alarms.extend(strangers.into_iter().map(not_a_member));
+    report.alarms.extend(of_strangers(&report, strangers));
     report.alarms.dedup();
     report.groups = best.groups.iter().map(|group| report.update(group.clone())).collect();
     report.warnings = diagnose(&report, &views, IF_MAJORITY_IS_SILENT);
@@ -91,6 +99,20 @@ fn alarms(views: &[&Cluster]) -> Vec<Alarm> {
         }
     }
     all
+}
+
+fn of_strangers(report: &Cluster, strangers: Vec<&Cluster>) -> Vec<Alarm> {
+    let (new, others): (Vec<_>, Vec<_>) =
+        strangers.into_iter().partition(|view| is_new(view) && view.cluster == report.cluster);
+    let mut alarms = Vec::from_iter(others.into_iter().map(not_a_member));
+    if is_new(report) {
+        let nodes = BTreeSet::from_iter(new.iter().map(|view| view.node).chain([report.node]));
+        alarms.push(Alarm { kind: AlarmKind::NotAMember, nodes: Vec::from_iter(nodes), detail: NOT_FORMED.to_owned() });
+    } else {
+        // One that the members reach is about to get its first log entry.
+        alarms.extend(new.into_iter().filter(|view| !report.reaches(view.node)).map(not_a_member));
+    }
+    alarms
 }
 
 fn not_a_member(view: &Cluster) -> Alarm {

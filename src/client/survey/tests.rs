@@ -89,6 +89,17 @@ fn a_removed_node_blames_nobody() {
 }
 
 #[test]
+fn the_nodes_of_a_new_cluster_are_not_taken_for_removed_ones() {
+    let empty = |node| Cluster { nodes: Vec::new(), ..view(node, &[], None) };
+    let waiting = merged(&[empty(1), empty(2)]);
+    assert_eq!(verdict(&waiting), "NotAMember [1, 2]");
+    assert!(waiting.alarms[0].detail.contains("a new cluster forms"));
+    assert_eq!(verdict(&merged(&[view(1, &[1, 2, 3], Some(1)), empty(3)])), "");
+    let foreign = merged(&[view(1, &[1, 2, 3], Some(1)), Cluster { cluster: "other".to_owned(), ..empty(3) }]);
+    assert!(foreign.alarms[0].detail.contains("another cluster"));
+}
+
+#[test]
 fn a_silent_port_is_named_unless_the_client_is_behind_a_proxy() {
     for (given, expected) in [("http://n1:1", "no-service [2]"), ("http://proxy:1", "")] {
         let silent = ("http://n2:1".to_owned(), Err(Error::Unavailable { why: String::new() }));
