@@ -71,10 +71,15 @@ pub(super) fn encode_request(request: &ForwardRequest, trace: Option<TraceContex
 }
 
 pub(in crate::api) fn decode_request(bytes: &[u8]) -> Result<(ForwardRequest, Option<TraceContext>), String> {
-    match decode(bytes) {
-        Ok(request) => Ok((request, None)),
-        Err(error) => decode(bytes).map(|(request, trace)| (request, Some(trace))).map_err(|_| error),
+    let (request, trace): (ForwardRequest, _) = match decode(bytes) {
+        Ok(request) => (request, None),
+        Err(error) => decode(bytes).map(|(request, trace)| (request, Some(trace))).map_err(|_| error)?,
+    };
+    // The principal becomes a part of keys in the store, where these characters separate the parts.
+    if request.actor.contains(['\0', '\x01']) {
+        return Err("its principal has a control character".to_owned());
     }
+    Ok((request, trace))
 }
 
 /// Decodes a message. The error says what is wrong with it.
@@ -169,6 +174,7 @@ mod tests {
         assert_eq!(hex::encode(&traced[bytes.len()..]), "070801", "it is appended");
         assert_eq!(decode_request(&traced), Ok((request.clone(), Some(trace))));
         assert!(decode_request(&traced[..traced.len() - 1]).is_err());
+        assert!(decode_request(&encode(&ForwardRequest { actor: "a\0b".to_owned(), ..request.clone() })).is_err());
 
         let reply =
             ForwardReply::Done(Done::Written(Applied { revision: LogId::new(2, 7), outcome: Outcome::Deleted }));
