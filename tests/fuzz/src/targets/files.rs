@@ -32,8 +32,10 @@ pub fn run(data: &[u8]) {
     let (name, format) = KINDS[usize::from(*kind) % KINDS.len()];
     let pieces = rest.split(|byte| *byte == 0).take(5).enumerate();
     let file: Vec<u8> = pieces.flat_map(|(n, it)| it.repeat(1 + n % 2 * PIECE_BYTES / it.len().max(1))).collect();
-    // The first reader of YAML compiles patterns.
-    let _ = probe_file("a.yaml", b"a: [0644, 1.2.3, .5]", None);
+    // Patterns are compiled at their first use.
+    for first in ["a: [0644, 1.2.3, .5]", "@"] {
+        let _ = probe_file("a.yaml", first.as_bytes(), None);
+    }
     let read = || probe_file(name, &file, format);
     let has_aliases = file.contains(&b'&') && file.contains(&b'*');
     // An item of two bytes can have a key of 512, which a message repeats.
@@ -56,6 +58,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
         (5, "a=\\u00e9\\\n\0\\\\\\\n\0 b\n#---\nspring.config.activate.on-profile=!(a & b), c\nl[0]:1\n"),
         (6, "[\0s\0 \"t\"]\n\0a = 'b'\n  c\n\0d: e ; f\n"),
         (7, "a: &a {b: [0x10, .5, ~], c: !!str 1}\nd:\n  - <<: *a\n---\nspring.profiles: [a]\ne: |\n  f\n"),
+        (7, "@a@"),
         (7, "\0a: {\0b: 1\0}\0"),
         (8, "{\"a\": \0{\"b\":\0[1e3, \"\\ud83d\\ude00\", /* c */ null,]\0}\0}"),
         (8, "{\0/* \0"),

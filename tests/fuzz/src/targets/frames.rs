@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use confman::base::limits::HELLO_BYTES_MAX;
-use confman::base::{GroupId, LogId, NodeId, StorageId};
+use confman::base::{GroupId, LogId, NodeId, StorageId, WallTime};
 use confman::config::Secret;
 use confman::model::{Key, Namespace, Op};
 use confman::peer::{
@@ -18,6 +18,9 @@ use super::node::FakeNode;
 const FRAME_MEMORY: usize = 4 << 10;
 /// The memory limit of one node for one frame of a handshake.
 const HANDSHAKE_MEMORY: usize = 64 << 10;
+/// Set in the byte of the role if a log time follows the header.
+const HAS_TIME: u8 = 0x80;
+const TIME_BYTES: usize = 8;
 
 pub fn run(data: &[u8]) {
     let mut input = Input::new(data);
@@ -32,15 +35,22 @@ pub fn run(data: &[u8]) {
     }
 }
 
-/// Decodes a frame. Encoding it again must return the same bytes, because a frame has only one encoding.
+/// Decodes a frame. Encoding it again with its log time must return the same bytes.
 fn read(bytes: &[u8]) -> Option<Frame> {
     let bytes = Bytes::copy_from_slice(bytes);
-    let frame = bounded(FRAME_MEMORY, || Frame::decode(bytes.clone())).ok()?;
-    assert_eq!(frame.encode(), bytes, "a frame with two encodings");
+    let mut heard = None;
+    let frame = bounded(FRAME_MEMORY, || Frame::decode_with(bytes.clone(), |time| heard = Some(time))).ok()?;
+    let encoded = frame.encode_at(heard.unwrap_or(WallTime(0)));
+    if heard == Some(WallTime(0)) {
+        assert_eq!(encoded.len() + TIME_BYTES, bytes.len(), "a log time of zero is left out");
+    } else {
+        assert_eq!(encoded, bytes, "a frame with two encodings");
+    }
     Some(frame)
 }
 
-/// Any header and body with a correct checksum. It must be decoded if and only if its format, kind and role exist.
+/// Any header and body with a correct checksum. It must be decoded if and only if its format, kind and role exist,
+/// and it has the log time that it announces.
 fn summed(input: &mut Input<'_>) {
     let (format, kind, role) = (input.u8() % 4, input.u8(), input.u8());
     let mut bytes = vec![format, kind, role];
@@ -50,8 +60,10 @@ fn summed(input: &mut Input<'_>) {
     let sum = crc32c::crc32c_append(crc32c::crc32c(&bytes), body);
     bytes.extend_from_slice(&sum.to_le_bytes());
     bytes.extend_from_slice(body);
-    let exists = format == FRAME_FORMAT && FrameKind::ALL.into_iter().any(|known| known as u8 == kind) && role <= 3;
-    assert_eq!(read(&bytes).is_some(), exists, "format {format}, kind {kind}, role {role}");
+    let is_kind = FrameKind::ALL.into_iter().any(|known| known as u8 == kind);
+    let exists = format == FRAME_FORMAT && is_kind && role & !HAS_TIME <= 3;
+    let is_whole = role & HAS_TIME == 0 || body.len() >= TIME_BYTES;
+    assert_eq!(read(&bytes).is_some(), exists && is_whole, "format {format}, kind {kind}, role {role}");
 }
 
 /// A frame with one changed byte must be refused.

@@ -1,7 +1,7 @@
 //! The seeds of the fuzz targets: an example of each kind of input.
 
 use bytes::Bytes;
-use confman::base::{GroupId, LogId, RequestId};
+use confman::base::{GroupId, LogId, RequestId, WallTime};
 use confman::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType, Write};
 use confman::peer::{Frame, FrameKind, FrameRole};
 
@@ -47,6 +47,7 @@ fn of_frames() -> Vec<Vec<u8>> {
         let frame =
             Frame { kind, role: FrameRole::Request, call: 7, group: GroupId::MAIN, body: Bytes::from_static(b"body") };
         seeds.push(with_mode(0, &frame.encode()));
+        seeds.push(with_mode(0, &frame.encode_at(WallTime(9))));
         seeds.push(with_mode(1, &[1, kind as u8, 1, 9]));
         seeds.push(with_mode(2, &[kind as u8, 0, 1, 0, 5]));
     }
