@@ -6,7 +6,6 @@ use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error, Resource, path};
 use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::base::literal;
 use crate::wire::{AccessList, ClusterGrant, Identity, Names, NamesRequest, SetGrantRequest};
 
 impl Resource for ClusterGrant {
@@ -33,7 +32,7 @@ impl Client {
     pub async fn names(&self, principals: &[String]) -> Result<Names, Error> {
         let mut all = Names::default();
         for part in principals.chunks(PAGE_ITEMS_MAX) {
-            let body = json(&literal!(NamesRequest { principals: part.to_vec() })).into();
+            let body = json(&NamesRequest { principals: part.to_vec() }).into();
             let call = Call { method: Method::POST, body, ..Call::get("/api/v1/names".to_owned()) };
             all.names.extend(parse::<Names>(&self.must_find(&call).await?, false)?.names);
         }

@@ -7,7 +7,6 @@ use serde::de::DeserializeOwned;
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
-use crate::base::literal;
 use crate::wire::{
     AbortRequest, AdvanceRequest, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest,
     Hook, HookResponse, Policy, PolicyCheck, PublishRequest, RejectRequest, RotateHookRequest, SetHookRequest,
@@ -103,13 +102,13 @@ impl Client {
 
     /// Gives up the message of a revision that a hook fails to deliver, by default that of its last failure.
     pub async fn skip_hook_message(&self, name: &str, revision: Option<&str>) -> Result<Hook, Error> {
-        let request = literal!(SkipMessageRequest { revision: revision.map(str::to_owned) });
+        let request = SkipMessageRequest { revision: revision.map(str::to_owned) };
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "skip")?, false, &request).await
     }
 
     /// Gives a hook a new secret, which the result contains. The old one signs too for a time like `24h`.
     pub async fn rotate_hook_secret(&self, name: &str, keep_old: &str) -> Result<Hook, Error> {
-        let request = literal!(RotateHookRequest { keep_old: Some(keep_old.to_owned()) });
+        let request = RotateHookRequest { keep_old: Some(keep_old.to_owned()) };
         self.change(Method::POST, path::of_resource(Hook::COLLECTION, name, "rotate")?, false, &request).await
     }
 
@@ -163,16 +162,14 @@ impl Client {
             ChangeAction::Approve { digest } => ("approve", json(&DigestRequest { digest })),
             ChangeAction::Publish { digest } => ("publish", json(&DigestRequest { digest })),
             ChangeAction::PublishWithoutRollout { digest } => {
-                ("publish", json(&literal!(PublishRequest { digest, no_rollout: true })))
+                ("publish", json(&PublishRequest { digest, no_rollout: true }))
             }
-            ChangeAction::Advance { rollout, stage } => ("advance", json(&literal!(AdvanceRequest { rollout, stage }))),
-            ChangeAction::Abort { reason } => ("abort", json(&literal!(AbortRequest { reason }))),
+            ChangeAction::Advance { rollout, stage } => ("advance", json(&AdvanceRequest { rollout, stage })),
+            ChangeAction::Abort { reason } => ("abort", json(&AbortRequest { reason })),
             ChangeAction::Confirm => ("confirm", Vec::new()),
             ChangeAction::Revert => ("revert", Vec::new()),
             ChangeAction::Reject => ("reject", Vec::new()),
-            ChangeAction::RejectWithReason { reason } => {
-                ("reject", json(&literal!(RejectRequest { reason: Some(reason) })))
-            }
+            ChangeAction::RejectWithReason { reason } => ("reject", json(&RejectRequest { reason: Some(reason) })),
             ChangeAction::Withdraw => ("withdraw", Vec::new()),
             ChangeAction::Comment { text } => ("comments", json(&CommentRequest { text })),
         };

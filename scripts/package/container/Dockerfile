@@ -1,6 +1,6 @@
 # A node in a container. `make dist` puts this file next to the program, in target/dist/container:
 #
-#     docker build --tag confman:0.6.0 target/dist/container
+#     docker build --tag confman:0.7.0 target/dist/container
 #
 # The C library of the image must not be older than that of the machine that built the program.
 FROM debian:bookworm-slim

@@ -43,7 +43,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: confman:0.6.0
+              image: confman:0.7.0
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -80,7 +80,7 @@ spec:
                 matchLabels: {app: confman}
       containers:
         - name: confman
-          image: confman:0.6.0
+          image: confman:0.7.0
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -33,7 +33,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: restore
-      image: confman:0.6.0
+      image: confman:0.7.0
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true

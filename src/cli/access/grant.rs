@@ -4,7 +4,6 @@ use clap::Subcommand;
 use serde_json::json;
 
 use super::key::{self, grant_names, role_name};
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
@@ -84,7 +83,7 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.command {
         Command::Set { name, claim: (claim, value), grants, secrets, issuer, expires, connection } => {
             let format = connection.format()?;
-            let request = literal!(SetGrantRequest { issuer, claim, value, grants, secrets, expires_at: expires });
+            let request = SetGrantRequest { issuer, claim, value, grants, secrets, expires_at: expires };
             let grant = connection.run_change(async |client| Ok(client.set_grant(&name, &request).await?))?;
             output::print_result(format, &grant, &format!("set grant {name}: revision {}\n", grant.revision))
         }

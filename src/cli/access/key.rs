@@ -4,7 +4,6 @@ use clap::{Subcommand, ValueEnum};
 use sha2::{Digest, Sha256};
 
 use super::{revoke, secrets};
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
@@ -129,7 +128,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let format = connection.format()?;
             let (name, principal, grants) = (name.clone(), principal.clone(), grants.clone());
             let created = if *backups {
-                let new = literal!(NewBackupKey { name, principal, expires_at: expires.clone() });
+                let new = NewBackupKey { name, principal, expires_at: expires.clone() };
                 connection.run_change(async |client| Ok(client.create_backup_key(&new).await?))?
             } else {
                 let new = NewApiKey { name, principal, grants, secrets: secrets.clone(), expires_at: expires.clone() };

@@ -1,7 +1,6 @@
 //! `confman promote`: copies the entries of one environment to the next.
 
 use super::plan::{self, PlanOptions};
-use crate::base::literal;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::namespaces::below;
 use crate::cli::review::change::ReviewOptions;
@@ -49,8 +48,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if from == to {
         return Err(Failure::invalid(format!("both namespaces are {from}")));
     }
-    let promotion =
-        literal!(PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune });
+    let promotion = PlanPromotion { from: from.clone(), keys: keys.clone(), secrets: keys.clone(), prune: *prune };
     connection.run_linearizable(async |client| {
         let plan = plan::make(&client, Wish::Promotion(to.clone(), promotion), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, from, plan).await?;

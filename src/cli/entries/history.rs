@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::{self, PlanOptions};
@@ -248,12 +247,8 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
         if to.is_empty() {
             return Err(Failure::invalid("--to is empty: give a revision or a time"));
         }
-        let rollback = literal!(PlanRollback {
-            to: to.to_owned(),
-            keys: Vec::new(),
-            keep_secrets: *keep_secrets,
-            by_revision: false
-        });
+        let rollback =
+            PlanRollback { to: to.to_owned(), keys: Vec::new(), keep_secrets: *keep_secrets, by_revision: false };
         let plan = plan::make(&client, Wish::Rollback(namespace.clone(), rollback), Pace::Atomic).await;
         let plan = below::note_if_missing(&client, namespace, plan).await?;
         if plan.is_empty() {
@@ -343,7 +338,7 @@ async fn way_back(client: &Client, namespace: &str, key: &str, revision: &str) -
     let mut secrets = Vec::new();
     let mut has_values = true;
     if secret.is_some() {
-        secrets.push(literal!(Restore { namespace: namespace.into(), key: key.into(), revision: revision.into() }));
+        secrets.push(Restore { namespace: namespace.into(), key: key.into(), revision: revision.into() });
         match client.get_at(namespace, key, revision).await {
             Err(error) if error.slug() == Some(Slug::Forbidden) => has_values = false,
             read => value = read?.map(|entry| entry.value),

@@ -8,7 +8,6 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::warnings::Warnings;
 use super::{erase, nesting, not_found, warn_of_old_values};
-use crate::base::literal;
 use crate::cli::connection::WriteOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
@@ -147,13 +146,11 @@ impl<'a> Prepared<'a> {
             }
         };
         let labels = nesting::labels_to_send(client, key, input.labels.clone(), effective.as_ref()).await;
-        let value_as = |value_type| {
-            literal!(FullNewValue {
-                value: input.text_as(value_type).to_owned(),
-                value_type,
-                labels: labels.clone(),
-                secret: secret.then_some(true),
-            })
+        let value_as = |value_type| FullNewValue {
+            value: input.text_as(value_type).to_owned(),
+            value_type,
+            labels: labels.clone(),
+            secret: secret.then_some(true),
         };
         let new = value_as(typing.value_type);
         let inherits_type = value_type.is_none() && own.is_none() && typing.value_type != ValueType::String;
@@ -257,8 +254,7 @@ async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) 
         return Err(Failure::refused(why));
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
-    let draft_of =
-        |new: &FullNewValue| literal!(DraftRequest { ops: vec![operation(arguments, new)], ..empty.clone() });
+    let draft_of = |new: &FullNewValue| DraftRequest { ops: vec![operation(arguments, new)], ..empty.clone() };
     let created = prepared.send(async |new| client.create_change(draft_of(new)).await).await?;
     prepared.print_warnings();
     prepared.print_effects();

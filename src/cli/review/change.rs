@@ -15,7 +15,6 @@ pub(in crate::cli) use self::text::result as result_line;
 use super::staged;
 use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
@@ -195,11 +194,11 @@ impl Content {
         let time = |given: &Option<String>, old: Option<&String>| {
             given.as_ref().or(old).filter(|time| !time.is_empty()).cloned()
         };
-        let draft = literal!(DraftRequest {
+        let draft = DraftRequest {
             publish_at: time(&self.publish_at, old.and_then(|old| old.publish_at.as_ref())),
             confirm_within: time(&self.confirm_within, old.and_then(|old| old.confirm_within.as_ref())),
             ..draft(reason, txn)
-        });
+        };
         self.stages.add_to(draft, old)
     }
 }
@@ -320,7 +319,7 @@ fn not_found(id: &str) -> Failure {
 }
 
 pub(super) fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> DraftRequest {
-    literal!(DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() })
+    DraftRequest { reason: reason.to_owned(), ops, compare, ..DraftRequest::default() }
 }
 
 /// Creates a draft of a transaction.
@@ -370,7 +369,7 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
         item.inherited = None;
         item.erased.clear();
     }
-    literal!(ChangeRequest {
+    ChangeRequest {
         approvals_missing: Vec::new(),
         rollout: None,
         rollout_is_default: false,
@@ -380,7 +379,7 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
         last_progress: None,
         edited: None,
         ..change
-    })
+    }
 }
 
 pub(in crate::cli) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
@@ -474,8 +473,8 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         let draft = content.draft(reason.as_ref().unwrap_or(&old.reason), txn, Some(&old))?;
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
-        let keep = keep.into_iter().map(|(namespace, key)| literal!(EntryName { namespace, key })).collect();
-        let edit = literal!(EditRequest { keep, ..draft.into() });
+        let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
+        let edit = EditRequest { keep, ..draft.into() };
         options.run(async |client| {
             let edited = client.update_change(id, edit, revision).await.map_err(Failure::of_resource)?;
             // Only the node has the operations that were kept.

@@ -5,7 +5,6 @@ use std::time::Duration;
 use clap::Subcommand;
 use serde_json::json;
 
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, Cell, Listing, plain};
@@ -119,7 +118,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
             let mut request =
-                literal!(SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None });
+                SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None };
             let format = connection.format()?;
             let hook = connection.run_linearizable(async |client| {
                 // Older nodes refuse the member.
@@ -180,7 +179,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// The members that `skip` and `rotate` print.
 fn summary(hook: Hook) -> Hook {
-    literal!(Hook { effective: None, ..hook })
+    Hook { effective: None, ..hook }
 }
 
 fn not_found(name: &str) -> Failure {

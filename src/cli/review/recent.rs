@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
+use crate::base::WallTime;
 use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::base::{WallTime, literal};
 use crate::cli::Failure;
 use crate::cli::connection::{Format, ReadOptions};
 use crate::cli::output::{self, Screen, Tone, count, one_line};
@@ -91,7 +91,7 @@ async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProbl
     if heirs.is_empty() {
         return Ok(Vec::new());
     }
-    let mut all = client.recent(&literal!(RecentRequest { limit: Some(1), ..RecentRequest::default() })).await?;
+    let mut all = client.recent(&RecentRequest { limit: Some(1), ..RecentRequest::default() }).await?;
     add_names(client, &mut all).await;
     let mut problems = all.problems;
     let is_of_heir = |it: &RecentProblem| it.others.iter().chain([&it.namespace]).any(|it| heirs.contains(it.as_str()));
@@ -103,13 +103,13 @@ async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProbl
 async fn read(client: &Client, arguments: &Arguments, format: Format) -> Result<RecentList, Error> {
     let default = if arguments.since.is_some() { usize::MAX } else { ROWS_DEFAULT };
     let limit = arguments.limit.map_or(default, NonZeroUsize::get);
-    let mut request = literal!(RecentRequest {
+    let mut request = RecentRequest {
         namespace: arguments.namespace.clone(),
         since: arguments.since.clone(),
         // The transactions of an import are only recognized within a page.
         limit: Some(limit.clamp(50, PAGE_ITEMS_MAX)),
         ..RecentRequest::default()
-    });
+    };
     let mut all = client.recent(&request).await?;
     all.pagination.limit = limit.min(PAGE_ITEMS_MAX);
     request.cursor = all.pagination.next_cursor.take();

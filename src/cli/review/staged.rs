@@ -14,7 +14,7 @@ use futures_util::future::{Either, select};
 use self::draft::Prepared;
 pub(in crate::cli) use self::way_back::{WayBack, repair_or_roll_out, tell_why_staged};
 use super::change::{self, follow};
-use crate::base::{LogId, literal};
+use crate::base::LogId;
 use crate::cli::connection::WriteOptions;
 use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
@@ -62,7 +62,7 @@ impl StagedWrite {
     fn entry_of(&self, item: &ChangeDiff) -> Option<FullEntry> {
         let (new, base) = (item.proposed.clone()?, item.base.as_ref());
         let Some(published_at) = &self.change.published_at else { return base.cloned() };
-        Some(literal!(FullEntry {
+        Some(FullEntry {
             namespace: item.namespace.clone(),
             key: item.key.clone(),
             value: new.value,
@@ -75,7 +75,7 @@ impl StagedWrite {
             labels: new.labels.or_else(|| base?.labels.clone()).filter(|labels| !labels.is_empty()),
             secret: new.secret,
             from: None,
-        }))
+        })
     }
 
     /// The response that a direct write would have had.

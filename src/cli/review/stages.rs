@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::config::{format_duration, parse_duration};
 use crate::wire::{ChangeRequest, DraftRequest, Rollout, RolloutStage};
@@ -44,12 +43,12 @@ impl RolloutOptions {
     pub fn over(&self, old: Rollout) -> Rollout {
         let principals = if self.rollout_principal.is_empty() { &old.principals } else { &self.rollout_principal };
         let principals = BTreeSet::from_iter(principals.iter().filter(|name| !name.is_empty()).cloned());
-        literal!(Rollout {
+        Rollout {
             stages: self.rollout.clone().map_or(old.stages, |Stages(stages)| stages),
             timeout: self.rollout_timeout.clone().or(old.timeout),
             tolerate_percent: self.rollout_tolerate.unwrap_or(old.tolerate_percent),
             principals: principals.into_iter().collect(),
-        })
+        }
     }
 
     pub fn min_outcomes(&self) -> Option<u64> {
@@ -69,7 +68,7 @@ impl RolloutOptions {
                 return Err(Failure::invalid(what));
             }
         };
-        Ok(literal!(DraftRequest { rollout, rollout_min_outcomes, ..draft }))
+        Ok(DraftRequest { rollout, rollout_min_outcomes, ..draft })
     }
 }
 
@@ -99,7 +98,7 @@ fn stages(text: &str) -> Result<Stages, String> {
         if labels.len() < count {
             return Err(format!("the stage {text:?} has a label twice. An instance must have all labels of a stage"));
         }
-        Ok(literal!(RolloutStage { percent, bake, labels }))
+        Ok(RolloutStage { percent, bake, labels })
     };
     text.split(',').filter(|_| !text.is_empty()).map(stage).collect::<Result<_, _>>().map(Stages)
 }
@@ -129,9 +128,7 @@ mod tests {
 
     #[test]
     fn stages_are_read_as_people_type_them() {
-        let read = |text| {
-            stages(text).map(|Stages(stages)| describe(&literal!(Rollout { stages, ..Rollout::default() }), None))
-        };
+        let read = |text| stages(text).map(|Stages(stages)| describe(&Rollout { stages, ..Rollout::default() }, None));
         assert_eq!(read("5 % : 300s :zone = a, 50%,100%:tier=web").unwrap(), "5%:5m:zone=a,50%,100%:tier=web");
         assert_eq!(read("").unwrap(), "");
         for wrong in [

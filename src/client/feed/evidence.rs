@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU32, AtomicU64};
 use bytes::Bytes;
 use http::{Response, StatusCode};
 
-use crate::base::literal;
 use crate::client::Error;
 use crate::wire::instance::{Outcomes, REPORT_LEVEL};
 use crate::wire::{Death, InstanceReport};
@@ -43,11 +42,11 @@ impl Evidence {
             report.applied = None;
         }
         if level < LEVEL_MIN {
-            return literal!(InstanceReport { unaffected: false, unchecked: false, ..report });
+            return InstanceReport { unaffected: false, unchecked: false, ..report };
         }
-        let outcomes = literal!(Outcomes { ok: self.ok.load(Relaxed), failed: self.failed.load(Relaxed) });
+        let outcomes = Outcomes { ok: self.ok.load(Relaxed), failed: self.failed.load(Relaxed) };
         let death = if level >= LEVEL_OF_DEATH { self.death.get().copied() } else { None };
-        literal!(InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), death, ..report })
+        InstanceReport { outcomes: (outcomes != Outcomes::default()).then_some(outcomes), death, ..report }
     }
 
     /// Learns from the response to a report. Returns whether the report has to be repeated without these members.

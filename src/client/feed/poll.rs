@@ -10,7 +10,6 @@ use futures_util::future::{Either, select};
 use http::{Method, Response, StatusCode};
 
 use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update, refusal};
-use crate::base::literal;
 use crate::client::call::{Call, Confirmation};
 use crate::client::exchange::X_CONFMAN_VERSION;
 use crate::client::operations::{found, json, parse};
@@ -91,7 +90,7 @@ impl Feed {
     /// Sends a report to the home node if that is due. The next poll gets any news again.
     async fn return_home(&self, seen: &str) -> Result<(), Error> {
         if let Some(home) = self.client.take_due_return() {
-            let report = literal!(InstanceReport { seen: Some(seen.to_owned()), ..self.reporter.next_report().0 });
+            let report = InstanceReport { seen: Some(seen.to_owned()), ..self.reporter.next_report().0 };
             self.client.move_to(home, &call(&self.selection, &report, Duration::ZERO, true)?).await;
         }
         Ok(())
@@ -102,7 +101,7 @@ impl Feed {
         let base = self.base().clone().filter(|base| Some(&*base.tag) == seen);
         let response = loop {
             let (report, outdated) = self.reporter.next_report();
-            let report = literal!(InstanceReport { seen: seen.map(str::to_owned), ..report });
+            let report = InstanceReport { seen: seen.map(str::to_owned), ..report };
             // A report that keeps changing must not hold the feed at a frozen node.
             let call = Call {
                 confirmation,

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 
 use super::evidence::Evidence;
 use super::{LiveError, Selection, Update, poll};
-use crate::base::{Monotonic, literal};
+use crate::base::Monotonic;
 use crate::client::cache::CacheWriter;
 use crate::client::call::{Call, Confirmation};
 use crate::client::{Client, Error};
@@ -115,7 +115,7 @@ impl State {
             let keys = key.clone().map_or_else(|| self.overlay_keys.clone(), |key| vec![key]);
             self.warning = Some(LiveError::Rejected { rollout, keys, reason: error.clone() });
         }
-        let rejection = Some(literal!(Rejection { tag: mark.tag.clone(), rollout: mark.rollout.clone(), key, error }));
+        let rejection = Some(Rejection { tag: mark.tag.clone(), rollout: mark.rollout.clone(), key, error });
         let slot = if mark.is_overlay() { &mut self.rejected_overlay } else { &mut self.rejected_published };
         // That of the newest entries must not give way to that of older ones.
         if slot.as_ref().is_none_or(|it| !self.seen.is(&it.tag, &it.rollout)) {
@@ -165,15 +165,15 @@ impl State {
         let needs_restart = waiting.iter().flat_map(|it| &it.needs_restart).take(RESTART_KEYS_MAX).cloned().collect();
         let applied = applied.map(|(mark, since)| {
             let time = since.filter(|_| self.verdict == Some(Ok(()))).map_or(Duration::ZERO, |since| now.since(since));
-            literal!(AppliedValues {
+            AppliedValues {
                 tag: mark.tag,
                 revision: Some(mark.revision),
                 rollout: mark.rollout,
                 for_ms: time.as_millis() as u64,
-            })
+            }
         });
         let rejected = self.rejection_of(&self.seen).or(self.rejected_overlay.as_ref()).filter(|it| !it.tag.is_empty());
-        literal!(InstanceReport { applied, rejected: rejected.cloned(), unaffected, needs_restart, ..self.own.clone() })
+        InstanceReport { applied, rejected: rejected.cloned(), unaffected, needs_restart, ..self.own.clone() }
     }
 }
 
@@ -217,12 +217,8 @@ impl Reporter {
     pub(super) fn name(&self, InstanceName { name, labels, .. }: InstanceName) -> Result<(), Error> {
         let random: u64 = self.0.client.inner.rng.lock().expect("no holder of this lock can panic").random();
         let process = format!("{random:016x}");
-        let own = literal!(InstanceReport {
-            name: name.unwrap_or(process.clone()),
-            process,
-            labels,
-            ..InstanceReport::default()
-        });
+        let own =
+            InstanceReport { name: name.unwrap_or(process.clone()), process, labels, ..InstanceReport::default() };
         own.check().map_err(Error::Invalid)?;
         self.0.state.send_modify(|state| state.own = own);
         Ok(())
@@ -350,8 +346,7 @@ impl Reporter {
         });
         loop {
             let seen = Some(seen.clone());
-            let report =
-                literal!(InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 });
+            let report = InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
             let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) else { return };
             let call = Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call };
             if !self.0.evidence.negotiate(&self.0.client.exchange(&call).await) {

@@ -3,7 +3,6 @@
 use http::Method;
 
 use crate::base::limits::TXN_OPS_MAX;
-use crate::base::literal;
 use crate::client::call::Call;
 use crate::client::operations::{json, parse};
 use crate::client::{Client, Error};
@@ -12,7 +11,7 @@ use crate::wire::{self, PlanNote, PlanRequest, TxnOp};
 
 /// The request for the warnings of some operations.
 pub(super) fn check_call(ops: &[TxnOp]) -> Call {
-    let body = json(&literal!(PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() }));
+    let body = json(&PlanRequest { check: Some(ops.to_vec()), ..PlanRequest::default() });
     Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use futures_util::future::try_join_all;
 use http::Method;
 
-use crate::base::{LogId, literal};
+use crate::base::LogId;
 use crate::client::call::Call;
 use crate::client::environments::Shows;
 use crate::client::operations::{json, parse};
@@ -21,14 +21,14 @@ const LATER_PAGE_EVENTS: usize = 1000;
 
 impl Client {
     pub(super) async fn events_of(&self, revision: LogId) -> Result<Events, Error> {
-        let revert = literal!(PlanRevert {
+        let revert = PlanRevert {
             revision: revision.to_string(),
             secrets: false,
             also: Vec::new(),
             events_only: true,
-            by_revision: false
-        });
-        let body = json(&literal!(PlanRequest { revert: Some(revert), ..PlanRequest::default() }));
+            by_revision: false,
+        };
+        let body = json(&PlanRequest { revert: Some(revert), ..PlanRequest::default() });
         let call = Call { method: Method::POST, body: body.into(), ..Call::get("/api/v1/plans".to_owned()) };
         match self.must_find(&call).await {
             // Older nodes lack the member or the route.

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::Refused;
-use crate::base::literal;
 use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write, is_within};
 use crate::wire::{DraftRequest, Me, Role, Settings, Slug, TxnOp, TxnRequest};
@@ -188,7 +187,7 @@ impl<'a> Rehearsal<'a> {
     /// A dry run of a transaction ends at the approvals. That of a draft checks schemas and sizes.
     async fn draft(&mut self, steps: &[usize]) -> Result<(), Error> {
         let Some(TxnRequest { compare, ops }) = self.writable(steps) else { return Ok(()) };
-        let draft = literal!(DraftRequest { reason: "dry run".to_owned(), ops, compare, ..DraftRequest::default() });
+        let draft = DraftRequest { reason: "dry run".to_owned(), ops, compare, ..DraftRequest::default() };
         match self.client.dry_run_change(&draft).await {
             Err(error) if is_too_old(&error) || matches!(error, Error::Unexpected { .. }) => {
                 self.unchecked

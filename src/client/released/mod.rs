@@ -6,7 +6,6 @@ mod tests;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::base::literal;
 use crate::client::{ChangeAction, Client, Error, Pages, Resource, Written};
 use crate::wire::{self as latest, ChangeState, EditRequest, Entry, EntryName, NewValue};
 use confman_core::released::wire::{
@@ -127,8 +126,8 @@ impl Client {
         keep: &[(String, String)],
         revision: Option<&str>,
     ) -> Result<ChangeDetails, Error> {
-        let keep = keep.iter().cloned().map(|(namespace, key)| literal!(EntryName { namespace, key })).collect();
-        self.update_change(id, literal!(EditRequest { keep, ..recast(draft) }), revision).await.map(recast)
+        let keep = keep.iter().cloned().map(|(namespace, key)| EntryName { namespace, key }).collect();
+        self.update_change(id, EditRequest { keep, ..recast(draft) }, revision).await.map(recast)
     }
 
     pub async fn review_in_detail(&self, id: &str, step: ChangeStep) -> Result<ChangeDetails, Error> {

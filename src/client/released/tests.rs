@@ -1,7 +1,6 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::base::literal;
 use crate::client::tests::round_trip;
 
 fn change() -> Value {
@@ -21,10 +20,7 @@ fn assert_same_text<Old: Serialize + DeserializeOwned, New: Serialize + Deserial
 async fn a_policy_keeps_all_its_parts() {
     let policy = json!({"prefix": "n", "approvals": 0, "selfApproval": false, "schemas": {}, "updatedAt": "t",
         "updatedBy": "me", "revision": "1:7", "checkFormats": true, "required": ["k"], "warnings": ["w"]});
-    let new = Extended::new(
-        SetPolicyRequest::default(),
-        literal!(PolicyExtras { rollout: Some(None), ..Default::default() }),
-    );
+    let new = Extended::new(SetPolicyRequest::default(), PolicyExtras { rollout: Some(None), ..Default::default() });
     let (sent, result) = round_trip(&policy, async |client| client.replace_policy("n", &new, None, false).await).await;
     assert_eq!(sent, format!("PUT /api/v1/policies/n {}", serde_json::to_string(&new).unwrap()));
     assert_eq!(result, policy);
@@ -39,10 +35,7 @@ async fn a_policy_keeps_all_its_parts() {
 async fn a_hook_keeps_all_its_parts() {
     let hook = json!({"name": "h", "url": "u", "actions": [], "format": "json", "values": false, "paused": false,
         "position": "1:7", "responses": [], "updatedAt": "t", "updatedBy": "me", "revision": "1:7", "effective": true});
-    let new = Extended::new(
-        SetHookRequest::default(),
-        literal!(HookExtras { effective: Some(true), ..HookExtras::default() }),
-    );
+    let new = Extended::new(SetHookRequest::default(), HookExtras { effective: Some(true), ..HookExtras::default() });
     let (sent, result) = round_trip(&hook, async |client| client.replace_hook("h", &new).await).await;
     assert_eq!(sent, format!("PUT /api/v1/hooks/h {}", serde_json::to_string(&new).unwrap()));
     assert_eq!(result, hook);

@@ -7,7 +7,6 @@ mod ids;
 mod json;
 mod level;
 pub mod limits;
-mod literal;
 pub mod logging;
 #[cfg(any(test, feature = "testing"))]
 pub mod low_limits;
@@ -29,7 +28,6 @@ pub use build::IS_OPTIMISED;
 pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};
 pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;
-pub use literal::{Fields, literal};
 pub use packed::{PackedRows, RowRef};
 pub use pauses::Pauses;
 pub use session::{SessionToken, VersionVector};

@@ -14,7 +14,6 @@ const ONE_LINE: &str = r"^[^\x00-\x1f\x7f-\x9f]*$";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SetGrantRequest {
     /// The `name` of one of `[[auth.issuers]]`. By default `oidc`, which is `[auth.oidc]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -43,7 +42,6 @@ pub struct SetGrantRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(description = "A grant of the cluster."))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ClusterGrant {
     pub name: String,
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["oidc"])))]
@@ -71,7 +69,6 @@ pub struct ClusterGrant {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct GrantSource {
     /// `grant` and `key` are in the cluster. `file-grant` and `file-key` are in the configuration file of this node.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["grant"])))]
@@ -103,7 +100,6 @@ pub struct GrantSource {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NamespaceAccess {
     pub source: GrantSource,
     /// Its highest role there. Absent for a key for backups, and if it has only the right to secrets.
@@ -116,7 +112,6 @@ pub struct NamespaceAccess {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AccessList {
     pub namespace: String,
     /// The keys and grants that are in effect.
@@ -129,7 +124,6 @@ pub struct AccessList {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "Me"))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Identity {
     /// The author of what it writes.
     pub principal: String,
@@ -158,7 +152,6 @@ pub struct Identity {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NewBackupKey {
     pub name: String,
     /// The author of its downloads in the audit log. By default its name.
@@ -175,7 +168,6 @@ pub struct NewBackupKey {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NamesRequest {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["oidc:6620a351"]]), length(max = 1000)))]
     pub principals: Vec<String>,
@@ -184,7 +176,6 @@ pub struct NamesRequest {
 /// The readable names of people. Their holders may have chosen them, so show each with its principal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct Names {
     /// The keys are principals. One without a name is absent.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [{"oidc:6620a351": "alice"}])))]

@@ -13,7 +13,6 @@ use crate::base::limits::TXN_OPS_MAX;
     feature = "node",
     schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "restore": { "maxItems": 0 } } }))
 )]
-#[non_exhaustive]
 pub struct DraftRequest {
     /// Why it is needed.
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
@@ -52,7 +51,6 @@ pub struct DraftRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Restore {
     pub namespace: String,
     pub key: String,
@@ -68,7 +66,6 @@ pub struct Restore {
     feature = "node",
     schemars(extend("not" = { "properties": { "ops": { "maxItems": 0 }, "keep": { "maxItems": 0 } } }))
 )]
-#[non_exhaustive]
 pub struct EditRequest {
     /// Why it is needed.
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["Move to the new database"])))]
@@ -133,7 +130,6 @@ impl From<DraftRequest> for EditRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct EntryName {
     pub namespace: String,
     pub key: String,
@@ -160,7 +156,6 @@ pub struct CommentRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RejectRequest {
     /// The change shows it in its `notice`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -204,7 +199,6 @@ impl ChangeState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "ChangeRequest"))]
 #[serde(remote = "Self", rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ChangeRequest {
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^[0-9a-f]{16,24}$", "examples" = ["19b7d5c1a2e4f09c"])))]
     pub id: String,
@@ -320,7 +314,6 @@ impl<'de> Deserialize<'de> for ChangeRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ChangeDiff {
     pub namespace: String,
     pub key: String,
@@ -398,7 +391,6 @@ pub struct Comment {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct MissingApprovals {
     pub namespace: String,
     pub count: u64,
@@ -408,7 +400,6 @@ pub struct MissingApprovals {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct InheritedValue {
     /// The namespace that stores it.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = super::plan::NAMESPACE, "examples" = ["shop"])))]

@@ -9,7 +9,6 @@ use super::Proposed;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Edited {
     /// Who has edited it last.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["deploy"])))]
@@ -23,7 +22,6 @@ pub struct Edited {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct EditedEntry {
     pub namespace: String,
     pub key: String,

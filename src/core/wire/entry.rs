@@ -30,7 +30,6 @@ pub(super) fn limit_labels(schema: &mut schemars::Schema) {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetRequest"))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct NewValue {
     pub value: String,
     #[serde(rename = "type", default)]
@@ -64,7 +63,6 @@ impl NewValue {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Entry {
     pub namespace: String,
     pub key: String,
@@ -183,7 +181,6 @@ impl schemars::JsonSchema for EntryView<'_> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HistoryItem {
     pub namespace: String,
     pub key: String,

@@ -7,7 +7,6 @@ use super::{Entry, HistoryItem, Pagination};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct HistoryList {
     pub items: Vec<HistoryItem>,
     /// What this node had applied when it read the page. Absent before the first write.
@@ -76,7 +75,6 @@ pub struct RollbackRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Erasure {
     pub namespace: String,
     pub key: String,

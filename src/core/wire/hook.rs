@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SetHookRequest {
     /// The receiver. The setting `hooks.allow` must name it.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://[!-~]{1,2000}$", "examples" = ["https://ci.example.org/confman"])))]
@@ -43,7 +42,6 @@ pub enum HookFormat {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Hook {
     pub name: String,
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "^https?://", "examples" = ["https://ci.example.org/confman"])))]
@@ -100,7 +98,6 @@ pub struct HookResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RotateHookRequest {
     /// How long messages also have the signature of the old secret. By default `24h`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
@@ -112,7 +109,6 @@ pub struct RotateHookRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SkipMessageRequest {
     /// That of a response that has failed. By default the last one.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]

@@ -22,7 +22,6 @@ pub const REPORT_LEVEL: &str = "x-confman-report-level";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct InstanceReport {
     /// Processes with the same name and principal are one instance, and get the same values.
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = NAME_CHARS_MAX), extend("pattern" = "", "examples" = ["shop-7f9c"])))]
@@ -95,7 +94,6 @@ pub enum Death {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Outcomes {
     #[serde(deserialize_with = "unbounded")]
     pub ok: u64,
@@ -107,7 +105,6 @@ pub struct Outcomes {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AppliedValues {
     #[cfg_attr(feature = "node", schemars(length(max = NAME_CHARS_MAX), extend("examples" = ["77e0"])))]
     pub tag: String,
@@ -125,7 +122,6 @@ pub struct AppliedValues {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Rejection {
     #[cfg_attr(feature = "node", schemars(length(max = NAME_CHARS_MAX), extend("examples" = ["c41d"])))]
     pub tag: String,
@@ -146,7 +142,6 @@ pub struct Rejection {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct InstanceValues {
     pub revision: String,
     /// Equal tags mean equal items.
@@ -211,7 +206,6 @@ pub enum InstanceStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Instance {
     pub namespace: String,
     #[cfg_attr(feature = "node", schemars(extend("pattern" = "", "examples" = ["shop-7f9c"])))]
@@ -269,7 +263,6 @@ pub struct Instance {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct InstanceList {
     pub items: Vec<Instance>,
     /// The nodes that have not responded. The reports that only they have are missing.
@@ -285,7 +278,6 @@ pub struct InstanceList {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct ReportingInstances {
     pub names: u64,
     pub processes: u64,

@@ -8,7 +8,6 @@ use super::ApiKey;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct KeyLeftovers {
     /// The keys that it has created since the key exists, and those that they have created.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["payments-ci"]])))]

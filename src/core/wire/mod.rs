@@ -32,7 +32,6 @@ mod keyring;
 #[doc(hidden)]
 pub mod layers;
 mod list;
-mod literals;
 mod members;
 mod namespace;
 pub mod nesting;

@@ -17,7 +17,6 @@ pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanRequest {
     /// The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none.
     /// It limits a `revert` to this namespace and those below it.
@@ -48,7 +47,6 @@ pub struct PlanRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct PlanFile {
     /// The name of the file, which helps to detect its format.
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
@@ -84,7 +82,6 @@ pub struct PlanFile {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanEdit {
     /// An invalid one is a problem of the plan.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = ANY, "examples" = ["db/url"])))]
@@ -99,7 +96,6 @@ pub struct PlanEdit {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanPromotion {
     /// The namespace to copy from.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = NAMESPACE, "examples" = ["staging"])))]
@@ -119,7 +115,6 @@ pub struct PlanPromotion {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanRollback {
     /// A revision or a time.
     #[cfg_attr(feature = "node", schemars(extend("pattern" = ".", "examples" = ["5:42"])))]
@@ -139,7 +134,6 @@ pub struct PlanRollback {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanRevert {
     /// The revision to take back.
     pub revision: String,
@@ -162,7 +156,6 @@ pub struct PlanRevert {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanEvents {
     /// Those of its events that the key may read, in their order, without values.
     pub events: Vec<AuditEvent>,
@@ -174,7 +167,6 @@ pub struct PlanEvents {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Plan {
     /// In the order in which they are written: sets, then deletes.
     pub steps: Vec<PlanStep>,
@@ -209,7 +201,6 @@ pub struct Plan {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanStep {
     pub namespace: String,
     pub key: String,
@@ -237,7 +228,6 @@ pub struct PlanStep {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanValue {
     /// Absent from a secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -261,7 +251,6 @@ pub struct PlanValue {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PlanNote {
     /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
     /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,

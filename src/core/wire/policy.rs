@@ -11,7 +11,6 @@ use crate::model;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct SetPolicyRequest {
     /// How many principals must approve a change. From 1 on, entries cannot be written directly.
     #[serde(default, deserialize_with = "whole")]
@@ -50,7 +49,6 @@ pub struct SetPolicyRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Policy {
     pub prefix: String,
     pub approvals: u64,
@@ -120,7 +118,6 @@ pub struct Violation {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PolicyCheck {
     /// At most 1000.
     pub violations: Vec<Violation>,

@@ -7,7 +7,6 @@ use super::Pagination;
 /// A page of revisions, newest first. It can be short or empty although more follow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct RecentList {
     /// What is wrong now. Only the first page has it.
     pub problems: Vec<RecentProblem>,
@@ -24,7 +23,6 @@ pub struct RecentList {
 /// What one revision has changed in the selected namespaces.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct RecentRevision {
     pub revision: String,
     pub timestamp: String,
@@ -60,7 +58,6 @@ pub struct RecentRevision {
 /// The change of one entry, namespace, policy or quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct RecentDiff {
     /// The action in the audit log.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["config.set"])))]
@@ -87,7 +84,6 @@ pub struct RecentDiff {
 /// Something that is wrong now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct RecentProblem {
     /// Of instances: `rejecting`, `crashing`, `failing-requests` or `needs-restart`. Of a change: `rollout-aborted`,
     /// `timer-failed` or `timer-overdue`. Later versions may add more.
@@ -134,7 +130,6 @@ pub struct RecentProblem {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RecentRevert {
     /// Newest first. There are several for an import, and if later writes have tried to fix the same entries.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [["5:42"]])))]

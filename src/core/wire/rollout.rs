@@ -14,7 +14,6 @@ const DURATION: &str = "^0*[1-9][0-9]{0,8}(ms|s|m|h|d)$";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Rollout {
     /// A change needs at least one.
     #[serde(default, deserialize_with = "objects")]
@@ -38,7 +37,6 @@ pub struct Rollout {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RolloutStage {
     /// The share of the instances of each namespace, rounded up. Earlier canaries count towards it.
     #[serde(deserialize_with = "whole")]
@@ -58,7 +56,6 @@ pub struct RolloutStage {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct RolloutProgress {
     /// The revision that has started this attempt.
     pub rollout: String,
@@ -80,7 +77,6 @@ pub struct RolloutProgress {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct PublishRequest {
     pub digest: String,
     /// Publish it without its stages. That requires the role publisher, and the audit log shows it.
@@ -93,7 +89,6 @@ pub struct PublishRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AdvanceRequest {
     pub rollout: String,
     #[serde(deserialize_with = "unbounded")]
@@ -104,7 +99,6 @@ pub struct AdvanceRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct AbortRequest {
     #[cfg_attr(feature = "node", schemars(length(min = 1, max = 4096), extend("examples" = ["The error rate has doubled"])))]
     pub reason: String,

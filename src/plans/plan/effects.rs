@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{Plan, Step, credentials};
-use crate::base::literal;
 use crate::wire::{self, DiffChange, Entry, Labels, PlanStep, PlanValue, ValueType};
 
 /// About this many names are in `reaches` of all steps together.
@@ -87,13 +86,13 @@ impl<'a> Effect<'a> {
     }
 
     pub fn value(&self, seen: Seen<'a>) -> PlanValue {
-        literal!(PlanValue {
+        PlanValue {
             value: seen.value.map(str::to_owned),
             value_type: seen.value_type,
             labels: seen.labels.cloned().unwrap_or_default(),
             secret: seen.is_secret(),
             from: self.from(seen).map(str::to_owned),
-        })
+        }
     }
 }
 
@@ -189,7 +188,7 @@ impl Plan {
 
     fn shown(&self, step: &Step) -> PlanStep {
         let effect = self.effect(step);
-        literal!(PlanStep {
+        PlanStep {
             namespace: step.namespace.clone(),
             key: step.key.clone(),
             change: effect.change(),
@@ -198,7 +197,7 @@ impl Plan {
             after: effect.after.map(|seen| effect.value(seen)),
             reaches: self.reaches(&effect).into_iter().map(str::to_owned).collect(),
             line: step.line,
-        })
+        }
     }
 
     /// About the size of [`Plan::into_wire`] as JSON. `None` if that exceeds `max`: steps repeat inherited values and the
@@ -225,7 +224,7 @@ impl Plan {
         let restore = by_revision.flat_map(|txn| self.take_secrets(txn)).collect();
         let super::Notes { warnings, problems, skipped, unchanged, format, change, .. } = self.notes;
         let format = format.map(str::to_owned);
-        literal!(wire::Plan {
+        wire::Plan {
             steps,
             warnings,
             problems,
@@ -235,7 +234,7 @@ impl Plan {
             transactions,
             restore,
             change,
-            written: None
-        })
+            written: None,
+        }
     }
 }

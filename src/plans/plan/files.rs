@@ -8,7 +8,6 @@ use super::state::State;
 use super::types::{Overridden, Typing, is_null};
 use super::way_back::Check;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
-use crate::base::literal;
 use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
@@ -151,7 +150,7 @@ impl File {
         all.extend((self.parsed.is_partial && self.options.prune).then(|| self.partial()));
         let is_empty = all.is_empty() && self.parsed.lines.is_empty() && self.parsed.settings.is_none();
         if is_empty && self.options.prune && !self.options.allow_empty {
-            all.push(literal!(PlanNote { kind: kind::EMPTY.to_owned(), ..self.note(None, "the file has no entries") }));
+            all.push(PlanNote { kind: kind::EMPTY.to_owned(), ..self.note(None, "the file has no entries") });
         }
         all
     }
@@ -179,7 +178,7 @@ impl File {
 
     fn note(&self, line: Option<usize>, message: &str) -> PlanNote {
         let namespace = self.options.namespace.clone();
-        literal!(PlanNote { kind: kind::FILE.to_owned(), message: message.to_owned(), namespace, key: None, line })
+        PlanNote { kind: kind::FILE.to_owned(), message: message.to_owned(), namespace, key: None, line }
     }
 
     pub(super) fn namespaces(&self) -> BTreeSet<&str> {

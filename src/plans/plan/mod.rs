@@ -67,7 +67,6 @@ pub use self::route::{Pace, Route, Write};
 use self::state::State;
 pub use self::types::{Overridden, Typing};
 pub use self::warnings::overrides_own_secret;
-use crate::base::literal;
 use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// The values of [`PlanNote::kind`].
@@ -223,17 +222,17 @@ impl Step {
     }
 
     fn note(&self, kind: &str, message: impl Into<String>) -> PlanNote {
-        literal!(PlanNote { line: self.line, ..note(kind, &self.namespace, Some(&self.key), message) })
+        PlanNote { line: self.line, ..note(kind, &self.namespace, Some(&self.key), message) }
     }
 }
 
 fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
     let (namespace, key) = (Some(namespace.to_owned()), key.map(str::to_owned));
-    literal!(PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None })
+    PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None }
 }
 
 fn general_note(kind: &str, message: String) -> PlanNote {
-    literal!(PlanNote { kind: kind.to_owned(), message, ..PlanNote::default() })
+    PlanNote { kind: kind.to_owned(), message, ..PlanNote::default() }
 }
 
 /// Whether it is known that a write would not change the entry. A masked secret equals nothing.

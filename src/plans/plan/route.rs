@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Plan, Settings, Step};
 use crate::base::limits::TXN_OPS_MAX;
-use crate::base::literal;
 use crate::model::mentions::mentioned_keys;
 use crate::wire::{Compare, Restore, TxnOp, TxnRequest};
 
@@ -254,12 +253,10 @@ impl Plan {
             let (namespace, key) = op.name();
             let origin =
                 self.step(namespace, key).filter(|step| step.restores_secret()).and_then(|it| it.origin.as_ref());
-            secrets.extend(origin.map(|origin| {
-                literal!(Restore {
-                    namespace: namespace.to_owned(),
-                    key: key.to_owned(),
-                    revision: origin.revision.clone()
-                })
+            secrets.extend(origin.map(|origin| Restore {
+                namespace: namespace.to_owned(),
+                key: key.to_owned(),
+                revision: origin.revision.clone(),
             }));
             origin.is_none()
         });

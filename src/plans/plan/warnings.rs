@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Effect, Plan, Step, credentials, general_note, kind, note, types};
-use crate::base::literal;
 use crate::wire::{PlanNote, Variables};
 
 impl Plan {
@@ -149,7 +148,7 @@ impl Plan {
                         let warning = note(kind::OVERRIDES_SECRET, new.source, Some(key), why);
                         found
                             .entry((new.source, *key))
-                            .or_insert(literal!(PlanNote { line: step.and_then(|it| it.line), ..warning }));
+                            .or_insert(PlanNote { line: step.and_then(|it| it.line), ..warning });
                     }
                 }
             }
@@ -187,7 +186,7 @@ impl Plan {
                 let line = self.step(source, key).and_then(|step| step.line);
                 found
                     .entry((source, *key))
-                    .or_insert(literal!(PlanNote { line, ..note(kind::VARIABLE_CLASH, source, Some(key), why) }));
+                    .or_insert(PlanNote { line, ..note(kind::VARIABLE_CLASH, source, Some(key), why) });
             }
         }
         found.into_values().collect()
@@ -222,6 +221,6 @@ fn type_change(effect: &Effect<'_>) -> Option<PlanNote> {
     (old != new && !was_null).then(|| {
         let why = format!("the type changes from {} to {}", old.as_str(), new.as_str());
         let line = effect.step.and_then(|step| step.line);
-        literal!(PlanNote { line, ..note(kind::TYPE_CHANGE, effect.namespace, Some(effect.key), why) })
+        PlanNote { line, ..note(kind::TYPE_CHANGE, effect.namespace, Some(effect.key), why) }
     })
 }

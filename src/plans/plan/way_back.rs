@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::state::State;
 use super::{Notes, Step, kind, note};
-use crate::base::literal;
 use crate::formats::way_back::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writer};
 use crate::wire::{Entry, PlanNote};
 
@@ -43,7 +42,7 @@ impl Check {
             Ok(comparison) => {
                 for (line, why) in comparison.changes.iter() {
                     let warning = note(kind::ROUND_TRIP, &self.namespace, None, why);
-                    notes.warnings.push(literal!(PlanNote { line: Some(line), ..warning }));
+                    notes.warnings.push(PlanNote { line: Some(line), ..warning });
                 }
                 notes.way_back = Some(WayBack { writer: comparison.writer, has_secrets });
                 self.unstored_parts.extend(comparison.loses_order.then_some("the order of its settings"));

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>confman</groupId>
   <artifactId>confman-parent</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <packaging>pom</packaging>
   <name>Confman for Java</name>
 

@@ -28,7 +28,7 @@
     <dependency>
       <groupId>confman</groupId>
       <artifactId>confman-spring-boot-starter</artifactId>
-      <version>0.6.0</version>
+      <version>0.7.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

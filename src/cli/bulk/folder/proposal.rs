@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::literal;
 use crate::cli::bulk::plan::notes::Files;
 use crate::cli::bulk::plan::write::refusal;
 use crate::cli::review::change::ReviewOptions;
@@ -79,8 +78,7 @@ impl Proposal<'_> {
                 tell("created", client.create_change(draft).await.map_err(refusal)?);
                 continue;
             };
-            let draft =
-                literal!(DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft });
+            let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };
             tell("edited", client.update_change(&old.id, draft.into(), None).await.map_err(refusal)?);
         }
         withdraw(client, open).await;
@@ -106,7 +104,7 @@ impl Proposal<'_> {
         let why = self.review.propose.as_deref().unwrap_or("Make the cluster match the files");
         let number = if parts > 1 { format!(" (part {part} of {parts})") } else { String::new() };
         let reason = format!("{} {why}{number}", self.title());
-        let draft = literal!(DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() });
+        let draft = DraftRequest { reason, ops: txn.ops, compare: txn.compare, ..DraftRequest::default() };
         self.review.stages.add_to(draft, None)
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use crate::base::{LogId, literal};
+use crate::base::LogId;
 use crate::cli::{Failure, output};
 use crate::client::{Client, RecentRequest};
 use crate::plan::Plan;
@@ -16,11 +16,11 @@ const SEARCHED_REVISIONS_MAX: usize = 1000;
 
 /// Empty if the node is too old or too slow.
 async fn newest(client: &Client, namespace: Option<&str>) -> Vec<RecentRevision> {
-    let request = literal!(RecentRequest {
+    let request = RecentRequest {
         namespace: namespace.map(str::to_owned),
         limit: Some(SEARCHED_REVISIONS_MAX),
         ..RecentRequest::default()
-    });
+    };
     match timeout(SEARCH_TIME, client.recent(&request)).await {
         Ok(Ok(list)) => list.items,
         _ => Vec::new(),

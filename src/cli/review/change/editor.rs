@@ -294,7 +294,6 @@ impl Workspace {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::literal;
 
     fn entry(key: &str, value: &str, revision: &str) -> Entry {
         let (key, value, revision) = (key.to_owned(), value.to_owned(), revision.to_owned());
@@ -346,14 +345,14 @@ mod tests {
 
     #[test]
     fn saving_a_stale_change_rebases_it() {
-        let item = literal!(ChangeDiff {
+        let item = ChangeDiff {
             namespace: "n".to_owned(),
             key: "k".to_owned(),
             base: Some(entry("k", "old", "1:1").into()),
             proposed: Some(crate::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
             stale: true,
             ..ChangeDiff::default()
-        });
+        };
         let mut sheet = Sheet::for_edit();
         sheet.add_proposed(&item, Some(entry("k", "theirs", "1:2")));
         assert!(sheet.text().contains("# live: n k string \"theirs\"\n"));

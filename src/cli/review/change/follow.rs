@@ -212,17 +212,14 @@ fn fate<'a>(change: &ChangeRequest, canary: &'a Instance) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::base::literal;
 
     #[test]
     fn failed_canaries_are_named_before_those_that_left() {
-        let canary = |name: &str, fate: Option<&str>| {
-            literal!(Instance {
-                namespace: "shop".to_owned(),
-                name: name.to_owned(),
-                fate: fate.map(str::to_owned),
-                ..Instance::default()
-            })
+        let canary = |name: &str, fate: Option<&str>| Instance {
+            namespace: "shop".to_owned(),
+            name: name.to_owned(),
+            fate: fate.map(str::to_owned),
+            ..Instance::default()
         };
         let mut canaries = vec![canary("old", Some("left")); NAMED_MAX + 1];
         canaries.extend([canary("fine", None), canary("sick", Some("vanished"))]);
@@ -231,7 +228,7 @@ mod tests {
         assert_eq!(lines[NAMED_MAX].1, "and 2 more that have dropped out");
         assert_eq!(lines[NAMED_MAX + 1], (Label::Other, "fine".to_owned()));
 
-        let replaced = literal!(Instance { replaced: true, ..canary("old", Some("left")) });
+        let replaced = Instance { replaced: true, ..canary("old", Some("left")) };
         let line = "canary old of shop: replaced by a new instance".to_owned();
         assert_eq!(canary_lines(&ChangeRequest::default(), &[replaced]), [(Label::Retired, line)]);
     }

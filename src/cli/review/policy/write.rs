@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::{HEADING, not_found, row, warn};
 use crate::base::limits::JSON_NODES_MAX;
-use crate::base::literal;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::review::if_supported;
@@ -185,7 +184,7 @@ fn write(
     let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
     let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
     let rollout = (new.rollout != before.rollout).then_some(Some(new.rollout));
-    let request = literal!(SetPolicyRequest {
+    let request = SetPolicyRequest {
         approvals: new.approvals,
         self_approval: new.self_approval,
         schemas: new.schemas,
@@ -194,7 +193,7 @@ fn write(
         rollout,
         rollout_required: (new.requires_rollout != before.requires_rollout).then_some(new.requires_rollout),
         rollout_min_outcomes: (new.min_outcomes != before.min_outcomes).then_some(new.min_outcomes),
-    });
+    };
     let policy = connection.run_change(async |client| {
         let revision = old.map(|old| old.revision.as_str());
         let policy = if_supported(revision, |revision| client.put_policy(prefix, &request, revision, *force)).await?;

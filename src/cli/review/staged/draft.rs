@@ -1,6 +1,6 @@
 //! The change of a staged write. A job that repeats continues its earlier change, or replaces it.
 
-use crate::base::{literal, sha256};
+use crate::base::sha256;
 use crate::cli::review::change;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client};
@@ -62,7 +62,7 @@ async fn prepare_once(client: &Client, request: DraftRequest, key: &str) -> Resu
         }
     }
     if !is_unchanged(client, &request, &created).await? {
-        return Ok(Prepared::Pending(literal!(ChangeRequest { digest: created.digest, ..current })));
+        return Ok(Prepared::Pending(ChangeRequest { digest: created.digest, ..current }));
     }
     if current.state == ChangeState::Draft {
         client.act_on_change(&created.id, ChangeAction::Reject).await?;

@@ -1,7 +1,6 @@
 //! Warnings, rights and transactions, case by case.
 
 use super::*;
-use crate::base::literal;
 use crate::wire::{PlanEdit, Quota};
 
 fn import(namespace: &str, text: &str, secret_keys: &[&str]) -> Wish {
@@ -128,7 +127,7 @@ fn a_plan_tells_nothing_about_a_guess() {
     model.put("app:password", "!right");
     let shown = |guess: &str| {
         let set = Some(NewValue { value: guess.to_owned(), ..NewValue::default() });
-        let edits = Wish::Edits("app".to_owned(), vec![literal!(PlanEdit { key: "password".to_owned(), set })]);
+        let edits = Wish::Edits("app".to_owned(), vec![PlanEdit { key: "password".to_owned(), set }]);
         let plans = [edits, import("app", &format!("password: {guess}"), &[])].map(|wish| model.plan(wish).into_wire());
         assert!(!format!("{:?}", plans[0].steps).contains(guess));
         format!("{plans:?}").replace(guess, "guess")
@@ -174,7 +173,7 @@ fn transactions_are_bounded_and_set_before_they_delete() {
 
     let edit = |(n, size): (usize, usize)| {
         let set = Some(NewValue { value: "\u{1}".repeat(size / 6), ..NewValue::default() });
-        literal!(PlanEdit { key: format!("k{n}"), set })
+        PlanEdit { key: format!("k{n}"), set }
     };
     let edits = [6, 1 << 20, 6, 6, 1 << 19, 1 << 19].into_iter().enumerate().map(edit).collect();
     let plan = make(&model, Wish::Edits("new".to_owned(), edits), Pace::Stream)

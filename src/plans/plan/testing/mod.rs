@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use futures_util::FutureExt;
 
 use super::*;
-use crate::base::{LogId, literal};
+use crate::base::LogId;
 use crate::wire::{Labels, PlanPromotion, TxnOp, ValueType};
 
 #[derive(Clone, Debug, Default)]
@@ -202,8 +202,5 @@ pub fn folder(files: &[(&str, &str)]) -> Wish {
 
 pub fn promotion(from: &str, to: &str, named: &[&str]) -> Wish {
     let keys = Vec::from_iter(named.iter().map(|key| (*key).to_owned()));
-    Wish::Promotion(
-        to.to_owned(),
-        literal!(PlanPromotion { from: from.to_owned(), secrets: keys.clone(), keys, prune: true }),
-    )
+    Wish::Promotion(to.to_owned(), PlanPromotion { from: from.to_owned(), secrets: keys.clone(), keys, prune: true })
 }

@@ -7,7 +7,6 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
 use super::*;
-use crate::base::literal;
 use crate::formats::pulled;
 use crate::wire::{PlanEdit, PlanRollback};
 
@@ -76,7 +75,7 @@ impl Choice {
             3 => promotion(self.namespaces[1], target, &self.keys),
             4 => Wish::Rollback(
                 target.into(),
-                literal!(PlanRollback { to: "then".into(), keys, keep_secrets: self.flag, by_revision: false }),
+                PlanRollback { to: "then".into(), keys, keep_secrets: self.flag, by_revision: false },
             ),
             5 => {
                 let edit = |key: &str| {
@@ -86,7 +85,7 @@ impl Choice {
                         labels: it.labels.clone(),
                         secret: it.secret.then_some(true),
                     };
-                    literal!(PlanEdit { key: key.to_owned(), set: wanted(target).find(|it| it.key == key).map(new) })
+                    PlanEdit { key: key.to_owned(), set: wanted(target).find(|it| it.key == key).map(new) }
                 };
                 Wish::Edits(target.into(), KEYS.map(edit).into())
             }

@@ -100,7 +100,7 @@ proptest! {
         values in btree_map(select(&KEYS[..]), prop::option::weighted(0.6, select(&VALUES[..])), 1..4),
     ) {
         let before = Model { hides_secrets: true, ..model };
-        let edit = |(key, value): (&str, Option<&str>)| literal!(PlanEdit { key: key.to_owned(), set: value.map(new_value) });
+        let edit = |(key, value): (&str, Option<&str>)| PlanEdit { key: key.to_owned(), set: value.map(new_value) };
         let plan = before.plan(Wish::Edits(target.to_owned(), values.into_iter().map(edit).collect()));
         let ops = Vec::from_iter(plan.direct(false).batches().flat_map(|batch| plan.transaction(batch).ops));
         let mut after = before.clone();

@@ -4,7 +4,7 @@
   <parent>
     <groupId>confman</groupId>
     <artifactId>confman-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
   </parent>
   <artifactId>confman-spring-boot-starter</artifactId>
   <name>Confman for Spring Boot</name>

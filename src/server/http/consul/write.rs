@@ -9,8 +9,8 @@ use axum::response::Response;
 use super::read::{Named, below, named};
 use super::{FLAGS, name_in, names, number, slashes};
 use crate::api::{Caller, Detail, OnFollower, Reader, Scope, Submission};
+use crate::base::Level;
 use crate::base::limits::TXN_OPS_MAX;
-use crate::base::{Level, literal};
 use crate::http::HttpState;
 use crate::http::protocol::Visit;
 use crate::http::request::auth::Authorize;
@@ -177,11 +177,11 @@ impl Writer {
         let mut labels = own_labels.map(BTreeMap::from).unwrap_or_default();
         labels.remove(FLAGS);
         labels.extend((flags != 0).then(|| (FLAGS.to_owned(), flags.to_string())));
-        let new = literal!(FullNewValue {
+        let new = FullNewValue {
             labels: (!labels.is_empty() || self.state.main().level() >= Level::LABELS).then_some(labels),
             secret: old.is_some_and(|old| old.content.is_sealed).then_some(true),
             ..FullNewValue::new(value, old.map_or(ValueType::String, |old| old.content.value_type.into()))
-        });
+        };
         let cost = new.value_type.check_cost(&new.value);
         self.state.host().compute(cost, move || config::content(new, ValueType::check_new)).await
     }

@@ -6,7 +6,6 @@ use axum::response::Response;
 use super::grant_forms::{role, roles, secrets};
 use super::grants::why_inactive;
 use crate::api::{ApiKeys, NamedGrant};
-use crate::base::literal;
 use crate::config::IssuerConfig;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
@@ -51,11 +50,11 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
         // A backup has the plain values of all namespaces.
         let has_access = highest.is_some() || reads_secrets || rights.is_empty();
         if has_access && caller.grants.require_management(&rights).is_ok() {
-            items.push(literal!(NamespaceAccess { source, role: highest.and_then(role), reads_secrets }));
+            items.push(NamespaceAccess { source, role: highest.and_then(role), reads_secrets });
         }
     }
     let complete = caller.grants.require(Role::Admin, None).is_ok();
-    let list = literal!(AccessList { namespace: namespace.to_string(), items, complete });
+    let list = AccessList { namespace: namespace.to_string(), items, complete };
     Ok(shape::json(StatusCode::OK, found.applied, &list))
 }
 
@@ -93,12 +92,7 @@ fn file_grants(issuer: &IssuerConfig, namespace: &Namespace) -> Vec<FileGrant> {
 }
 
 fn of_rights(kind: &str, rights: &Grants) -> GrantSource {
-    literal!(GrantSource {
-        kind: kind.to_owned(),
-        grants: roles(rights),
-        secrets: secrets(rights),
-        ..GrantSource::default()
-    })
+    GrantSource { kind: kind.to_owned(), grants: roles(rights), secrets: secrets(rights), ..GrantSource::default() }
 }
 
 fn of_key(kind: &str, name: &str, principal: &str, rights: &Grants) -> GrantSource {

@@ -5,7 +5,7 @@ use axum::response::Response;
 
 use super::grant_forms::{parse_expiry, parse_grants, roles};
 use super::{key_leftovers, resources};
-use crate::base::{Level, LogId, literal};
+use crate::base::{Level, LogId};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
@@ -130,7 +130,7 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let asked: wire::NewApiKey = body::json(state.host(), &call.headers, body, example).await?;
     let grants = parse_grants(asked.grants, &asked.secrets)?;
     let (name, principal, expires_at) = (asked.name, asked.principal, asked.expires_at);
-    create_with(state, call, literal!(wire::NewBackupKey { name, principal, expires_at }), grants).await
+    create_with(state, call, wire::NewBackupKey { name, principal, expires_at }, grants).await
 }
 
 async fn create_for_backups(state: HttpState, mut call: Call) -> Result<Response, Problem> {

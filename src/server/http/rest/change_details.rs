@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::rollouts::{shown_plan, shown_progress};
-use crate::base::{WallTime, literal};
+use crate::base::WallTime;
 use crate::config::format_duration;
 use crate::model::{
     ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Grants, Key, Namespace, Role, RolloutSummary,
@@ -15,7 +15,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
     let ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach, .. } = shown;
     let missing = shown.missing_approvals.into_iter();
     let approvals_missing =
-        missing.map(|it| literal!(MissingApprovals { namespace: it.namespace.to_string(), count: it.count })).collect();
+        missing.map(|it| MissingApprovals { namespace: it.namespace.to_string(), count: it.count }).collect();
     let mut inherited = shown.inherited.into_iter();
     let rollout_required = shown.rollout.as_ref().is_some_and(|summary| summary.is_required);
     let rollout_min_outcomes = shown.rollout.as_ref().map(|summary| summary.min_outcomes).filter(|min| *min > 0);
@@ -41,7 +41,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
             Vec::from_iter(reach.named.iter().filter(|it| grants.allow(Role::Reader, it)).map(Namespace::to_string));
         let inherited = inherited.next().flatten();
         let from_history = inherited.as_ref().filter(|_| change.published.is_some());
-        literal!(wire::ChangeDiff {
+        wire::ChangeDiff {
             namespace: namespace.to_string(),
             key: key.to_string(),
             erased: erased(base.as_ref(), content, from_history),
@@ -52,7 +52,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
             reaches_others: Some(reach.count - reaches.len() as u64).filter(|count| *count > 0),
             reaches,
             inherited: inherited.map(inherited_value),
-        })
+        }
     });
     let compare = change.draft.txn.compare().iter().map(|Compare { namespace, key, revision }| wire::Compare {
         namespace: namespace.to_string(),
@@ -62,7 +62,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
     let approval = |(principal, at): (String, WallTime)| wire::Approval { principal, timestamp: at.to_string() };
     let comments = change.comments.into_iter();
     let editors = change.writers.into_iter().filter(|writer| *writer != change.author).collect();
-    literal!(wire::ChangeRequest {
+    wire::ChangeRequest {
         id,
         state: wire::ChangeState::ALL[change.state as usize],
         digest: change.digest.to_string(),
@@ -100,7 +100,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
         warnings: Vec::new(),
         editors,
         self_approval_in: shown.self_approval.iter().map(Namespace::to_string).collect(),
-    })
+    }
 }
 
 /// The names of the members that have lost their value in an erasure.
@@ -112,7 +112,7 @@ fn erased(base: Option<&Entry>, proposed: Option<&Content>, inherited: Option<&E
 }
 
 fn inherited_value(entry: Entry) -> InheritedValue {
-    literal!(InheritedValue { from: entry.namespace.to_string(), content: proposed(entry.content) })
+    InheritedValue { from: entry.namespace.to_string(), content: proposed(entry.content) }
 }
 
 fn edited(Edits { by, at, replaced, .. }: Edits) -> wire::Edited {
@@ -125,14 +125,14 @@ fn edited(Edits { by, at, replaced, .. }: Edits) -> wire::Edited {
                 (wire::EarlierAction::Set, Some(Content { labels, ..Content::new(value, value_type) }))
             }
         };
-        literal!(wire::EditedEntry {
+        wire::EditedEntry {
             namespace: namespace.to_string(),
             key: key.to_string(),
             was,
             proposed: content.map(proposed),
-        })
+        }
     };
-    literal!(wire::Edited { by, timestamp: at.to_string(), entries: replaced.into_iter().map(entry).collect() })
+    wire::Edited { by, timestamp: at.to_string(), entries: replaced.into_iter().map(entry).collect() }
 }
 
 fn proposed(content: Content) -> wire::Proposed {

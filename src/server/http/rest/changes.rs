@@ -10,7 +10,7 @@ use super::change_details::details;
 use super::resources::{self, Served};
 use super::{checks, restore, rollouts, txn};
 use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
-use crate::base::{Level, LogId, WallTime, literal};
+use crate::base::{Level, LogId, WallTime};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{
@@ -274,7 +274,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let sent = ops.len();
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key, .. }| wire::TxnOp::Delete { namespace, key }));
-    let asked = literal!(DraftRequest { reason, ops, compare, publish_at, confirm_within, ..DraftRequest::default() });
+    let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, ..DraftRequest::default() };
     let (mut draft, secrecy) = draft(&state, &call.query, asked).await?;
     if draft.txn.ops().len() > sent {
         resources::require(&state, Level::TEAMS).await?;

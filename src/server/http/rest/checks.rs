@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use crate::api::{Excerpt, ExcerptKeys, ReadError, Reader};
 use crate::base::limits::limits;
-use crate::base::literal;
 use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
@@ -60,9 +59,7 @@ pub(super) async fn of_draft(
     let host = state.host();
     let deadline = host.clock.now().after(DRAFT_WAIT.get());
     let read = async {
-        let note = |message| {
-            literal!(PlanNote { kind: plan::kind::DISARMS_REVERT.to_owned(), message, ..PlanNote::default() })
-        };
+        let note = |message| PlanNote { kind: plan::kind::DISARMS_REVERT.to_owned(), message, ..PlanNote::default() };
         let mut all = warnings(state, reader, ops, Secrets::Masked).await?;
         all.extend(disarmed.await?.into_iter().map(note));
         Ok::<_, Problem>(all)

@@ -8,8 +8,8 @@ use super::references::{self, RESOLVE};
 use super::secrets::{self, REVEAL};
 use super::{file, past};
 use crate::api::{Moment, ReadOptions, Reader};
+use crate::base::LogId;
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::base::{LogId, literal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
 use crate::http::openapi::forms::{self, one_of};
@@ -168,7 +168,7 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
     let body = std::mem::take(&mut call.body);
     let (secret, content) = if body::is_text(&call.headers)? {
         let value = body::plain(&call.headers, body).await?;
-        checked(literal!(FullNewValue { value, ..FullNewValue::default() }))?
+        checked(FullNewValue { value, ..FullNewValue::default() })?
     } else {
         let example = r#"{"value":"...","type":"string"}"#;
         let new: FullNewValue = body::json(state.host(), &call.headers, body, example).await?;

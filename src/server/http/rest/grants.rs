@@ -5,8 +5,8 @@ use axum::response::Response;
 use super::grant_forms::{parse_expiry, parse_grants, roles, secrets};
 use super::resources::{self, Served};
 use crate::api::{Found, Keys};
+use crate::base::Level;
 use crate::base::limits::limits;
-use crate::base::{Level, literal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -147,7 +147,7 @@ fn of_wire(state: &HttpState, record: Record) -> wire::ClusterGrant {
     let grant: ClusterGrant = record.body();
     let inactive = why_inactive(state, &grant);
     let ClaimValue { issuer, claim, value } = grant.holders;
-    literal!(wire::ClusterGrant {
+    wire::ClusterGrant {
         name: record.id.name,
         issuer,
         claim,
@@ -159,5 +159,5 @@ fn of_wire(state: &HttpState, record: Record) -> wire::ClusterGrant {
         revision: record.revision.to_string(),
         updated_at: record.updated_at.to_string(),
         updated_by: record.updated_by,
-    })
+    }
 }

@@ -8,7 +8,7 @@ use axum::response::Response;
 use super::resources::{self, Served};
 use crate::api::{Found, Keys};
 use crate::base::limits::limits;
-use crate::base::{Level, VersionVector, literal};
+use crate::base::{Level, VersionVector};
 use crate::config::parse_duration;
 use crate::hooks;
 use crate::hooks::Message;
@@ -278,7 +278,7 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::Hook {
     // A client that sends this back is refused, because of the spaces.
     let url = keys.hook_url(&record).map_or_else(|why| format!("{} (unreadable: {why})", hook.url.0), |url| url.0);
     let positions = hook.positions.iter().map(|(group, position)| registry.to_token(*group, *position));
-    literal!(wire::Hook {
+    wire::Hook {
         paused: Hook::is_paused(&record, state.services().hooks.restored()),
         name: record.id.name,
         position: VersionVector::from_iter(positions).to_string(),
@@ -294,5 +294,5 @@ fn of_wire(state: &HttpState, keys: &Keys, record: Record) -> wire::Hook {
         updated_by: record.updated_by,
         revision: record.revision.to_string(),
         effective: hook.is_effective,
-    })
+    }
 }

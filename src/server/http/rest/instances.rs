@@ -13,7 +13,7 @@ use crate::api::{
     Rejected, Report, Requests, Running, Unreadable,
 };
 use crate::base::limits::limits;
-use crate::base::{Level, LogId, literal};
+use crate::base::{Level, LogId};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, answer, in_query, json, reads};
@@ -210,6 +210,6 @@ pub(super) fn respond(version: Option<LogId>, page: InstancePage, limit: usize) 
     shape::json(
         StatusCode::OK,
         version,
-        &literal!(InstanceList { items, unreachable, reporting, pagination: shape::pagination(limit, cursor) }),
+        &InstanceList { items, unreachable, reporting, pagination: shape::pagination(limit, cursor) },
     )
 }

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::api::{Caller, EventFilter, Found, PageRequest, People, Reader, Refusal, ResourceFilter};
+use crate::base::WallTime;
 use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::base::{WallTime, literal};
 use crate::model::{ChangeRequest, ChangeState, Hook, Namespace};
 use crate::wire::{ApiKey, KeyLeftovers};
 
 /// `all` has the keys that the caller may manage.
 pub(super) async fn of_key(reader: &Reader<'_>, key: &ApiKey, all: &[ApiKey]) -> Result<KeyLeftovers, Refusal> {
     let hooks = hooks(reader, &key.principal).await?;
-    let mut left = literal!(KeyLeftovers { created_keys: key.descendants(all), hooks, ..KeyLeftovers::default() });
+    let mut left = KeyLeftovers { created_keys: key.descendants(all), hooks, ..KeyLeftovers::default() };
     for (namespace, changes) in scheduled_changes(reader, &key.principal).await? {
         let oldest = changes.iter().filter(|change| !change.is_own).map(|change| change.created_at).min();
         let published = match oldest {

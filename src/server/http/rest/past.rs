@@ -6,7 +6,7 @@ use axum::response::Response;
 use super::config;
 use super::secrets::REVEAL;
 use crate::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
-use crate::base::{GroupId, LogId, VersionVector, literal};
+use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
 use crate::http::openapi::forms;
@@ -117,11 +117,11 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
         Ok(item)
     };
     let page_of = move |answer: HistoryAnswer| {
-        Ok::<_, ReadError>(shape::to_json(&literal!(HistoryList {
+        Ok::<_, ReadError>(shape::to_json(&HistoryList {
             items: answer.states.into_iter().map(&item).collect::<Result<_, ReadError>>()?,
             revision: answer.applied.map(|applied| applied.to_string()),
             pagination: shape::pagination(limit, answer.next_cursor),
-        })))
+        }))
     };
     let answer = reader.history(&namespace, &key, page, page_of).await?;
     let never_set = || {
@@ -187,6 +187,6 @@ async fn erase(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         "if it was a password, you must change the password",
     ]);
     let (namespace, key, revision) = (namespace.to_string(), key.to_string(), applied.revision.to_string());
-    let erasure = literal!(Erasure { namespace, key, revision, warnings: warnings.map(str::to_owned).collect() });
+    let erasure = Erasure { namespace, key, revision, warnings: warnings.map(str::to_owned).collect() };
     Ok(shape::json(StatusCode::OK, Some(applied.revision), &erasure))
 }

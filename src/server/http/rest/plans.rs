@@ -12,7 +12,7 @@ use super::checks;
 use super::past::parse_moment;
 use crate::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
 use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
-use crate::base::{Level, LogId, literal};
+use crate::base::{Level, LogId};
 use crate::formats::{self, Unreadable};
 use crate::host::Work;
 use crate::http::HttpState;
@@ -78,7 +78,7 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let reader = call.reader(&state).linearizable().await?;
     if let Some(ops) = take_check(&mut request)? {
         let warnings = checks::warnings(&state, &reader, ops, Secrets::Given).await?;
-        return Ok(shape::json(StatusCode::OK, None, &literal!(wire::Plan { warnings, ..wire::Plan::default() })));
+        return Ok(shape::json(StatusCode::OK, None, &wire::Plan { warnings, ..wire::Plan::default() }));
     }
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
@@ -91,8 +91,7 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     if let Some(revert) = &request.revert {
         let revision = reverted_revision(&request, revert)?;
         if revert.events_only {
-            let plan =
-                literal!(wire::Plan { written: Some(reader.events_of(revision).await?), ..wire::Plan::default() });
+            let plan = wire::Plan { written: Some(reader.events_of(revision).await?), ..wire::Plan::default() };
             return Ok(shape::json(StatusCode::OK, None, &plan));
         }
     }
@@ -252,8 +251,8 @@ fn of_unreadable(Unreadable { what, advice, .. }: Unreadable) -> wire::Plan {
     let (line, what) =
         numbered.and_then(|(line, what)| Some((Some(line.parse().ok()?), what))).unwrap_or((None, &what));
     let message = advice.map_or(what.to_owned(), |advice| format!("{what}. {advice}"));
-    let problem = literal!(PlanNote { kind: kind::FILE.to_owned(), message, line, ..PlanNote::default() });
-    literal!(wire::Plan { problems: vec![problem], ..wire::Plan::default() })
+    let problem = PlanNote { kind: kind::FILE.to_owned(), message, line, ..PlanNote::default() };
+    wire::Plan { problems: vec![problem], ..wire::Plan::default() }
 }
 
 fn namespace_of(path: &str) -> Result<Namespace, Problem> {

@@ -9,8 +9,8 @@ use axum::response::Response;
 use super::resources::{self, Served};
 use super::rollouts;
 use crate::api::{Found, Keys, Reader};
+use crate::base::Level;
 use crate::base::limits::limits;
-use crate::base::{Level, literal};
 use crate::host::Work;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -115,7 +115,7 @@ fn of_wire(record: Record) -> wire::Policy {
         rollout_min_outcomes,
     } = record.body();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
-    literal!(wire::Policy {
+    wire::Policy {
         prefix: record.id.name,
         approvals: approvals.into(),
         self_approval,
@@ -129,7 +129,7 @@ fn of_wire(record: Record) -> wire::Policy {
         rollout_required,
         rollout_min_outcomes,
         warnings: Vec::new(),
-    })
+    }
 }
 
 async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -155,7 +155,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let revision = record.revision;
     let warnings = warnings(&state, &reader, &prefix, &record).await;
     call.context.warn(warnings.clone());
-    let shown = literal!(wire::Policy { warnings, ..of_wire(record) });
+    let shown = wire::Policy { warnings, ..of_wire(record) };
     Ok(resources::tagged(resources::respond(&state, status, Some(revision), shown).await, revision))
 }
 
@@ -259,6 +259,6 @@ async fn check(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let reader = call.reader(&state);
     let (found, has_more) = reader.violations_of_policy(&prefix, &record).await?;
     let warnings = warnings(&state, &reader, &prefix, &record).await;
-    let check = literal!(PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more, warnings });
+    let check = PolicyCheck { violations: found.into_iter().map(Into::into).collect(), has_more, warnings };
     Ok(shape::json(StatusCode::OK, version, &check))
 }

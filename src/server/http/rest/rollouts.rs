@@ -5,8 +5,8 @@ use axum::response::Response;
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};
 use crate::api::Found;
+use crate::base::Level;
 use crate::base::limits::limits;
-use crate::base::{Level, literal};
 use crate::config::format_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, reads};
@@ -138,25 +138,27 @@ pub(super) fn plan(
 }
 
 pub(super) fn shown_plan(RolloutPlan { stages, timeout, tolerate_percent, principals, .. }: RolloutPlan) -> Rollout {
-    let stage = |Stage { percent, bake, labels }| {
-        literal!(RolloutStage { percent: percent.into(), bake: bake.map(format_duration), labels })
+    let stage = |Stage { percent, bake, labels }| RolloutStage {
+        percent: percent.into(),
+        bake: bake.map(format_duration),
+        labels,
     };
-    literal!(Rollout {
+    Rollout {
         stages: stages.into_iter().map(stage).collect(),
         timeout: timeout.map(format_duration),
         tolerate_percent: tolerate_percent.into(),
         principals: principals.into_iter().collect(),
-    })
+    }
 }
 
 pub(super) fn shown_progress(
     (Progress { stage, is_picked, since, deadline }, canaries): (Progress, usize),
 ) -> RolloutProgress {
-    literal!(RolloutProgress {
+    RolloutProgress {
         rollout: stage.rollout.to_string(),
         stage: stage.number.into(),
         canaries: canaries as u64,
         baking_since: is_picked.then(|| since.to_string()),
         deadline: deadline.map(|time| time.to_string()),
-    })
+    }
 }

@@ -10,7 +10,7 @@ use super::offer::{Followed, Layer, Offer};
 use crate::api::groups::references::{self, BrokenReference, Resolved};
 use crate::api::{Disclosure, Hidden, ReadError};
 use crate::base::limits::limits;
-use crate::base::{LogId, literal, sha256};
+use crate::base::{LogId, sha256};
 use crate::model::{Key, Namespace};
 use crate::wire::{Entry, InstanceValues};
 
@@ -110,14 +110,14 @@ impl Delivery {
         };
         let added = new.items.keys().filter(|key| !old.contains_key(key)).map(Key::to_string).collect();
         let replaced = old.into_iter().filter(|(key, entry)| new.items.get(key) != Some(entry));
-        literal!(InstanceValues {
+        InstanceValues {
             rollout: self.rollout.map(|rollout| rollout.to_string()),
             added: Some(added),
             published: Some(replaced.map(|(_, entry)| entry).collect()),
             published_tag: if is_complete { self.published_tag.clone() } else { None },
             error,
             ..new.into()
-        })
+        }
     }
 
     fn show(&self, layer: &Layer, disclosure: &Disclosure) -> Result<Result<Shown, BrokenReference>, PollError> {
@@ -158,7 +158,7 @@ impl Shown {
 
 impl From<Shown> for InstanceValues {
     fn from(Shown { items, withheld }: Shown) -> InstanceValues {
-        literal!(InstanceValues { items: items.into_values().collect(), withheld, ..InstanceValues::default() })
+        InstanceValues { items: items.into_values().collect(), withheld, ..InstanceValues::default() }
     }
 }
 

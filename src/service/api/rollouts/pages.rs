@@ -11,8 +11,8 @@ use super::report::{End, InstanceKey};
 use super::restarts::first_keys;
 use super::status::{Targets, Verdict};
 use super::succession::has_made_way;
+use crate::base::WallTime;
 use crate::base::limits::limits;
-use crate::base::{WallTime, literal};
 use crate::model::Fate;
 use crate::wire::{Instance, InstanceStatus, Outcomes, Rejection, ReportingInstances};
 
@@ -72,7 +72,7 @@ impl Listing<'_> {
             let healthy = rollout.is_rolling.then_some(health == Health::Healthy);
             let fate = canary.record.fate().map(|fate| fate.as_str().to_owned());
             let replaced = has_made_way(&canary.record);
-            let instance = literal!(Instance { healthy, fate, replaced, ..show(&canary.key, processes, verdict) });
+            let instance = Instance { healthy, fate, replaced, ..show(&canary.key, processes, verdict) };
             Some((canary.key, instance))
         }))
     }
@@ -91,12 +91,12 @@ impl Listing<'_> {
 
 pub(super) fn summarize(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> ReportingInstances {
     let principals = BTreeSet::from_iter(candidates.iter().map(|candidate| candidate.key.id.principal.clone()));
-    literal!(ReportingInstances {
+    ReportingInstances {
         names: candidates.len() as u64,
         processes: candidates.iter().map(|candidate| candidate.processes.alive().count() as u64).sum(),
         principals: Vec::from_iter(principals),
         warnings: warnings(rollout, candidates),
-    })
+    }
 }
 
 /// What a rollout would not see with these instances.
@@ -138,7 +138,7 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
     let fallback = if alive == 0 { newest } else { None };
     let applied = || processes.alive().chain(fallback).filter_map(|report| report.applied.as_ref());
     let requests: Requests = processes.alive().map(|report| report.details.requests).sum();
-    literal!(Instance {
+    Instance {
         namespace: key.namespace.to_string(),
         name: key.id.name.clone(),
         principal: key.id.principal.clone(),
@@ -148,18 +148,18 @@ fn show(key: &InstanceKey, processes: &Processes, verdict: Verdict<'_>) -> Insta
         rollout: applied().find_map(|running| running.rollout).map(|rollout| rollout.to_string()),
         age_ms: newest.map(|report| report.age.as_millis() as u64),
         labels: newest.into_iter().flat_map(|report| report.labels.clone()).collect(),
-        rejected: verdict.rejected.map(|rejected| literal!(Rejection {
+        rejected: verdict.rejected.map(|rejected| Rejection {
             tag: rejected.tag.clone(),
             rollout: rejected.rollout.map(|rollout| rollout.to_string()),
             key: rejected.key.clone(),
             error: rejected.error.clone(),
-        })),
+        }),
         healthy: None,
         fate: None,
         replaced: false,
         crashed: fallback.is_some_and(|report| report.end == Some(End::Crash)),
-        outcomes: (requests.total() > 0).then_some(literal!(Outcomes { ok: requests.ok, failed: requests.failed })),
+        outcomes: (requests.total() > 0).then_some(Outcomes { ok: requests.ok, failed: requests.failed }),
         fails_requests: failing_requests(processes).is_some(),
         needs_restart: first_keys(processes.restart_keys()),
-    })
+    }
 }

@@ -6,7 +6,6 @@ use std::convert::Infallible;
 use super::*;
 use crate::api::rollouts::delivery::{Body, Digests};
 use crate::api::rollouts::offer::Proposal;
-use crate::base::literal;
 use crate::model::{Content, Entry, TxnOp, ValueType};
 use crate::wire::InstanceValues;
 
@@ -89,11 +88,9 @@ fn a_version_changes_with_everything_that_its_entries_depend_on() {
 
 #[test]
 fn a_delta_has_only_the_differences_unless_a_secret_is_withheld() {
-    let values = |items: [(&str, &str); 3]| {
-        literal!(InstanceValues {
-            items: items.iter().map(|(name, value)| entry("shop", name, value).into()).collect(),
-            ..InstanceValues::default()
-        })
+    let values = |items: [(&str, &str); 3]| InstanceValues {
+        items: items.iter().map(|(name, value)| entry("shop", name, value).into()).collect(),
+        ..InstanceValues::default()
     };
     let base = Digests::reduce(&mut values([("a", "1"), ("b", "1"), ("c", "1")]), None);
     let mut next = values([("a", "1"), ("b", "2"), ("d", "1")]);
@@ -109,8 +106,7 @@ fn a_delta_has_only_the_differences_unless_a_secret_is_withheld() {
 #[test]
 fn the_revision_of_a_shared_body_never_goes_back() {
     let first = LogId::new(1, 9);
-    let body =
-        Body::new(Ok(literal!(InstanceValues { revision: first.to_string(), ..InstanceValues::default() })), first);
+    let body = Body::new(Ok(InstanceValues { revision: first.to_string(), ..InstanceValues::default() }), first);
     for (asked, expected) in [(9, 9), (12, 12), (10, 12)] {
         let mut revision = LogId::new(1, asked);
         let Ok(json) = body.at(&mut revision) else { panic!("the body is unreadable") };

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::scope::Scope;
 use crate::api::OVERDUE_AFTER;
 use crate::apply::model_view;
-use crate::base::{WallTime, literal};
+use crate::base::WallTime;
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
@@ -27,13 +27,13 @@ pub(super) struct ChangeProblem {
 
 impl ChangeProblem {
     pub fn show(&self) -> RecentProblem {
-        literal!(RecentProblem {
+        RecentProblem {
             kind: self.kind.clone(),
             namespace: self.namespace.to_string(),
             message: self.message.clone(),
             change: Some(self.id.clone()),
             ..RecentProblem::default()
-        })
+        }
     }
 }
 

@@ -47,7 +47,7 @@ use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::rollouts::{Rollouts, Suspects};
 use crate::api::{PageRequest, ReadError, Wanted};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, NodeId, VersionVector, WallTime, literal};
+use crate::base::{GroupId, Level, NodeId, VersionVector, WallTime};
 use crate::model::{Grant, Grants, Namespace, Role};
 use crate::wire::{Pagination, RecentList, RecentProblem};
 
@@ -160,8 +160,7 @@ impl Recent {
             Cursor::of_next_page(&self.groups.main().view()?, revisions.get(GroupId::MAIN), next, signed)?;
         let pagination = Pagination { limit: query.limit, has_more: next_cursor.is_some(), next_cursor };
         let revision = (!revisions.is_empty()).then(|| revisions.to_string());
-        let list =
-            literal!(RecentList { problems, items: merged.items, missing: gaps.sentences(), revision, pagination });
+        let list = RecentList { problems, items: merged.items, missing: gaps.sentences(), revision, pagination };
         Ok(RecentPage { revisions, list })
     }
 

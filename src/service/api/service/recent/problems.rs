@@ -3,7 +3,7 @@
 use super::explain::{Advice, Explanation};
 use super::row::Row;
 use crate::api::rollouts::{Failure, FailureKind, Restarts};
-use crate::base::{LogId, literal};
+use crate::base::LogId;
 use crate::wire::{EntryName, RecentProblem, RecentRevert};
 
 /// `all` are the failures that the explanation was asked for.
@@ -29,7 +29,7 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
     let mut others = Vec::from_iter(failures[1..].iter().map(|it| it.evidence.followed.namespace.to_string()));
     others.sort_unstable();
     let writes = Vec::from_iter(explanation.writes.into_iter().map(|row| Row::from(row).show(None)));
-    literal!(RecentProblem {
+    RecentProblem {
         kind: kind.to_owned(),
         namespace: evidence.followed.namespace.to_string(),
         others,
@@ -42,27 +42,27 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
         writes,
         revert: explanation.advice.map(revert),
         keys: Vec::new(),
-    })
+    }
 }
 
 pub(super) fn of_restarts(keys: Vec<String>, Restarts { namespaces, waiting, instances }: &Restarts) -> RecentProblem {
     let noun = if *instances == 1 { "instance" } else { "instances" };
     let place = if namespaces.len() > 1 { format!(" in {} namespaces", namespaces.len()) } else { String::new() };
     let verb = if *waiting == 1 { "needs" } else { "need" };
-    literal!(RecentProblem {
+    RecentProblem {
         kind: "needs-restart".to_owned(),
         namespace: namespaces[0].to_string(),
         others: namespaces[1..].iter().map(ToString::to_string).collect(),
         message: format!("{waiting} of {instances} {noun}{place} {verb} a restart: {}", keys.join(", ")),
         keys,
         ..RecentProblem::default()
-    })
+    }
 }
 
 fn revert(Advice { revisions, has_secrets, secrets }: Advice) -> RecentRevert {
     let mut names = Vec::new();
     for (namespace, key) in secrets {
-        names.push(literal!(EntryName { namespace: namespace.to_string(), key: key.to_string() }));
+        names.push(EntryName { namespace: namespace.to_string(), key: key.to_string() });
     }
-    literal!(RecentRevert { revisions: revisions.iter().map(LogId::to_string).collect(), has_secrets, secrets: names })
+    RecentRevert { revisions: revisions.iter().map(LogId::to_string).collect(), has_secrets, secrets: names }
 }

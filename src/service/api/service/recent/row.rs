@@ -10,7 +10,7 @@ use super::values::{Excerpts, Written, excerpt, reverted_by};
 use super::walk::{Place, Visit};
 use crate::apply::model_view;
 use crate::base::limits::limits;
-use crate::base::{LogId, WallTime, literal};
+use crate::base::{LogId, WallTime};
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, View};
@@ -157,7 +157,7 @@ impl Row {
 
     /// `newer` is the row before it on the page.
     pub(super) fn show(&self, newer: Option<&Row>) -> RecentRevision {
-        literal!(RecentRevision {
+        RecentRevision {
             revision: self.place.revision.to_string(),
             timestamp: self.place.time.to_string(),
             actor: self.actor.clone(),
@@ -171,7 +171,7 @@ impl Row {
             diffs: self.diffs.iter().map(RowDiff::show).collect(),
             revertible: self.is_revertible,
             continues: newer.is_some_and(|newer| are_of_one_import(self.into(), newer.into())),
-        })
+        }
     }
 }
 
@@ -221,7 +221,7 @@ impl RowDiff {
     }
 
     fn show(&self) -> RecentDiff {
-        literal!(RecentDiff {
+        RecentDiff {
             action: self.action.clone(),
             namespace: self.namespace.clone(),
             key: self.key.as_ref().map(Key::to_string),
@@ -230,6 +230,6 @@ impl RowDiff {
             old: self.values.old.clone(),
             new: self.values.new.clone(),
             detail: self.detail.clone(),
-        })
+        }
     }
 }
