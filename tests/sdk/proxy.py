@@ -10,8 +10,8 @@ from typing import Any, Literal
 from .cluster import PORT
 
 # Bytes are a response to send instead.
-# An "upgrading" node does not ask for outcomes and restart keys, and a "strict" one refuses them.
-Fault = Literal["hang", "cut", "lag", "down", "upgrading", "strict"] | bytes | None
+# The proxy makes a node look like one of version 0.4.0 or 0.5.0 by its report level.
+Fault = Literal["hang", "cut", "lag", "down", "0.4.0", "0.5.0"] | bytes | None
 LAG_S = 0.4
 
 
@@ -62,8 +62,6 @@ class Proxy:
         with suppress(OSError), closing(writer):
             while data := await reader.read(2**20):
                 self.requests += data
-                if self.fault == "strict":
-                    data = data.replace(b'"outcomes"', b'"unknowns"').replace(b'"needsRestart"', b'"unknownField"')
                 writer.write(data)
                 if b'"leaving"' in data or b'"crashed"' in data:
                     # A client waits only briefly for this response. A slow node must still get the report.
@@ -80,8 +78,9 @@ class Proxy:
                 if fault == "cut" or isinstance(fault, bytes):
                     writer.write(fault if isinstance(fault, bytes) else data[:-10])
                     return
-                if fault == "upgrading":
-                    data = re.sub(rb"(?i)x-confman-report-level:.*\n", b"", data)
+                if fault in ("0.4.0", "0.5.0"):
+                    header = b"x-confman-report-level: 5\r\n" if fault == "0.5.0" else b""
+                    data = re.sub(rb"(?i)x-confman-report-level:.*\n", header, data)
                 if fault == "lag":
                     # The pause is within a character, if there is one of several bytes.
                     middle = data.find(b"\xc3") + 1

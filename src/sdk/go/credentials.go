@@ -1,6 +1,7 @@
 package confman
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
@@ -158,8 +159,9 @@ func defaultAuthorities() *x509.CertPool {
 	}
 	pool := x509.NewCertPool()
 	for _, path := range filter(paths, isRegular) {
-		if text, err := readText(path); err == nil {
-			pool.AppendCertsFromPEM(text)
+		// The comments in the files of the system can have any encoding.
+		if data, err := os.ReadFile(path); err == nil {
+			pool.AppendCertsFromPEM(bytes.TrimPrefix(data, byteOrderMark))
 		}
 	}
 	return pool

@@ -10,7 +10,12 @@ import (
 	"strings"
 )
 
-const problemBase = "https://confman/errors/"
+const (
+	problemBase = "https://confman/errors/"
+	// The format level of version 0.6.0. A cluster below it ignores or refuses parts of a report.
+	levelMin = 6
+	tooOld   = "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade"
+)
 
 // selection says which entries are read. The cache stores it in this form.
 type selection struct {
@@ -88,6 +93,9 @@ func (s selection) polled(r *response, base []entry) (*update, error) {
 	page, err := r.page()
 	if err != nil {
 		return nil, err
+	}
+	if headerNumber(r.header, "X-Confman-Report-Level") < levelMin {
+		return nil, errorf(ErrUnsupported, "%s: %s", r.address, tooOld)
 	}
 	u := page.update()
 	if page.Removed != nil {
@@ -209,9 +217,8 @@ func (r *response) failure() error {
 		}
 		return errorf(kind, "%s: status %d, not from a Confman node", r.address, r.status)
 	}
-	lacksParameter := r.status == http.StatusBadRequest && strings.Contains(problem.Detail, `"required"`)
-	if r.status == http.StatusNotFound || name == "upgrade-in-progress" || lacksParameter {
-		return errorf(ErrUnsupported, "%s: the cluster is too old: finish its upgrade to 0.4.0", r.address)
+	if r.status == http.StatusNotFound || name == "upgrade-in-progress" {
+		return errorf(ErrUnsupported, "%s: %s", r.address, tooOld)
 	}
 	return errorf(kindOfStatus(r.status), "%s: %d %s: %s", r.address, r.status, name, problem.Detail)
 }

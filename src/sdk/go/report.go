@@ -13,10 +13,7 @@ import (
 )
 
 const (
-	// From this format level on, a report can have outcomes.
-	outcomesLevel = 5
-	// From this one on, it can name some of the keys that need a restart.
-	restartsLevel  = 6
+	// A node keeps this many of the keys that need a restart.
 	restartKeysMax = 20
 	// A node may hold the first poll, so that the process can start as a canary.
 	firstWait = 2 * time.Second
@@ -74,7 +71,6 @@ type reporter struct {
 	labels    map[string]string
 
 	sequence atomic.Uint64
-	level    atomic.Int64 // The format level of the last node that has taken a report.
 }
 
 func newReporter(view subject, o *options) (*reporter, error) {
@@ -157,10 +153,9 @@ func (r *reporter) last(end ending) requestFunc {
 func (r *reporter) next() report {
 	next := report{Name: r.name, Process: r.process, Labels: r.labels, Sequence: r.sequence.Add(1)}
 	standing := r.view.standing()
-	level, waiting := r.level.Load(), standing.needsRestart
-	// Entries from the cache have no tag. Older nodes must not count values that the process does not run.
-	if u := standing.applied; u != nil && u.tag != "" && (len(waiting) == 0 || level >= restartsLevel) {
-		next.NeedsRestart = waiting[:min(len(waiting), restartKeysMax)]
+	// Entries from the cache have no tag.
+	if u := standing.applied; u != nil && u.tag != "" {
+		next.NeedsRestart = standing.needsRestart[:min(len(standing.needsRestart), restartKeysMax)]
 		next.Applied = &applied{Tag: u.tag, Rollout: u.rollout, Revision: u.revision}
 		if standing.complaint == "" {
 			next.Applied.ForMs = time.Since(standing.appliedSince).Milliseconds()
@@ -169,7 +164,7 @@ func (r *reporter) next() report {
 	if rejected := cmp.Or(standing.rejectedPublished, standing.rejectedOverlay); rejected != nil && rejected.Tag != "" {
 		next.Rejected = rejected
 	}
-	if outcomes := r.view.outcomes(); outcomes != (Outcomes{}) && level >= outcomesLevel {
+	if outcomes := r.view.outcomes(); outcomes != (Outcomes{}) {
 		next.Outcomes = &outcomes
 	}
 	return next
@@ -180,21 +175,5 @@ func (r *reporter) send(ctx context.Context, l *link, query url.Values, report r
 	if err != nil {
 		return nil, errorf(ErrInvalid, "cannot encode the report: %w", err)
 	}
-	response, err := l.request(ctx, http.MethodPost, r.selection.path("instances", query), body)
-	switch {
-	case err != nil:
-		return nil, err
-	case response.status == http.StatusOK, response.status == http.StatusNoContent:
-		r.level.Store(int64(headerNumber(response.header, "X-Confman-Report-Level")))
-	case response.status == http.StatusBadRequest && (report.Outcomes != nil || len(report.NeedsRestart) > 0):
-		// An older node refuses the member.
-		r.level.Store(0)
-		if len(report.NeedsRestart) > 0 {
-			report.Applied = nil
-		}
-		report.Outcomes, report.NeedsRestart = nil, nil
-		report.Sequence = r.sequence.Add(1)
-		return r.send(ctx, l, query, report)
-	}
-	return response, nil
+	return l.request(ctx, http.MethodPost, r.selection.path("instances", query), body)
 }

@@ -2,34 +2,25 @@ package confman
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
-	"unicode/utf16"
+	"unicode/utf8"
 )
 
-// readText reads a file in UTF-8 or UTF-16, and returns UTF-8 without a byte order mark.
+var byteOrderMark = []byte("\ufeff")
+
+// readText reads a file in UTF-8, and drops its byte order mark.
 func readText(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, errorf(ErrInvalid, "cannot %w", err)
 	}
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	default:
-		return bytes.TrimPrefix(data, []byte("\ufeff")), nil
+	if !utf8.Valid(data) {
+		return nil, errorf(ErrInvalid, "cannot read %s: the file must be UTF-8", path)
 	}
-	var units []uint16
-	for rest := data[2:]; len(rest) >= 2; rest = rest[2:] {
-		units = append(units, order.Uint16(rest))
-	}
-	return []byte(string(utf16.Decode(units))), nil
+	return bytes.TrimPrefix(data, byteOrderMark), nil
 }
 
 // absolute keeps a path valid if the application changes its working directory.

@@ -75,6 +75,7 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	w.Header().Set("X-Confman-Report-Level", "6")
 	fmt.Fprintf(w, `{"revision":"1:%[1]d","tag":"%[1]d","items":[{"key":"pool.size","value":"%[1]d"}]}`, n.size.Load())
 }
 

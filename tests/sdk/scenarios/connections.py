@@ -25,7 +25,21 @@ async def an_old_cluster_fails_the_start(t: Trial) -> None:
     for status, slug in [(404, "not-found"), (409, "upgrade-in-progress")]:
         body = json.dumps({"type": f"https://confman/errors/{slug}", "title": slug, "status": status, "detail": ""})
         t.fault(f"HTTP/1.1 {status} No\r\nContent-Type: application/problem+json\r\n\r\n{body}".encode())
-        await t.fails("unsupported", "too old")
+        await t.fails("unsupported", "too old", "0.6.0")
+
+
+@scenario()
+async def an_old_node_gives_no_values(t: Trial) -> None:
+    client = await t.start_current()
+    t.fault("0.4.0")
+    await t.fails("unsupported", "too old", "0.6.0")
+    t.fault("0.5.0")
+    await t.fails("unsupported", "too old", "0.6.0")
+    await t.resize(2)
+    state = await client.warns("unsupported")
+    assert size_of(state["value"]) == 1 and not state["current"], state
+    t.fault(None)
+    await client.has(2)
 
 
 @scenario()
@@ -43,13 +57,20 @@ async def it_reads_a_rotated_key_from_its_file(t: Trial) -> None:
 
 @scenario("sdk")
 async def a_key_file_may_come_from_windows(t: Trial) -> None:
-    for encoding in ["utf-8", "utf-16-le", "utf-16-be"]:
-        (t.path / "key").write_bytes(f"\ufeff{READER}\r\n".encode(encoding))
-        await t.value()
+    (t.path / "key").write_text(f"{READER}\n", "utf-8-sig", newline="\r\n")
+    await t.value()
     t.use_key(f"{SECRET}\nsecond line")
     await t.fails("invalid", "key")
     t.env["CONFMAN_KEY"] = f"{READER}\r"
     await t.value()
+
+
+@scenario("sdk")
+async def a_file_must_be_utf_8(t: Trial) -> None:
+    t.env["CONFMAN_ADDRESS"] = t.proxies[0].url.replace("http", "https")
+    for variable, encoding in [("CONFMAN_KEY_FILE", "utf-16"), ("CONFMAN_CA", "utf-16"), ("CONFMAN_FILE", "latin-1")]:
+        (t.path / "foreign").write_text(f'{{"Zürich": "{SECRET}"}}', encoding)
+        await t.fails("invalid", "foreign", "must be UTF-8", env={variable: "foreign"})
 
 
 @scenario("sdk")
@@ -120,10 +141,13 @@ async def it_trusts_an_issuing_authority_like_the_commands(t: Trial) -> None:
     await t.cluster.create('http.tls = {mode="optional", certificate="node.pem", key="node.key"}')
     await t.connect()
     (t.path / "trusted").mkdir()
-    (t.path / "trusted/ca").write_text(f"# Zürich\n{(t.path / 'issuing.pem').read_text()}the end", newline="\r\n")
+    text = f"# Zürich\n{(t.path / 'issuing.pem').read_text()}the end"
+    (t.path / "ca").write_text(text, "utf-8", newline="\r\n")
+    # An application has no say in the files of the system.
+    (t.path / "trusted/ca").write_text(text, "latin-1", newline="\r\n")
     t.env["CONFMAN_ADDRESS"] = f"https://{host}:{PORT}"
     for variable, path in {
-        "CONFMAN_CA": "trusted/ca",
+        "CONFMAN_CA": "ca",
         "SSL_CERT_FILE": "trusted/ca",
         "SSL_CERT_DIR": "trusted",
     }.items():

@@ -20,7 +20,7 @@ async def a_file_gives_the_values_of_the_cluster(t: Trial) -> None:
     nested = await t.confman("export", t.namespace, "--reveal", "--format", "json", "--nested")
     pretty = "\n".join(json.dumps(json.loads(line), indent=2) for line in lines.strip().split("\n"))
     t.env = {"CONFMAN_FILE": "saved"}
-    for text, encoding in [(lines, "utf-16"), (pretty, "utf-8"), (flat, "utf-8-sig"), (nested, "utf-8")]:
+    for text, encoding in [(lines, "utf-8-sig"), (pretty, "utf-8"), (flat, "utf-8-sig"), (nested, "utf-8")]:
         (t.path / "saved").write_text(text, encoding, newline="\r\n")
         assert await t.value(cache="cache") == wanted
     assert await t.value(load=True, prefix="pool.") == {"pool": {"size": 1}}

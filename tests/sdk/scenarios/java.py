@@ -90,5 +90,5 @@ async def a_jvm_reads_the_private_keys_of_openssl(t: Trial) -> None:
         key = await t.folder.run("openssl", *generate.split())
         (t.path / "shop.key").write_text(key)
         certificate = await t.folder.run("openssl", *sign.split(), "-addext", "basicConstraints=CA:FALSE")
-        (t.path / "both.pem").write_text(key + certificate, "utf-16", newline="\r\n")
+        (t.path / "both.pem").write_text(key + certificate, "utf-8-sig", newline="\r\n")
         assert size_of(await t.value(load=True)) == 1, generate

@@ -103,24 +103,6 @@ async def a_report_has_the_first_twenty_restart_keys(t: Trial) -> None:
 
 
 @scenario("sdk")
-async def older_nodes_get_no_values_that_need_a_restart(t: Trial) -> None:
-    t.fault("upgrading")
-    await t.start_current(restartKeys=["pool.*"])
-    await t.resize(2)
-    await until("a report without values", t.reports, lambda seen: "applied" not in seen[-1])
-    assert not any("needsRestart" in report for report in await t.reports())
-
-
-@scenario("sdk")
-async def refused_restart_keys_are_left_out(t: Trial) -> None:
-    client = await t.start_current(restartKeys=["pool.*"])
-    t.fault("strict")
-    for size in (2, 3, 4):
-        await t.resize(size)
-        assert not (await client.has(size, current=False))["errors"]
-
-
-@scenario("sdk")
 async def the_wait_for_a_restart_does_not_count_for_a_rollout(t: Trial) -> None:
     client = await t.start_current(restartKeys=["db"])
     await t.roll_out(2, "100%:10m")

@@ -1,5 +1,6 @@
 /** Finds the cluster and the credentials, in the same order as the commands. */
 
+import { isUtf8 } from "node:buffer";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
@@ -136,8 +137,9 @@ export function absolute(file: string | undefined): string | undefined {
 export function readText(file: string): string {
   try {
     const data = readFileSync(file);
-    if (data[0] === 0xfe) data.swap16();
-    return data.toString(data[0] === 0xff ? "utf16le" : "utf8").replace(/^\uFEFF/, "");
+    if (!isUtf8(data)) throw new Error("the file must be UTF-8");
+    // Unlike `toString`, this drops a byte order mark.
+    return new TextDecoder().decode(data);
   } catch (error) {
     throw new ConfmanError("invalid", `cannot read ${file}: ${messageOf(error)}`);
   }

@@ -8,8 +8,7 @@ export interface LastReport {
   connection: Connection;
   addresses: string[];
   path: string;
-  /** If a node responds with 400, it gets the next one. */
-  bodies: object[];
+  body: object;
 }
 
 const LAST_REPORT_MS = 1000;
@@ -23,17 +22,14 @@ export const isFailure = (exitCode: unknown): boolean => !CLEAN_CODES.includes(N
 /** This is text, so that it survives bundlers. */
 const SENDER = `
 const { reports, limitMs, done } = require("node:worker_threads").workerData;
-const send = (url, options, [body, ...others]) => new Promise((resolve, reject) => {
-  const respond = ({ statusCode }) => {
-    if (statusCode === 400 && others.length) resolve(send(url, options, others));
-    else (statusCode === 204 ? resolve : reject)();
-  };
+const send = (url, options, body) => new Promise((resolve, reject) => {
+  const respond = ({ statusCode }) => (statusCode === 204 ? resolve : reject)();
   require("node:" + url.split(":")[0]).request(url, options, respond).on("error", reject).end(body);
   // Steps, so that the time in which a busy machine does not run this thread hardly counts.
   let steps = 50;
   setInterval(() => --steps || reject(), limitMs / steps);
 });
-const all = reports.map(({ urls, options, bodies }) => Promise.any(urls.map((url) => send(url, options, bodies))));
+const all = reports.map(({ urls, options, body }) => Promise.any(urls.map((url) => send(url, options, body))));
 Promise.allSettled(all).then(() => Atomics.store(done, 0, 1) && Atomics.notify(done, 0));
 `;
 
@@ -51,13 +47,12 @@ export function atExit(reporter: Reporter): () => void {
 }
 
 /** Asks all nodes at once, since there is no time to find one that works. */
-export async function send({ connection, addresses, path, bodies }: LastReport): Promise<void> {
+export async function send({ connection, addresses, path, body }: LastReport): Promise<void> {
   const links = addresses.map((address) => new Link(connection, address));
   const end = (): void => links.forEach((link) => link.close());
   const timer = setTimeout(end, LAST_REPORT_MS);
   const tell = async (link: Link): Promise<void> => {
-    for (const body of bodies) if ((await link.request(path, body)).status !== 400) break;
-    if (link.status === 204) end();
+    if ((await link.request(path, body)).status === 204) end();
   };
   await Promise.allSettled(links.map(tell));
   clearTimeout(timer);
@@ -67,10 +62,10 @@ export async function send({ connection, addresses, path, bodies }: LastReport):
 /** The event loop has ended, so another thread does the I/O. */
 function sendBlocking(code: number): void {
   const last = [...reporters].flatMap((reporter) => reporter(isFailure(code) || isFailure(process.exitCode)) ?? []);
-  const reports = last.map(({ connection, addresses, path, bodies }) => ({
+  const reports = last.map(({ connection, addresses, path, body }) => ({
     urls: addresses.map((address) => address + path),
     options: { method: "POST", headers: headersOf(connection), ...connection.tls },
-    bodies: bodies.map((body) => JSON.stringify(body)),
+    body: JSON.stringify(body),
   }));
   if (!reports.length) return;
   try {

@@ -20,8 +20,6 @@ export class Link {
   /** The status of the last response, and the pause that it has asked for. */
   status = 0;
   retryAfterMs = 0;
-  /** The format level of the reports that the cluster takes, if the last response has named it. */
-  reportLevel = 0;
   readonly #module: typeof http | typeof https;
   readonly #agent: http.Agent;
   #isClosed = false;
@@ -46,7 +44,6 @@ export class Link {
       const request = this.#module.request(this.address + path, options, (response) => {
         const [{ headers, statusCode: status = 0 }, chunks] = [response, [] as Buffer[]];
         [this.status, this.retryAfterMs] = [status, Number(headers["retry-after"]) * 1000 || 0];
-        this.reportLevel = Number(headers["x-confman-report-level"]) || 0;
         response.on("data", (chunk: Buffer) => chunks.push(chunk));
         response.on("error", () => fail("incomplete response"));
         response.on("end", () => resolve({ status, headers, text: Buffer.concat(chunks).toString() }));

@@ -40,6 +40,9 @@ type Body = Partial<
 >;
 
 const PROBLEM_BASE = "https://confman/errors/";
+/** The format level of version 0.6.0. A cluster below it ignores or refuses parts of a report. */
+const LEVEL_MIN = 6;
+const TOO_OLD = "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade";
 
 export function isNewer(one: Update, other: Update): boolean {
   const rank = ({ revision }: Update): string => revision.replace(/\d+/g, (digits) => digits.padStart(20, "0"));
@@ -62,6 +65,9 @@ export async function poll(
   if (response.status === 204) return undefined;
   const body = bodyOf(response);
   const update = { ...updateOf(link, selection, response, body, "tag" in body), tag: body.tag, rollout: body.rollout };
+  const level = Number(response.headers["x-confman-report-level"]) || 0;
+  if (response.status === 200 && level < LEVEL_MIN)
+    throw new ConfmanError("unsupported", `${link.address}: ${TOO_OLD}`);
   if (seen && body.removed) update.entries = patched([...seen.entries, ...update.entries], body.removed);
   if (body.publishedTag) {
     const entries = patched([...update.entries, ...(body.published ?? [])], body.added ?? []);
@@ -136,8 +142,8 @@ function updateOf(link: Link, selection: Selection, response: Response, body: Bo
   }
   if (isAboutEntries && status === 422) return update(new ConfmanError("incomplete", detail, body.keys?.[0]));
   const slug = type.slice(PROBLEM_BASE.length);
-  if (status === 404 || slug === "upgrade-in-progress" || (status === 400 && detail.includes('"required"'))) {
-    throw new ConfmanError("unsupported", `${link.address}: the cluster is too old: finish its upgrade to 0.4.0`);
+  if (status === 404 || slug === "upgrade-in-progress") {
+    throw new ConfmanError("unsupported", `${link.address}: ${TOO_OLD}`);
   }
   const why = `${link.address}: ${status} ${slug}: ${detail}`;
   if (status >= 500 || [408, 409, 410, 429].includes(status)) throw new ConfmanError("unavailable", why);

@@ -8,8 +8,6 @@ import { JOINED } from "./values.js";
 
 const ERROR_CHARS_MAX = 512;
 const RESTART_KEYS_MAX = 20;
-/** From this format level on, a report can have `needsRestart`. */
-const RESTARTS_LEVEL = 6;
 
 export interface Fitted<T> {
   update: Update;
@@ -62,14 +60,12 @@ export class State<T> {
     return true;
   }
 
-  report(level: number): { applied?: object; rejected?: object; needsRestart?: string[] } {
+  report(): { applied?: object; rejected?: object; needsRestart?: string[] } {
     const { tag, revision, rollout } = this.held?.update ?? {};
     const forMs = this.#complaint === undefined ? Math.floor(performance.now() - this.#heldSince) : 0;
     const rejected = this.#rejectedPublished ?? this.#rejectedOverlay;
     const needsRestart = this.needsRestart.length ? this.needsRestart.slice(0, RESTART_KEYS_MAX) : undefined;
-    // Older nodes must not count values that the process does not run.
-    const isApplied = tag && (!needsRestart || level >= RESTARTS_LEVEL);
-    const applied = isApplied && { applied: { tag, revision, rollout, forMs }, needsRestart };
+    const applied = tag && { applied: { tag, revision, rollout, forMs }, needsRestart };
     return { ...applied, ...(rejected?.tag && { rejected }) };
   }
 

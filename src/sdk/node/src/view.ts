@@ -16,8 +16,6 @@ import type { Immutable, Live, Options, Status } from "./types.js";
 const [LONG_POLL_MS, FROZEN_MS] = [5000, 7000];
 /** The changes during this pause cause only one more update. */
 const UPDATE_PAUSE_MS = 50;
-/** From this format level on, a report can have `outcomes`. */
-const OUTCOMES_LEVEL = 5;
 /** A node may hold the first poll for this long, so that the process can start as a canary. */
 const FIRST_WAIT_MS = 2000;
 /** If the process fails this soon after a goodbye, it has probably closed the view on its way out. */
@@ -32,7 +30,6 @@ export class View<T> implements Live<T> {
   #shown!: Fitted<Immutable<T>>;
   #sequence = 0;
   readonly #outcomes = { ok: 0, failed: 0 };
-  #reportLevel = 0;
   #isConnected = false;
   #outage: ConfmanError | undefined;
   #cancelAtExit: (() => void) | undefined;
@@ -149,24 +146,14 @@ export class View<T> implements Live<T> {
     return this.#poll(link, query, seen);
   };
 
-  async #poll(link: Link, query: Query, seen?: Update): Promise<Update | undefined> {
-    const report = { ...this.#report(), seen: seen?.tag };
-    try {
-      const update = await poll(link, this.#reader.selection, query, report, seen);
-      if (link.status === 200 || link.status === 204) this.#reportLevel = link.reportLevel;
-      return update;
-    } catch (error) {
-      if (link.status !== 400 || !(report.outcomes ?? report.needsRestart)) throw error;
-      // An older node refuses the member.
-      this.#reportLevel = 0;
-      return this.#poll(link, query, seen);
-    }
+  #poll(link: Link, query: Query, seen?: Update): Promise<Update | undefined> {
+    return poll(link, this.#reader.selection, query, { ...this.#report(), seen: seen?.tag }, seen);
   }
 
-  #report(): { sequence: number; outcomes?: object; needsRestart?: string[] } {
+  #report(): object {
     const { ok, failed } = this.#outcomes;
-    const outcomes = this.#reportLevel >= OUTCOMES_LEVEL && ok + failed > 0 ? { ok, failed } : undefined;
-    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report(this.#reportLevel), outcomes };
+    const outcomes = ok + failed > 0 ? { ok, failed } : undefined;
+    return { ...this.#identity, sequence: ++this.#sequence, ...this.#state.report(), outcomes };
   }
 
   #lastReport(failed: boolean): LastReport | undefined {
@@ -174,10 +161,7 @@ export class View<T> implements Live<T> {
     if (!seen) return undefined;
     this.#hasFailed ||= failed;
     const body = { ...this.#report(), seen, [this.#hasFailed ? "crashed" : "leaving"]: true };
-    const forOlderNodes = { ...body, outcomes: undefined, needsRestart: undefined };
-    if (body.needsRestart) Object.assign(forOlderNodes, { applied: undefined });
-    const bodies = (body.outcomes ?? body.needsRestart) ? [body, forOlderNodes] : [body];
-    return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), bodies };
+    return { connection: nodes.connection, addresses: nodes.order, path: pathOf("instances", selection, {}), body };
   }
 
   #receive(update: Update): void {

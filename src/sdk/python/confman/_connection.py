@@ -133,10 +133,13 @@ def absolute(file: File | None) -> Path | None:
 
 def read_text(file: Path) -> str:
     try:
-        data = file.read_bytes()
+        return file.read_text("utf-8-sig")
     except OSError as error:
-        raise ConfmanError("invalid", f"cannot read {file}: {error.strerror}") from None
-    return data.decode("utf-16" if data[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8-sig", "replace")
+        why = error.strerror
+    except UnicodeDecodeError:
+        # The error holds the content, which can be a key.
+        why = "the file must be UTF-8"
+    raise ConfmanError("invalid", f"cannot read {file}: {why}")
 
 
 def read_document(file: Path, parse: Callable[[str], Any]) -> Any:

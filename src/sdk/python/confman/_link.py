@@ -33,8 +33,6 @@ class Link:
         self._is_busy = self._is_closed = False
         self.status = self.retry_after_s = 0
         """The status of the last response, and the pause that it has asked for."""
-        self.report_level = 0
-        """The format level of the reports that the cluster takes, if the last response has named it."""
 
     def request(self, path: str, body: object, idle_s: float) -> Response:
         """A POST, or a GET if there is no body."""
@@ -54,8 +52,6 @@ class Link:
             with self._http.getresponse() as response:
                 content, pause = response.read(), response.getheader("Retry-After", "")
             self.status, self.retry_after_s = response.status, int(pause) if pause.isdecimal() else 0
-            level = response.getheader("X-Confman-Report-Level", "")
-            self.report_level = int(level) if level.isdecimal() else 0
             return Response(response.status, json_object(content), response.headers)
         except OSError as error:
             why = str(error)

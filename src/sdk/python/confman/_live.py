@@ -23,8 +23,6 @@ T = TypeVar("T")
 LONG_POLL_S, FROZEN_S = 5, 7
 # The changes during this pause cause only one more update.
 UPDATE_PAUSE_S = 0.05
-# From this format level on, a report can have `outcomes`.
-OUTCOMES_LEVEL = 5
 # A node may hold the first poll for this long, so that the process can start as a canary.
 FIRST_WAIT_S = 2
 
@@ -38,7 +36,6 @@ class ClusterView(Live[T]):
         self._callbacks = Callbacks(self.get, self._callback_failed)
         self._outage: ConfmanError | None = None
         self._is_connected = self._is_closed = False
-        self._report_level = 0
         self._begin_process()
 
     def get(self) -> T:
@@ -191,22 +188,11 @@ class ClusterView(Live[T]):
     def _poll(
         self, link: Link, query: Query, more: dict[str, object], idle_s: float, seen: Update | None = None
     ) -> Update | None:
-        level = self._report_level
         report = {**self._identity, "process": self._process, "sequence": next(self._sequence)}
-        report |= self._state.report(level) | more
-        if level >= OUTCOMES_LEVEL and any((counts := self._outcomes.counts()).values()):
+        report |= self._state.report() | more
+        if any((counts := self._outcomes.counts()).values()):
             report["outcomes"] = counts
-        try:
-            update = poll(link, self._reader.selection, query, report, idle_s, seen)
-        except ConfmanError:
-            if link.status != 400 or not report.keys() & {"outcomes", "needsRestart"}:
-                raise
-            # An older node refuses the member.
-            self._report_level = 0
-            return self._poll(link, query, more, idle_s, seen)
-        if link.status in (200, 204):
-            self._report_level = link.report_level
-        return update
+        return poll(link, self._reader.selection, query, report, idle_s, seen)
 
     def _receive(self, update: Update) -> None:
         state = self._state

@@ -11,6 +11,9 @@ from ._options import Selection
 Query = dict[str, str]
 Source = Literal["cluster", "stale-node", "cache", "file", "fixed"]
 PROBLEM_BASE = "https://confman/errors/"
+# The format level of version 0.6.0. A cluster below it ignores or refuses parts of a report.
+LEVEL_MIN = 6
+TOO_OLD = "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade"
 
 
 # The name is a keyword.
@@ -62,6 +65,9 @@ def poll(
     if response.status == 204:
         return None
     update, body = update_of(link, selection, response, "tag" in response.body), response.body
+    level = response.headers.get("X-Confman-Report-Level", "")
+    if response.status == 200 and not (level.isdecimal() and int(level) >= LEVEL_MIN):
+        raise ConfmanError("unsupported", f"{link.address}: {TOO_OLD}")
     update.tag, update.rollout = body["tag"], body.get("rollout")
     if seen and "removed" in body:
         update.entries = patched(seen.entries + update.entries, body["removed"])
@@ -121,8 +127,8 @@ def update_of(link: Link, selection: Selection, response: Response, is_about_ent
         return Update([], revision, problem=ConfmanError("not-found", f"namespace not found: {selection.namespace}"))
     if is_about_entries and status == 422:
         return Update([], revision, problem=ConfmanError("incomplete", detail, next(iter(body.get("keys", [])), None)))
-    if status == 404 or slug == "upgrade-in-progress" or (status == 400 and '"required"' in detail):
-        raise ConfmanError("unsupported", f"{link.address}: the cluster is too old: finish its upgrade to 0.4.0")
+    if status == 404 or slug == "upgrade-in-progress":
+        raise ConfmanError("unsupported", f"{link.address}: {TOO_OLD}")
     why = f"{link.address}: {status} {slug}: {detail}"
     if status >= 500 or status in (408, 409, 410, 429):
         raise ConfmanError("unavailable", why)

@@ -15,8 +15,6 @@ T = TypeVar("T")
 Content = frozenset[tuple[str, str, str, bool, Names | str | None]]
 ERROR_CHARS_MAX = 512
 RESTART_KEYS_MAX = 20
-# From this format level on, a report can have `needsRestart`.
-RESTARTS_LEVEL = 6
 
 
 @dataclass(repr=False)
@@ -67,13 +65,11 @@ class State(Generic[T]):
         self._apply_complaint(reason)
         return True
 
-    def report(self, level: int) -> dict[str, object]:
+    def report(self) -> dict[str, object]:
         report: dict[str, object] = {}
-        held, waiting = self.held, self.needs_restart
-        # Older nodes must not count values that the process does not run.
-        if held and (update := held.update).tag and (not waiting or level >= RESTARTS_LEVEL):
-            if waiting:
-                report["needsRestart"] = waiting[:RESTART_KEYS_MAX]
+        if self.held and (update := self.held.update).tag:
+            if self.needs_restart:
+                report["needsRestart"] = self.needs_restart[:RESTART_KEYS_MAX]
             for_ms = int((time.monotonic() - self.held_since) * 1000) if self._complaint is None else 0
             report["applied"] = {**mark(update), "revision": update.revision, "forMs": for_ms}
         if (rejected := self._rejected_published or self._rejected_overlay).get("tag"):

@@ -40,11 +40,12 @@ final class Pem {
     }
 
     static Pem read(Path file) {
-        try {
-            return new Pem(file, TextFiles.readLeniently(file));
-        } catch (IOException e) {
-            throw new ConfmanException(Kind.INVALID, "cannot read " + file + ": " + TextFiles.describe(e));
-        }
+        return new Pem(file, TextFiles.read(file));
+    }
+
+    /** Reads a file of the system, whose comments can have any encoding. */
+    static Pem readLeniently(Path file) throws IOException {
+        return new Pem(file, TextFiles.readLeniently(file));
     }
 
     /** Returns at least one certificate. */

@@ -8,15 +8,11 @@ import java.util.concurrent.ThreadLocalRandom;
 
 /** Sends the polls of a view, each with the whole report of the process. Any thread may use it. */
 final class Polls {
-    /** From this format level on, a report can have outcomes. */
-    private static final int OUTCOMES_LEVEL = 5;
-
     private final Protocol protocol;
     private final String name;
     private final Map<String, String> labels;
     private final State<?> state;
     private final Counters counters;
-    private volatile int reportLevel;
     private String process = newProcessName();
     private long sequence;
     private Ending ending = Ending.UNKNOWN;
@@ -86,22 +82,11 @@ final class Polls {
     }
 
     private Response send(Link link, Map<String, String> query, String seen) {
-        String target = protocol.selection().target("instances", query);
-        Map<String, Object> report = report(seen);
-        Response response = link.post(target, report);
-        if (response.status() == 400 && (report.containsKey("outcomes") || report.containsKey("needsRestart"))) {
-            // An older node refuses the member.
-            reportLevel = 0;
-            response = link.post(target, report(seen));
-        }
-        if (response.status() == 200 || response.status() == 204) {
-            reportLevel = response.number("X-Confman-Report-Level");
-        }
-        return response;
+        return link.post(protocol.selection().target("instances", query), report(seen));
     }
 
     private synchronized Map<String, Object> report(String seen) {
-        Map<String, Object> report = state.report(ending == Ending.CRASH, reportLevel);
+        Map<String, Object> report = state.report(ending == Ending.CRASH);
         report.put("name", name);
         report.put("labels", labels);
         report.put("process", process);
@@ -110,7 +95,7 @@ final class Polls {
             report.put("seen", seen);
         }
         Outcomes totals = counters.totals();
-        if (reportLevel >= OUTCOMES_LEVEL && totals.ok() + totals.failed() > 0) {
+        if (totals.ok() + totals.failed() > 0) {
             report.put("outcomes", Map.of("ok", totals.ok(), "failed", totals.failed()));
         }
         if (ending != Ending.UNKNOWN) {

@@ -12,6 +12,11 @@ import java.util.Set;
 record Protocol(Selection selection) {
     private static final String PROBLEM_BASE = "https://confman/errors/";
     private static final Set<Integer> TRANSIENT_STATUSES = Set.of(408, 409, 410, 429);
+    /** The format level of version 0.6.0. A cluster below it ignores or refuses parts of a report. */
+    private static final int LEVEL_MIN = 6;
+
+    private static final String TOO_OLD =
+            "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade";
 
     /** Returns the update in the response to a poll. A delta applies to {@code base}. */
     Update polled(Address node, Response response, Content base) {
@@ -20,6 +25,9 @@ record Protocol(Selection selection) {
             throw failure(node, response);
         }
         ConfmanException problem = problem(node, response);
+        if (response.status() == 200 && response.number("X-Confman-Report-Level") < LEVEL_MIN) {
+            throw node.error(Kind.UNSUPPORTED, TOO_OLD);
+        }
         String revision = revision(response);
         List<String> ancestors = body.strings("ancestors");
         Content before = body.has("removed") ? base : Content.EMPTY;
@@ -97,8 +105,8 @@ record Protocol(Selection selection) {
         }
         String slug = response.body().string("type").substring(PROBLEM_BASE.length());
         String detail = response.body().string("detail", "");
-        if (status == 404 || slug.equals("upgrade-in-progress") || (status == 400 && detail.contains("\"required\""))) {
-            return node.error(Kind.UNSUPPORTED, "the cluster is too old: finish its upgrade to 0.4.0");
+        if (status == 404 || slug.equals("upgrade-in-progress")) {
+            return node.error(Kind.UNSUPPORTED, TOO_OLD);
         }
         String why = status + " " + slug + ": " + detail;
         if (status >= 500 || TRANSIENT_STATUSES.contains(status)) {

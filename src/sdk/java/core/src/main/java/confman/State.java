@@ -19,8 +19,6 @@ import java.util.stream.Stream;
 final class State<T> {
     private static final int ERROR_CHARS_MAX = 512;
     private static final int RESTART_KEYS_MAX = 20;
-    /** From this format level on, a report can have {@code needsRestart}. */
-    private static final int RESTARTS_LEVEL = 6;
 
     /** An update with its value, or with the error that it has caused. */
     private record Parsed<T>(Update update, Values values, T value, ConfmanException error) {}
@@ -175,12 +173,10 @@ final class State<T> {
     }
 
     /** Returns the members that are about values. A crash also names values that are not confirmed. */
-    synchronized Map<String, Object> report(boolean isCrash, int level) {
+    synchronized Map<String, Object> report(boolean isCrash) {
         Map<String, Object> report = new LinkedHashMap<>();
         List<String> waiting = needsRestart();
-        // Older nodes must not count values that the process does not run.
-        boolean isUnderstood = waiting.isEmpty() || level >= RESTARTS_LEVEL;
-        if (held != null && !held.update().tag().isEmpty() && (isVouchedFor || isCrash) && isUnderstood) {
+        if (held != null && !held.update().tag().isEmpty() && (isVouchedFor || isCrash)) {
             if (!waiting.isEmpty()) {
                 report.put("needsRestart", waiting.stream().limit(RESTART_KEYS_MAX).toList());
             }

@@ -1,6 +1,5 @@
 package confman;
 
-import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 
@@ -9,13 +8,12 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
-import java.nio.charset.Charset;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 
-/** Reads files as people save them: in UTF-8 or UTF-16, with or without a byte order mark. */
+/** Reads files in UTF-8, with or without a byte order mark. */
 final class TextFiles {
     /** Far more than any configuration. It keeps a wrong path from filling the heap. */
     private static final int FILE_BYTES_MAX = 64 << 20;
@@ -24,18 +22,16 @@ final class TextFiles {
 
     static String read(Path file) {
         try {
-            byte[] bytes = readBytes(file);
-            String text = charset(bytes).newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+            String text = UTF_8.newDecoder().decode(ByteBuffer.wrap(readBytes(file))).toString();
             return text.startsWith("\uFEFF") ? text.substring(1) : text;
         } catch (IOException e) {
             throw new ConfmanException(Kind.INVALID, "cannot read " + file + ": " + describe(e));
         }
     }
 
-    /** Replaces invalid bytes, for a file in which they do no harm, like the comments between certificates. */
+    /** Replaces invalid bytes, for a file in which they do no harm, or which has a checksum. */
     static String readLeniently(Path file) throws IOException {
-        byte[] bytes = readBytes(file);
-        return new String(bytes, charset(bytes));
+        return new String(readBytes(file), UTF_8);
     }
 
     /** Returns the cause of an error. Some exceptions have only the path as their message. */
@@ -47,7 +43,7 @@ final class TextFiles {
             return "permission denied";
         }
         if (error instanceof CharacterCodingException) {
-            return "expected UTF-8 or UTF-16";
+            return "the file must be UTF-8";
         }
         return requireNonNullElse(error.getMessage(), error.toString());
     }
@@ -60,10 +56,5 @@ final class TextFiles {
             }
             return bytes;
         }
-    }
-
-    private static Charset charset(byte[] bytes) {
-        int mark = bytes.length < 2 ? 0 : ByteBuffer.wrap(bytes).getChar();
-        return mark == 0xFEFF || mark == 0xFFFE ? UTF_16 : UTF_8;
     }
 }

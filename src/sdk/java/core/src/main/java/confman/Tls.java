@@ -93,8 +93,8 @@ record Tls(Path authority, Path certificate, Path privateKey) {
         for (Path place : places) {
             for (File file : requireNonNullElse(place.toFile().listFiles(File::isFile), new File[] {place.toFile()})) {
                 try {
-                    found.addAll(Pem.read(file.toPath()).certificates());
-                } catch (ConfmanException | InvalidPathException e) {
+                    found.addAll(Pem.readLeniently(file.toPath()).certificates());
+                } catch (IOException | ConfmanException | InvalidPathException e) {
                     // Such folders also have other files.
                 }
             }

@@ -94,6 +94,7 @@ final class FakeNode implements AutoCloseable {
     private void serve(HttpExchange exchange) throws IOException {
         try (exchange) {
             String body = respond(Json.parseObject(new String(exchange.getRequestBody().readAllBytes(), UTF_8)));
+            exchange.getResponseHeaders().add("X-Confman-Report-Level", "6");
             // Like many proxies, it sends chunks, and closes the connection.
             exchange.getResponseHeaders().add("Connection", "close");
             exchange.sendResponseHeaders(200, 0);

@@ -1,7 +1,6 @@
 package confman;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_16;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -60,12 +59,12 @@ final class OptionsTest {
         options.profile = "eu.prod";
         Path file = Files.createDirectory(folder.resolve("confman")).resolve("profiles.toml");
         String head = "[profiles.'eu.prod'] # Zürich\r\naddresses = ['node:1']\r\n";
-        Files.writeString(file, head + "key = 'a\\b\"c'", UTF_16);
+        Files.writeString(file, "\uFEFF" + head + "key = 'a\\b\"c'");
         assertEquals(Optional.of("a\\b\"c"), new Connection(options).key());
         Files.writeString(file, head + "key = hunter2");
         assertInvalid("line 3", () -> new Connection(options));
         Files.writeString(file, head, ISO_8859_1);
-        assertInvalid("expected UTF-8", () -> new Connection(options));
+        assertInvalid("profiles.toml: the file must be UTF-8", () -> new Connection(options));
     }
 
     @Test
