@@ -105,7 +105,7 @@ pub struct PeerClaim<'a> {
     pub storage: StorageId,
     /// The log id of its membership, if it has one and has sent it.
     pub members_at: Option<LogId>,
-    /// The addresses that a caller reports. Older versions do not send them.
+    /// The addresses that a caller reports.
     pub addresses: Option<&'a Addresses>,
     /// This node called it. Otherwise it called this node.
     pub was_called: bool,

@@ -1,7 +1,7 @@
 //! Notices that a frame is slow to arrive, but still advances.
 //!
 //! On a thin link, one frame can take minutes. While a request arrives, its receiver sends progress notices, and the
-//! caller keeps waiting. A notice is a response to the call 0, which does not exist. So older versions ignore it.
+//! caller keeps waiting. A notice is a response to the call 0, which does not exist.
 
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -21,7 +21,7 @@ limits! {
     DEADLINE: Duration = Duration::from_secs(3);
 }
 
-/// The body of the ping. Version 0.4.0 sends it back, and earlier versions respond as to any probe.
+/// The body of the ping.
 pub(super) const REQUEST: &[u8] = b"?t";
 
 /// The response: the request, followed by the time of this machine.
@@ -34,21 +34,11 @@ fn time_in_response(body: &[u8]) -> Option<WallTime> {
     Some(WallTime(u64::from_be_bytes(time)))
 }
 
-/// Versions before 0.5.0 tell their time only in their report, which begins with these fields in all of them.
-fn time_in_report(body: &[u8]) -> Option<WallTime> {
-    let (_format, _version, _key_set, clock): (u8, &str, u64, WallTime) = postcard::from_bytes(body).ok()?;
-    Some(clock)
-}
-
 async fn read_clock(host: &Host, peers: &PeerHandle, to: &PeerTarget) -> Option<ClockReading> {
     let sent = host.clock.now();
     let deadline = sent.after(DEADLINE.get());
-    let call = |kind, body| peers.call(to, Lane::Control, GroupId::MAIN, kind, body, deadline);
-    let response = call(FrameKind::Probe, Bytes::from_static(REQUEST)).await.ok()?;
-    let wall = match time_in_response(&response) {
-        Some(wall) => wall,
-        None => time_in_report(&call(FrameKind::Status, Bytes::new()).await.ok()?)?,
-    };
+    let call = peers.call(to, Lane::Control, GroupId::MAIN, FrameKind::Probe, Bytes::from_static(REQUEST), deadline);
+    let wall = time_in_response(&call.await.ok()?)?;
     let received = host.clock.now();
     // This process may have been paused. Such a reading would agree with too many clocks.
     (received <= deadline).then_some(ClockReading { wall, sent, received })
@@ -90,10 +80,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_is_found_in_the_responses_of_all_versions() {
+    fn the_response_has_the_time_after_the_request() {
         assert_eq!(response(WallTime(300)), &b"?t\0\0\0\0\0\0\x01\x2c"[..]);
         assert_eq!(time_in_response(&response(WallTime(300))), Some(WallTime(300)));
         assert_eq!(time_in_response(REQUEST), None);
-        assert_eq!(time_in_report(b"\x01\x050.4.0\x07\xac\x02\x01\x01\x00"), Some(WallTime(300)));
     }
 }

@@ -186,7 +186,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 continue;
             }
             let mut fit = followers(&others, &before, &progress);
-            fit.retain(|node, it| is_fit(it.pong, Some(trouble), self.waited(trouble, &seen, &progress, *node)));
+            fit.retain(|node, it| is_fit(it.pong, self.waited(trouble, &seen, &progress, *node)));
             let successor = successor(&fit);
             let is_up_to_date = |node| fit.get(&node).is_some_and(|it| it.is_up_to_date);
             // A node whose store hangs still votes and stores entries.
@@ -227,7 +227,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
         let Some(seen) = self.metrics(before.vote) else { return };
         progress.observe(&seen, self.now());
         let mut fit = followers(&others, before, progress);
-        fit.retain(|_, it| is_fit(it.pong, None, None) && it.is_up_to_date);
+        fit.retain(|_, it| is_fit(it.pong, None) && it.is_up_to_date);
         let mut postponed = None;
         for to in better {
             let Some(follower) = fit.get(&to).filter(|it| it.can_lead()) else { continue };

@@ -1,6 +1,6 @@
 //! Pings tell a leader in trouble whether others would do better.
 //!
-//! A ping is a probe with a body. Versions before 0.4.0 answer it like any probe.
+//! A ping is a probe with a body.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 
 use super::codec;
-use super::health::{Health, SLOW_SYNC};
+use super::health::Health;
 use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic};
 use crate::host::Host;
@@ -21,23 +21,17 @@ limits! {
 }
 
 const PING: &[u8] = b"?";
-/// Asks for the [`Health`]. Version 0.4.0 sends it back, like any longer ping.
+/// Asks for the [`Health`].
 const HEALTH: &[u8] = b"?h";
-/// Asks whether the replica has given way a short time ago. Older versions respond with other bytes than [`DECLINES`].
+/// Asks whether the replica has given way a short time ago.
 pub(super) const WILL_LEAD: &[u8] = b"?l";
 const DECLINES: &[u8] = b"!l";
-const FIT: &[u8] = b"+";
-const UNFIT: &[u8] = b"-";
 
 /// What a replica says about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Pong {
-    /// The node has no replica, or runs version 0.4.0 and cannot accept writes.
+    /// The node has no replica, or its response is invalid.
     Unfit,
-    /// It runs version 0.4.0, which says nothing about its store.
-    Fit,
-    /// It runs a version before 0.4.0.
-    Unknown,
     Health(Health),
 }
 
@@ -46,28 +40,16 @@ pub fn is_ping(body: &[u8]) -> bool {
     body.starts_with(PING)
 }
 
-/// The response to a ping.
+/// The response to a ping. A large one is sent back.
 pub(super) fn answer(ping: Bytes, health: Health) -> Bytes {
-    let waits = Duration::from_millis(health.log_wait_ms.into()) >= SLOW_SYNC.get();
-    match &*ping {
-        HEALTH => codec::encode(&health),
-        PING if waits || health.is_full => Bytes::from_static(UNFIT),
-        PING => Bytes::from_static(FIT),
-        _ => ping,
-    }
+    if ping == HEALTH { codec::encode(&health) } else { ping }
 }
 
 /// `None` if the node does not respond.
 pub(super) async fn ping(peers: &PeerHandle, to: &PeerTarget, group: GroupId, deadline: Monotonic) -> Option<Pong> {
-    let call = |body| peers.call(to, Lane::Control, group, FrameKind::Probe, Bytes::from_static(body), deadline);
-    let mut response = call(HEALTH).await;
-    if matches!(response.as_deref(), Ok(HEALTH)) {
-        response = call(PING).await;
-    }
-    match response.as_deref() {
-        Ok(FIT) => Some(Pong::Fit),
-        Ok(UNFIT) | Err(PeerError::Remote(_)) => Some(Pong::Unfit),
-        Ok(body) => Some(codec::decode(body).map_or(Pong::Unknown, Pong::Health)),
+    match peers.call(to, Lane::Control, group, FrameKind::Probe, Bytes::from_static(HEALTH), deadline).await {
+        Ok(body) => Some(codec::decode(&body).map_or(Pong::Unfit, Pong::Health)),
+        Err(PeerError::Remote(_)) => Some(Pong::Unfit),
         Err(_) => None,
     }
 }

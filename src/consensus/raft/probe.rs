@@ -30,8 +30,7 @@ pub struct ProbeResponse {
     /// Its addresses for other nodes and for clients, from its configuration.
     pub peer: String,
     pub url: String,
-    /// Where it reaches the members. Earlier versions do not send it, so it is encoded after the other fields.
-    #[serde(skip)]
+    /// Where it reaches the members.
     pub members: BTreeMap<NodeId, Addresses>,
 }
 
@@ -49,8 +48,8 @@ pub enum ProbeError {
 pub fn answer_probe(own: &Member, wal: &Wal, members: &BTreeMap<NodeId, Addresses>) -> Bytes {
     let Member { peer, url, storage } = own.clone();
     let empty = wal.last().is_none();
-    let response = ProbeResponse { format: FORMAT, storage, empty, peer, url, members: BTreeMap::new() };
-    Bytes::from(postcard::to_stdvec(&(response, members)).expect("derived serializers do not fail"))
+    let response = ProbeResponse { format: FORMAT, storage, empty, peer, url, members: members.clone() };
+    Bytes::from(postcard::to_stdvec(&response).expect("derived serializers do not fail"))
 }
 
 /// Probes the node that is expected at `address`.
@@ -74,11 +73,9 @@ pub async fn probe_at(
 
 fn read(bytes: &[u8]) -> Result<ProbeResponse, ProbeError> {
     let unreadable = ProbeError::Unreadable;
-    let (mut response, rest) =
-        postcard::take_from_bytes::<ProbeResponse>(bytes).map_err(|error| unreadable(error.to_string()))?;
+    let response: ProbeResponse = postcard::from_bytes(bytes).map_err(|error| unreadable(error.to_string()))?;
     if response.format != FORMAT {
         return Err(unreadable(format!("format {}, but this node reads only format {FORMAT}", response.format)));
     }
-    response.members = postcard::from_bytes(rest).unwrap_or_default();
     Ok(response)
 }

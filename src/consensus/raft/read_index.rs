@@ -73,7 +73,6 @@ pub(super) struct ReadIndexRequest {
 }
 
 /// Follows a request that no read waits for. The leader runs its round beside the others, so that it delays no read.
-/// Versions before 0.4.0 ignore the byte.
 const ALONE: &[u8] = &[1];
 /// The same, from a follower that has forwarded a large write and got no response.
 const ALONE_WITH_COMPLAINT: &[u8] = &[2];

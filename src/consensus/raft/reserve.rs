@@ -34,7 +34,7 @@ limits! {
 }
 
 /// The body of a probe. A node below its reserve responds with its free space, as eight bytes. Any other response means
-/// that it has space, or runs an older version.
+/// that it has space.
 pub(super) const REQUEST: &[u8] = b"?s";
 
 /// What a follower responds to entries or a snapshot that it has no space for.

@@ -71,8 +71,8 @@ pub enum Handicap {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Candidate {
     pub handicap: Option<Handicap>,
-    /// The number of its alarms. `None` for a version before 0.5.0, which reports only a missing master key.
-    pub alarms: Option<usize>,
+    /// The number of its alarms.
+    pub alarms: usize,
 }
 
 /// The handicap of a leader, and the other voters.
@@ -86,12 +86,9 @@ impl Handicaps {
     /// The voters with a smaller handicap, the best one first.
     pub(super) fn better(&self) -> Vec<NodeId> {
         let mut better = Vec::new();
-        for (node, Candidate { handicap, alarms }) in &self.candidates {
-            // A node that cannot report a handicap counts as one that has the mildest.
-            let assumed = alarms.is_none().then_some(Handicap::IssuerUnreachable);
-            let handicap = (*handicap).max(assumed);
+        for (&node, &Candidate { handicap, alarms }) in &self.candidates {
             if handicap < Some(self.own) {
-                better.push((handicap, alarms.unwrap_or(usize::MAX), *node));
+                better.push((handicap, alarms, node));
             }
         }
         better.sort_unstable();
@@ -101,17 +98,10 @@ impl Handicaps {
 
 /// Whether a voter would store the entries of another leader. `waited` is how long the trouble has lasted with this voter,
 /// if slow disks can cause it. So a slow majority keeps its leader.
-pub(super) fn is_fit(pong: Pong, trouble: Option<Trouble>, waited: Option<Duration>) -> bool {
-    match pong {
-        Pong::Unfit => false,
-        Pong::Fit => true,
-        // It does not say whether its disk is full.
-        Pong::Unknown => trouble != Some(Trouble::DiskFull),
-        Pong::Health(health) => {
-            let explains = |waited: Duration| health.sync_time() >= SLOW_SYNC.get().max(waited / SYNCS_PER_WAIT.get());
-            !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
-        }
-    }
+pub(super) fn is_fit(pong: Pong, waited: Option<Duration>) -> bool {
+    let Pong::Health(health) = pong else { return false };
+    let explains = |waited: Duration| health.sync_time() >= SLOW_SYNC.get().max(waited / SYNCS_PER_WAIT.get());
+    !health.is_full && health.log_overdue() < SLOW_SYNC.get() && !waited.is_some_and(explains)
 }
 
 /// Whether a voter has a full disk that works. It takes part in an election, and may store no entries afterwards.
@@ -138,7 +128,7 @@ impl Follower {
 
 /// The voter that should lead instead of a leader that cannot commit. One that declines is better than none.
 pub(super) fn successor(fit: &BTreeMap<NodeId, Follower>) -> Option<NodeId> {
-    let rank = |it: &Follower| (it.is_up_to_date, !it.declines, matches!(it.pong, Pong::Health(_)), it.matched);
+    let rank = |it: &Follower| (it.is_up_to_date, !it.declines, it.matched);
     fit.iter().filter(|(_, it)| it.can_lead()).max_by_key(|(_, it)| rank(it)).map(|(node, _)| *node)
 }
 
@@ -250,25 +240,25 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_reports_nothing_is_not_healthier() {
+    fn the_healthiest_voter_succeeds() {
         let candidate = |handicap, alarms| Candidate { handicap, alarms };
         let candidates = BTreeMap::from([
-            (NodeId(2), candidate(None, None)),
-            (NodeId(3), candidate(Some(Handicap::IssuerUnreachable), Some(1))),
-            (NodeId(4), candidate(None, Some(2))),
-            (NodeId(5), candidate(Some(Handicap::NoMasterKey), None)),
+            (NodeId(2), candidate(None, 3)),
+            (NodeId(3), candidate(Some(Handicap::IssuerUnreachable), 1)),
+            (NodeId(4), candidate(None, 2)),
+            (NodeId(5), candidate(Some(Handicap::NoMasterKey), 1)),
         ]);
         let better =
             |own| Vec::from_iter(Handicaps { own, candidates: candidates.clone() }.better().iter().map(|it| it.0));
-        assert_eq!(better(Handicap::IssuerUnreachable), [4]);
-        assert_eq!(better(Handicap::NoMasterKey), [4, 3, 2]);
-        assert_eq!(better(Handicap::NoClients), [4, 3, 2, 5]);
+        assert_eq!(better(Handicap::IssuerUnreachable), [4, 2]);
+        assert_eq!(better(Handicap::NoMasterKey), [4, 2, 3]);
+        assert_eq!(better(Handicap::NoClients), [4, 2, 3, 5]);
 
         let follower =
             |pong, declines, matched| Follower { pong, declines, is_up_to_date: true, matched: Some(matched) };
         let healthy = Pong::Health(Health::default());
         let mut fit =
-            BTreeMap::from([(NodeId(2), follower(Pong::Fit, false, 9)), (NodeId(3), follower(healthy, false, 8))]);
+            BTreeMap::from([(NodeId(2), follower(healthy, false, 7)), (NodeId(3), follower(healthy, false, 8))]);
         assert_eq!(successor(&fit), Some(NodeId(3)));
         fit.insert(NodeId(3), follower(healthy, true, 8));
         assert_eq!(successor(&fit), Some(NodeId(2)));

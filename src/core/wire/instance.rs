@@ -15,7 +15,7 @@ pub(crate) const LABELS_MAX: usize = 16;
 pub const ERROR_CHARS_MAX: usize = 512;
 /// How many keys of `needsRestart` a client sends, and a node keeps.
 pub const RESTART_KEYS_MAX: usize = 20;
-/// The response to a poll has this header if all nodes take the members of a report that format level 5 has added.
+/// The response to a poll has the format level of the cluster in this header.
 pub const REPORT_LEVEL: &str = "x-confman-report-level";
 
 /// All that one process has to say. Each poll repeats it, so that any node can continue.
@@ -53,8 +53,7 @@ pub struct InstanceReport {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub crashed: bool,
-    /// The requests that the process has served since its start. Send this member and the next two only after a
-    /// response with `X-Confman-Report-Level`.
+    /// The requests that the process has served since its start.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub outcomes: Option<Outcomes>,
@@ -66,13 +65,11 @@ pub struct InstanceReport {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub unchecked: bool,
-    /// How the program has ended that this process runs. Send it only after a response whose `X-Confman-Report-Level` is 6
-    /// or more.
+    /// How the program has ended that this process runs.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub death: Option<Death>,
-    /// The keys whose values in `applied` the process runs only after a restart. The node keeps 20. Send it only from report
-    /// level 6 on, and omit `applied` instead below that level.
+    /// The keys whose values in `applied` the process runs only after a restart. The node keeps 20.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub needs_restart: Vec<String>,

@@ -1,6 +1,6 @@
 //! The rules of format level 3 (version 0.3.0): only draft 2020-12, and lower limits.
 //!
-//! Stored policies and older nodes rely on these rules and prices, so they must not change.
+//! Stored policies rely on these rules and prices, so they must not change.
 
 use std::collections::{BTreeMap, VecDeque};
 

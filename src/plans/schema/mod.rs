@@ -86,7 +86,6 @@ impl Schemas {
     }
 
     /// Like [`Schemas::compile`]. With `checks_formats`, a string must have the `format` that its schema names.
-    #[doc(hidden)]
     pub fn compile_with(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Result<Schemas, String> {
         let mut cost = Cost::default();
         if !checks_formats && let Some(compiled) = level3::compile(schemas) {
@@ -109,19 +108,11 @@ impl Schemas {
     }
 
     /// At most 10 lines about keywords that have no effect, likely typos first. For schemas that compile.
-    #[doc(hidden)]
     pub fn warnings(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<String> {
         warnings::find(schemas, checks_formats)
     }
 
-    /// Whether version 0.3.0 compiles the schemas too. This can take as long as compiling them.
-    #[doc(hidden)]
-    pub fn fits_level_3(schemas: &BTreeMap<String, String>) -> bool {
-        level3::compile(schemas).is_some()
-    }
-
     /// A rough upper estimate of its memory, in bytes.
-    #[doc(hidden)]
     pub fn weight(&self) -> usize {
         self.weight + self.schemas.iter().map(|it| it.pattern.len()).sum::<usize>()
     }
@@ -132,7 +123,6 @@ impl Schemas {
 
     /// The violations of all schemas for this key, each a JSON pointer and a message. For a secret, `content` has the
     /// plain text, and they name only the rule.
-    #[doc(hidden)]
     pub fn check_content(&self, key: &str, content: &Content, budget: &mut Budget) -> Vec<(String, String)> {
         let found = Schemas::check_all(&[self], key, content, budget);
         found.into_iter().map(|(_, pointer, message)| (pointer, message)).collect()
@@ -140,7 +130,6 @@ impl Schemas {
 
     /// Like [`Schemas::check`] for several policies. It parses and charges the value once. Each violation starts with
     /// its index in `all`, or with 0 if it concerns no particular schema.
-    #[doc(hidden)]
     pub fn check_all(all: &[&Schemas], key: &str, content: &Content, budget: &mut Budget) -> Vec<Violation> {
         let schemas =
             all.iter().enumerate().flat_map(|(index, it)| it.schemas.iter().map(move |schema| (index, schema)));

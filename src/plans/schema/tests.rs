@@ -119,7 +119,7 @@ fn each_draft_has_its_own_rules() {
         let schema = in_draft(draft, schema);
         assert_eq!(check(&schema, good, ValueType::Json), [], "{schema}");
         assert!(!check(&schema, bad, ValueType::Json).is_empty(), "{schema}");
-        assert!(!Schemas::fits_level_3(&policy(&schema)), "{schema}");
+        assert!(super::level3::compile(&policy(&schema)).is_none(), "{schema}");
     }
 }
 
@@ -175,7 +175,7 @@ fn level_3_has_lower_limits() {
         (json!({"items": nested(json!({"$ref": "#/a"})), "a": nested(json!({}))}), false),
     ] {
         compile(&schema).unwrap();
-        assert_eq!(Schemas::fits_level_3(&policy(&schema)), fits);
+        assert_eq!(super::level3::compile(&policy(&schema)).is_some(), fits);
     }
     // Level 3 accepts this, although its estimate is above the current limit.
     compile(&json!({"pattern": format!("^(?i){}", "[a]".repeat(500))})).unwrap();

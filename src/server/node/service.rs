@@ -82,7 +82,7 @@ impl PeerService for Service {
                         match kind {
                             FrameKind::Forward => Ok(api.handle_forward(body).await),
                             FrameKind::Ticket => Ok(api.handle_ticket(&body)),
-                            _ => Ok(api.handle_status(&body)),
+                            _ => Ok(api.handle_status()),
                         }
                     })
                 }

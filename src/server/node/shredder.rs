@@ -9,7 +9,7 @@ use super::reclaimer::Turns;
 use super::small_file;
 use crate::apply::DiskSpace;
 use crate::base::limits::limits;
-use crate::base::{Level, LogId, Pauses, Trouble};
+use crate::base::{LogId, Pauses, Trouble};
 use crate::host::{DiskWork, Work};
 use crate::keys::StateView;
 use crate::log::Wal;
@@ -136,7 +136,7 @@ impl Shredder {
 }
 
 async fn last_erasure(duties: &Duties) -> Option<LogId> {
-    let view = Some(duties.apply.view()).filter(|view| view.level() >= Level::TEAMS)?;
+    let view = duties.apply.view();
     match view.read_in_memory(StateView::last_erasure) {
         Some(found) => found.ok()?,
         None => duties.host.offload(Work::Read, move || view.last_erasure()).await.ok()?,

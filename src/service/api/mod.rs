@@ -20,7 +20,6 @@ pub use groups::disclosure::{Audience, Disclosure, Hidden};
 pub use groups::locator::Locator;
 pub use groups::read::{EntryPage, EntryQuery};
 pub use groups::references::{BrokenReference, Resolved};
-pub(crate) use groups::resources::Resources;
 pub use groups::resources::{Found, ResourcePage, ResourceQuery};
 pub use groups::state::{OpenState, Readied, SentState};
 pub use groups::tree::Tree;
@@ -32,7 +31,7 @@ pub use replica::backup::{Backup, OpenBackupAt};
 pub use replica::cluster::group_view::GroupView;
 pub use replica::cluster::handicaps::report_handicaps;
 pub use replica::cluster::timers::{OVERDUE_AFTER, Obstacle};
-pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits};
+pub use replica::cluster::upgrade::{Formats, Reads, Upgrade, Waits, outdated_advice, raise_level};
 pub use replica::cluster::{
     Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
@@ -41,7 +40,6 @@ pub use replica::read::list::{ListAnswer, ListRequest, UnreadEntries};
 pub use replica::read::past::{DiffAnswer, HistoryAnswer, Moment};
 pub use replica::read::{AuditAnswer, PageRequest, ReadAnswer, ReadError};
 pub use replica::vault::{Keys, Vault};
-pub(crate) use replica::write::trace::Tracer;
 pub use replica::write::{LeaderRequest, OnFollower, WriteError};
 pub use rollouts::{
     Course, Details, End, Followed, History, InstanceKey, InstancePage, Leader, News, Poll, Polled, Rejected, Report,
@@ -51,7 +49,6 @@ pub use service::caller::{Caller, Credentials, Ended, Proof};
 pub use service::feed::{Feed, Message};
 pub(crate) use service::hook_credentials::OpenHook;
 pub use service::hooks::Hooks;
-#[doc(hidden)]
 pub use service::journal::Journal;
 pub use service::reader::{Client, Disclosed, ReadOptions, Reader, Refusal, ResourceFilter};
 pub use service::recent::{RecentFilter, RecentPage};
@@ -59,7 +56,6 @@ pub use service::repairs::EarlierValue;
 pub use service::secrets::KeyStatus;
 pub use service::services::Services;
 pub use service::submit::{Submission, SubmitError};
-pub(crate) use service::warnings::Written;
 pub use service::warnings::{WriteSummary, plain_over_secret};
 
 pub use crate::audit::{AuditRecord, Verification};

@@ -369,7 +369,7 @@ impl Peers for FakePeers {
         Box::pin(async move {
             Ok(match kind {
                 FrameKind::Forward => api.handle_forward(body).await,
-                FrameKind::Status => api.handle_status(&body),
+                FrameKind::Status => api.handle_status(),
                 FrameKind::Ticket => api.handle_ticket(&body),
                 _ => panic!("not a call of the API actor: {kind:?}"),
             })

@@ -79,20 +79,18 @@ pub struct Session {
     pub expires_at: WallTime,
     /// A digest of the rules that gave it its grants.
     rules: u64,
-    /// Older nodes decode sessions too, so a ticket has this after the session.
+    /// A ticket has this after the session.
     #[serde(skip)]
     person: Arc<Person>,
 }
 
 impl Session {
     /// The name in the token, and what grants of the cluster may match.
-    #[doc(hidden)]
     pub fn person(&self) -> &Person {
         &self.person
     }
 
     /// Completes a session that was decoded.
-    #[doc(hidden)]
     pub fn set_person(&mut self, person: Person) {
         self.person = Arc::new(person);
     }
@@ -166,34 +164,22 @@ impl Rules {
 
 impl IdentityProvider {
     /// `transport` connects to the provider. Its keys are fetched from now on.
-    pub fn new(host: &Host, transport: Arc<dyn Transport>, config: OidcConfig) -> IdentityProvider {
-        IdentityProvider::of_issuer(host, transport, IssuerConfig::main(config))
-    }
-
-    #[doc(hidden)]
-    pub fn of_issuer(host: &Host, transport: Arc<dyn Transport>, issuer: IssuerConfig) -> IdentityProvider {
+    pub fn new(host: &Host, transport: Arc<dyn Transport>, issuer: IssuerConfig) -> IdentityProvider {
         signature::install();
         let (keys, rules) = (SigningKeys::new(host, transport, &issuer), RwLock::new(Rules::new(&issuer)));
         IdentityProvider { issuer, host: host.clone(), keys, rules, sessions: Mutex::default() }
     }
 
     /// Reports to `metrics` while the keys of the provider are missing.
-    #[doc(hidden)]
     pub fn reporting_to(self, metrics: &Metrics) -> IdentityProvider {
         self.keys.register(metrics);
         self
     }
 
-    /// From now on, tokens have these grants. Sessions with other ones end. Nothing changes if the grants are for
-    /// another provider, which needs a restart.
-    pub fn reload(&self, config: &OidcConfig) {
-        self.reload_from(&[IssuerConfig::main(config.clone())]);
-    }
-
-    /// Like [`IdentityProvider::reload`], with its own section among these. One of `[[auth.issuers]]` whose name is
-    /// gone loses all grants.
-    #[doc(hidden)]
-    pub fn reload_from(&self, issuers: &[IssuerConfig]) {
+    /// From now on, tokens have the grants of its own section among these. Sessions with other ones end. Nothing changes
+    /// if the section names another provider, which needs a restart. One of `[[auth.issuers]]` whose name is gone loses
+    /// all grants.
+    pub fn reload(&self, issuers: &[IssuerConfig]) {
         let OidcConfig { issuer, audience, principal_claim, .. } = self.config();
         let is_same = |new: &OidcConfig| {
             (issuer, audience, principal_claim) == (&new.issuer, &new.audience, &new.principal_claim)
@@ -208,7 +194,6 @@ impl IdentityProvider {
     }
 
     /// Whether this is the provider of `[auth.oidc]`.
-    #[doc(hidden)]
     pub fn is_main(&self) -> bool {
         self.issuer.is_main()
     }
@@ -218,7 +203,6 @@ impl IdentityProvider {
     }
 
     /// Its settings, with the grants of the last reload.
-    #[doc(hidden)]
     pub fn current_config(&self) -> IssuerConfig {
         let Rules { grants, templates, grant_claims, .. } = self.rules();
         let oidc = OidcConfig { grants: grants.to_vec(), ..self.config().clone() };
@@ -226,13 +210,11 @@ impl IdentityProvider {
     }
 
     /// What its principals begin with.
-    #[doc(hidden)]
     pub fn name(&self) -> &str {
         &self.issuer.name
     }
 
     /// Whether grants of the cluster may match this claim.
-    #[doc(hidden)]
     pub fn has_grant_claim(&self, claim: &str) -> bool {
         self.rules().grant_claims.iter().any(|listed| listed == claim)
     }

@@ -348,7 +348,6 @@ impl<R: AsyncRuntime> Coded for TransferLeaderResponse<Types<R>> {
 mod pinned {
     use super::*;
     use crate::base::pins::Pins;
-    use crate::peer::Addresses;
     use crate::raft::probe::ProbeResponse;
 
     #[test]
@@ -368,7 +367,7 @@ mod pinned {
             pins.check::<ReadIndexRequest>("ReadIndexRequest");
             pins.check::<ReadIndexResponse>("ReadIndexResponse");
             pins.check::<Result<(), TransferRefusalForm>>("TransferResponse");
-            pins.check::<(ProbeResponse, BTreeMap<NodeId, Addresses>)>("ProbeResponse");
+            pins.check::<ProbeResponse>("ProbeResponse");
             pins.check_codec("LogEntry", &mut |bytes, observed| {
                 let payload = <Payload as Coded>::decode(bytes).map_err(|error| error.to_string())?;
                 observed.fact("level", &PayloadForm::from(&payload).level());

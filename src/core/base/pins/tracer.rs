@@ -101,7 +101,9 @@ impl Tracer {
     }
 
     fn begin_variant(&mut self, of_enum: &'static str, names: Names) -> Result<(), Error> {
-        self.variants.extend(names.iter().map(|&name| Variant { of_enum, name }));
+        // A retired variant only holds its position, and has no values.
+        let in_use = names.iter().filter(|name| !name.starts_with("Retired"));
+        self.variants.extend(in_use.map(|&name| Variant { of_enum, name }));
         self.variant = self.take()?;
         let name = *names.get(self.variant as usize).ok_or_else(|| Error::custom("unknown variant"))?;
         self.text += &Variant { of_enum, name }.to_string();

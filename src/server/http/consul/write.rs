@@ -9,7 +9,6 @@ use axum::response::Response;
 use super::read::{Named, below, named};
 use super::{FLAGS, name_in, names, number, slashes};
 use crate::api::{Caller, Detail, OnFollower, Reader, Scope, Submission};
-use crate::base::Level;
 use crate::base::limits::TXN_OPS_MAX;
 use crate::http::HttpState;
 use crate::http::protocol::Visit;
@@ -21,7 +20,7 @@ use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::http::rest::config;
 use crate::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
-use crate::wire::{FullNewValue, Slug, ValueType};
+use crate::wire::{NewValue, Slug, ValueType};
 
 struct Writer {
     state: HttpState,
@@ -33,14 +32,6 @@ struct Writer {
 struct Current {
     entry: Entry,
     modify_index: u64,
-    /// The `ModifyIndex` that nodes before format level 5 show, while the cluster can have such nodes.
-    older_index: Option<u64>,
-}
-
-impl Current {
-    fn matches(&self, cas: u64) -> bool {
-        cas == self.modify_index || Some(cas) == self.older_index
-    }
 }
 
 fn answer(is_done: bool) -> Response {
@@ -66,7 +57,7 @@ pub(super) async fn put(state: HttpState, visit: Visit) -> Result<Response, Prob
     let mut tried = None;
     loop {
         let current = writer.current(&namespace, &key).await?;
-        if cas.is_some_and(|cas| current.as_ref().map_or(cas != 0, |current| !current.matches(cas))) {
+        if cas.is_some_and(|cas| current.as_ref().map_or(cas != 0, |current| current.modify_index != cas)) {
             return Ok(answer(false));
         }
         let entry = current.as_ref().map(|current| &current.entry);
@@ -97,7 +88,7 @@ pub(super) async fn delete(state: HttpState, visit: Visit) -> Result<Response, P
     let Ok((namespace, key)) = names::entry_of(&name) else { return Ok(answer(true)) };
     writer.caller.require(Role::Writer, Some(&namespace))?;
     while let Some(current) = writer.current(&namespace, &key).await? {
-        if cas.is_some_and(|cas| !current.matches(cas)) {
+        if cas.is_some_and(|cas| current.modify_index != cas) {
             return Ok(answer(false));
         }
         let entry = current.entry;
@@ -140,8 +131,7 @@ impl Writer {
         let scope = Arc::new(Scope::Entry(namespace.clone(), key.clone()));
         let mut tree = self.reader().linearizable().await?.tree(&scope, Detail::Names).await?;
         let Some((_, entry)) = tree.entries.as_mut().and_then(Vec::pop) else { return Ok(None) };
-        let older_index = (self.state.main().level() < Level::EVIDENCE).then(|| tree.indexes()(&entry));
-        Ok(Some(Current { entry, modify_index: tree.index, older_index }))
+        Ok(Some(Current { entry, modify_index: tree.index }))
     }
 
     /// Replaces a plain text that this node has, without asking a quorum whether it is current: the write compares its
@@ -177,10 +167,10 @@ impl Writer {
         let mut labels = own_labels.map(BTreeMap::from).unwrap_or_default();
         labels.remove(FLAGS);
         labels.extend((flags != 0).then(|| (FLAGS.to_owned(), flags.to_string())));
-        let new = FullNewValue {
-            labels: (!labels.is_empty() || self.state.main().level() >= Level::LABELS).then_some(labels),
+        let new = NewValue {
+            labels: Some(labels),
             secret: old.is_some_and(|old| old.content.is_sealed).then_some(true),
-            ..FullNewValue::new(value, old.map_or(ValueType::String, |old| old.content.value_type.into()))
+            ..NewValue::new(value, old.map_or(ValueType::String, |old| old.content.value_type.into()))
         };
         let cost = new.value_type.check_cost(&new.value);
         self.state.host().compute(cost, move || config::content(new, ValueType::check_new)).await

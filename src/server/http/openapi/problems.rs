@@ -72,7 +72,13 @@ pub(super) fn problems_of(endpoint: &Endpoint) -> BTreeMap<u16, Vec<Slug>> {
             Slug::VersionUnknown,
         ]),
         Effect::Write | Effect::Administer => {
-            slugs.extend([Slug::NoLeader, Slug::NotLeader, Slug::OutcomeUnknown, Slug::StorageFull]);
+            slugs.extend([
+                Slug::NoLeader,
+                Slug::NotLeader,
+                Slug::OutcomeUnknown,
+                Slug::StorageFull,
+                Slug::UpgradeInProgress,
+            ]);
         }
     }
     if endpoint.effect == Effect::Write {

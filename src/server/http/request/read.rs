@@ -6,7 +6,7 @@ use axum::response::Response;
 use super::admit::Call;
 use super::query::Query;
 use super::{consistency, relay};
-use crate::api::{Age, Freshness, Staleness, Wanted};
+use crate::api::{Age, Freshness, Wanted};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Monotonic};
 use crate::http::HttpState;
@@ -132,13 +132,7 @@ async fn route(endpoint: &Endpoint, state: &HttpState, mut call: Call, redirect:
     shorten_timeout(state, &mut call.wanted, began);
     match groups.local(group) {
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
-        None => {
-            let is_eventual = !call.wanted.of(group).linearizable;
-            let (outcome, age) =
-                state.services().contacts.with_age(&[group], Box::pin(relay::send(state, group, call))).await;
-            // A replica marks its response itself, unless it runs version 0.3.0 or older.
-            if is_eventual && age.staleness == Staleness::Stalled { stale::mark(outcome, age) } else { outcome }
-        }
+        None => Box::pin(relay::send(state, group, call)).await,
     }
 }
 

@@ -15,11 +15,10 @@ use super::admit::Call;
 use super::consistency::{X_CONFMAN_CONSISTENCY, X_CONFMAN_MIN_VERSION};
 use super::session::X_CONFMAN_SESSION;
 use crate::api::{ApiHandle, Audience, ReadError};
-use crate::base::{GroupId, Level, RequestId};
+use crate::base::{GroupId, RequestId};
 use crate::http::response::answer::{Context, complete, discloses, make_canonical};
 use crate::http::response::problem::Problem;
 use crate::http::{HttpState, RestApi};
-use crate::model::{Grants, Role};
 use crate::wire;
 
 /// The headers that the handlers of reads use.
@@ -39,8 +38,7 @@ pub(crate) struct Relayed(pub ApiHandle, pub Audience);
 /// Marks a response whose body is encrypted, because it contains secrets.
 const SEALED: HeaderName = HeaderName::from_static("x-confman-sealed");
 
-/// These types are sent between nodes, so the order of their fields is fixed. From format level 3 on, an [`Audience`]
-/// follows a request.
+/// These types are sent between nodes, so the order of their fields is fixed. An [`Audience`] follows a request.
 #[derive(Serialize, Deserialize)]
 struct RelayedRequest {
     uri: String,
@@ -78,8 +76,7 @@ pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
     let request = RelayedRequest { uri, request_id, headers: Headers::of(&call.headers, |name| PASSED.contains(name)) };
     let reader = call.reader(state);
     let audience = reader.relayed_audience().await?;
-    let request =
-        if state.main().level() >= Level::ENVIRONMENTS { encode(&(request, audience)) } else { encode(&request) };
+    let request = encode(&(request, audience));
     let response = state.services().relays.relay(group, request, call.wanted.timeout).await;
     reader.confirm_after_read()?;
     let invalid = || Problem::internal("another node has sent an invalid response to a relayed read");
@@ -111,11 +108,8 @@ pub(crate) async fn send(state: &HttpState, group: GroupId, call: Call) -> Resul
 
 /// Executes a relayed read. A `HEAD` arrives as a `GET`, and the other node omits the body.
 pub(crate) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes) -> Result<Bytes, ReadError> {
-    let (RelayedRequest { uri, request_id, headers }, tail) = postcard::take_from_bytes(&request).map_err(failed)?;
-    let audience = match tail {
-        [] => Audience::new(String::new(), Arc::new(Grants::everywhere(Role::Reader)), true),
-        tail => postcard::from_bytes(tail).map_err(failed)?,
-    };
+    let (RelayedRequest { uri, request_id, headers }, audience): (_, Audience) =
+        postcard::from_bytes(&request).map_err(failed)?;
     let mut request = Request::get(uri).body(Body::empty()).map_err(failed)?;
     let context = Arc::new(Context::new(request_id, request.uri().clone(), None));
     make_canonical(request.uri_mut()).map_err(failed)?;

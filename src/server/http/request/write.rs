@@ -9,8 +9,8 @@ use super::query::{HOP, Query};
 use super::{auth, conditional, session};
 use crate::api::Credentials;
 use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary};
+use crate::base::GroupId;
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level};
 use crate::config::FollowerWrites;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
@@ -120,7 +120,7 @@ pub(crate) async fn write_checked<F: Future<Output = Result<(), Problem>>>(
     for _ in 0..CHECKS_MAX.get() {
         let mut submission = submission(headers, context, caller, op.clone())?;
         let at = state.services().gateway.head(groups.group_of(namespace), &newest).await?;
-        submission.set_checked_at((state.main().level() >= Level::TEAMS).then_some(at));
+        submission.set_checked_at(at);
         check().await?;
         let applied = execute(state, context, (caller, headers, hop), submission, on_follower(state, headers)).await?;
         if applied.outcome != Outcome::None {

@@ -4,8 +4,8 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::grant_forms::{parse_expiry, parse_grants, roles};
-use super::{key_leftovers, resources};
-use crate::base::{Level, LogId};
+use super::key_leftovers;
+use crate::base::LogId;
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
@@ -42,7 +42,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       grants of a key never change: create another key.",
         body: &[json::<wire::NewApiKey>()],
         answers: &[answer(201, "The key, with its secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
-        problems: &[Slug::ApiKeyExists, Slug::UpgradeInProgress],
+        problems: &[Slug::ApiKeyExists],
         discloses: true,
         ..administers("POST", KEYS, MANAGES, |s, c| Box::pin(create(s, c)))
     },
@@ -53,7 +53,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       text. The key is listed, rotated and revoked like any other, by an admin on everything.",
         body: &[json::<wire::NewBackupKey>()],
         answers: &[answer(201, "The key, with its secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
-        problems: &[Slug::ApiKeyExists, Slug::UpgradeInProgress],
+        problems: &[Slug::ApiKeyExists],
         discloses: true,
         ..administers("POST", "/api/v1/backup-keys", Access::Everything(Role::Admin), |s, c| {
             Box::pin(create_for_backups(s, c))
@@ -82,7 +82,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Writes with this key that come later in the log have no effect. Other nodes refuse its reads as \
                       soon as they have applied this.",
         answers: &[answer(204, "The key was revoked.", &[]).with(&[shape::VERSION, shape::WARNING])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound],
         ..administers("DELETE", KEY, MANAGES, |s, c| Box::pin(revoke(s, c)))
     },
     Endpoint {
@@ -91,7 +91,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "The old secret stays valid for `keepOld`, so that clients can change over.",
         body: &[json::<RotateApiKeyRequest>()],
         answers: &[answer(200, "The key, with its new secret.", &[json::<ApiKeySecret>()]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound],
         discloses: true,
         ..administers("POST", "/api/v1/keys/{name}/rotate", MANAGES, |s, c| Box::pin(rotate(s, c)))
     },
@@ -136,8 +136,6 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 async fn create_for_backups(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let asked = body::json(state.host(), &call.headers, body, r#"{"name":"nightly"}"#).await?;
-    // An older leader could not decode the key.
-    resources::require(&state, Level::CLUSTER_GRANTS).await?;
     create_with(state, call, asked, Grants::none()).await
 }
 

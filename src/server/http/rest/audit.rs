@@ -68,7 +68,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             UNTIL,
         ],
         answers: &[answer(200, PAGE, &[json::<AuditList>()])],
-        problems: &[Slug::InvalidCursor, Slug::UpgradeInProgress],
+        problems: &[Slug::InvalidCursor],
         spans_groups: true,
         ..reads("/api/v1/audit/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(of_namespace(s, c)))
     },

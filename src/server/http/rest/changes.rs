@@ -10,7 +10,7 @@ use super::change_details::details;
 use super::resources::{self, Served};
 use super::{checks, restore, rollouts, txn};
 use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
-use crate::base::{Level, LogId, WallTime};
+use crate::base::{LogId, WallTime};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{
@@ -53,7 +53,6 @@ const PROBLEMS: &[Slug] = &[
     Slug::SecretUnavailable,
     Slug::QuotaExceeded,
     Slug::DifferentGroups,
-    Slug::UpgradeInProgress,
 ];
 
 pub(super) const fn step(path: &'static str, role: Role, handler: Handler) -> Endpoint {
@@ -234,13 +233,9 @@ pub(super) fn duration(member: &str, text: Option<String>) -> Result<Option<Dura
 }
 
 /// Converts the members `rollout` and `rolloutMinOutcomes` of a draft.
-async fn plan(
-    state: &HttpState,
-    rollout: Option<Option<wire::Rollout>>,
-    min_outcomes: Option<u64>,
-) -> Result<Option<Qualifier>, Problem> {
+fn plan(rollout: Option<Option<wire::Rollout>>, min_outcomes: Option<u64>) -> Result<Option<Qualifier>, Problem> {
     let plan = rollout.map(|plan| plan.map(rollouts::with_stages).transpose()).transpose()?;
-    Ok(match rollouts::min_outcomes(state, min_outcomes).await? {
+    Ok(match rollouts::min_outcomes(min_outcomes)? {
         Some(min) => Some(Qualifier::MinOutcomes(min, plan)),
         None => plan.map(Qualifier::Plan),
     })
@@ -249,7 +244,7 @@ async fn plan(
 async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let body = std::mem::take(&mut call.body);
     let mut asked: DraftRequest = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
-    let plan = plan(&state, asked.rollout.take(), asked.rollout_min_outcomes).await?;
+    let plan = plan(asked.rollout.take(), asked.rollout_min_outcomes)?;
     let secrets = std::mem::take(&mut asked.restore);
     // They hold the places of the secrets while names and limits are checked.
     asked
@@ -259,7 +254,7 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let mut copied_at = None;
     if !secrets.is_empty() {
         let (reader, caller) = (call.reader(&state), call.caller());
-        copied_at = Some(restore::fill(&state, (&reader, caller), &secrets, &mut draft, &mut secrecy).await?);
+        copied_at = Some(restore::fill(&reader, caller, &secrets, &mut draft, &mut secrecy).await?);
     }
     let op = Review { qualifier: plan, ..Review::create(draft) }.into();
     send_with_copies(&state, call, op, secrecy, copied_at).await
@@ -270,14 +265,13 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let EditRequest {
         reason, mut ops, keep, compare, publish_at, confirm_within, rollout, rollout_min_outcomes, ..
     } = body::json(state.host(), &call.headers, body, EXAMPLE).await?;
-    let plan = plan(&state, rollout, rollout_min_outcomes).await?;
+    let plan = plan(rollout, rollout_min_outcomes)?;
     let sent = ops.len();
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key, .. }| wire::TxnOp::Delete { namespace, key }));
     let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, ..DraftRequest::default() };
     let (mut draft, secrecy) = draft(&state, &call.query, asked).await?;
     if draft.txn.ops().len() > sent {
-        resources::require(&state, Level::TEAMS).await?;
         call.wanted.linearizable = true;
     }
     let (home, old) = locate(&state, &mut call).await?;

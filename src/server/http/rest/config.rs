@@ -19,7 +19,7 @@ use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
-use crate::wire::{self, CheckValue, FullEntry, FullNewValue, Slug};
+use crate::wire::{self, CheckValue, FullEntry, NewValue, Slug};
 
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";
@@ -69,7 +69,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       by the principal that sets the entry. A body of `text/plain` is the value itself, with the type \
                       `string`.",
         has_etag: true,
-        body: &[json::<FullNewValue>(), text(VALUE)],
+        body: &[json::<NewValue>(), text(VALUE)],
         answers: &[
             answer(200, "The entry existed, and was set.", &[json::<FullEntry>()]),
             answer(201, "The entry did not exist, and was created.", &[json::<FullEntry>()]),
@@ -82,7 +82,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             Slug::SchemaViolation,
             Slug::SecretConflict,
             Slug::SecretUnavailable,
-            Slug::UpgradeInProgress,
         ],
         ..writes("PUT", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(put(s, c)))
     },
@@ -93,7 +92,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         has_etag: true,
         answers: &[answer(204, "The entry was deleted.", &[])],
         parameters: &[DRY_RUN, OVERRIDE],
-        problems: &[Slug::NotFound, Slug::ChangeRequired, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::ChangeRequired],
         ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
 ];
@@ -145,9 +144,8 @@ async fn or_inherited(
     let inherited =
         reader.entry(namespace, key, ReadOptions { at, is_effective: true }).await.ok().and_then(|found| found.value);
     let Some(from) = inherited.map(|entry| entry.namespace).filter(|from| from != namespace) else { return absent };
-    absent.detail =
-        format!("the namespace does not have this entry itself, but inherits it from {from}: add ?effective=true");
-    absent.member("from", from.to_string())
+    absent.detail = format!("the namespace does not have this entry itself, but inherits it from {from}");
+    absent.rest_advice(": add ?effective=true").member("from", from.to_string())
 }
 
 /// Whether the response contains only the value. `format` takes precedence over `Accept`.
@@ -164,14 +162,14 @@ fn is_raw(call: &Call) -> Result<bool, Problem> {
 
 pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
-    let checked = |new: FullNewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
+    let checked = |new: NewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
     let body = std::mem::take(&mut call.body);
     let (secret, content) = if body::is_text(&call.headers)? {
         let value = body::plain(&call.headers, body).await?;
-        checked(FullNewValue { value, ..FullNewValue::default() })?
+        checked(NewValue { value, ..NewValue::default() })?
     } else {
         let example = r#"{"value":"...","type":"string"}"#;
-        let new: FullNewValue = body::json(state.host(), &call.headers, body, example).await?;
+        let new: NewValue = body::json(state.host(), &call.headers, body, example).await?;
         state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
     };
     let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
@@ -208,8 +206,8 @@ pub(crate) async fn delete(state: HttpState, call: Call) -> Result<Response, Pro
 }
 
 /// Converts a request to the new content of an entry, if its value passes the check.
-pub(crate) fn content(new: FullNewValue, check: CheckValue) -> Result<Content, Problem> {
-    let FullNewValue { value, value_type, secret, .. } = &new;
+pub(crate) fn content(new: NewValue, check: CheckValue) -> Result<Content, Problem> {
+    let NewValue { value, value_type, secret, .. } = &new;
     if value.len() > VALUE_BYTES_MAX {
         let detail = format!("the value has {} bytes, the limit is {VALUE_BYTES_MAX}", value.len());
         return Err(Problem::new(Slug::PayloadTooLarge, detail));
@@ -229,9 +227,7 @@ pub(crate) fn content(new: FullNewValue, check: CheckValue) -> Result<Content, P
 }
 
 fn absent(version: Option<LogId>) -> Problem {
-    Problem::new(
-        Slug::NotFound,
-        "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
-    )
-    .version(version)
+    Problem::new(Slug::NotFound, "the entry does not exist")
+        .rest_advice(": create it with PUT, or list the keys of the namespace with GET")
+        .version(version)
 }

@@ -62,13 +62,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         CURSOR,
     ],
     answers: &[answer(200, "A page.", &[json::<DiffList>()])],
-    problems: &[
-        Slug::InvalidCursor,
-        Slug::CursorExpired,
-        Slug::Compacted,
-        Slug::DifferentGroups,
-        Slug::UpgradeInProgress,
-    ],
+    problems: &[Slug::InvalidCursor, Slug::CursorExpired, Slug::Compacted, Slug::DifferentGroups],
     ..reads("/api/v1/diff/{namespace}", Access::Namespace(Role::Reader), |s, c| Box::pin(diff(s, c)))
 }];
 

@@ -5,7 +5,6 @@ use axum::response::Response;
 use super::grant_forms::{parse_expiry, parse_grants, roles, secrets};
 use super::resources::{self, Served};
 use crate::api::{Found, Keys};
-use crate::base::Level;
 use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
@@ -57,7 +56,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                 .with(&[shape::VERSION, shape::WARNING]),
             answer(201, "The new grant.", &[json::<wire::ClusterGrant>()]).with(&[shape::VERSION, shape::WARNING]),
         ],
-        problems: &[Slug::UpgradeInProgress],
         has_etag: true,
         ..administers("PUT", GRANT, MANAGES, |s, c| Box::pin(put(s, c)))
     },
@@ -66,7 +64,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Delete a grant of the cluster",
         description: "It allows no write that begins later. Other nodes refuse its reads as soon as they have applied this.",
         answers: &[answer(204, "The grant was deleted.", &[]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound],
         has_etag: true,
         ..administers("DELETE", GRANT, MANAGES, |s, c| Box::pin(delete(s, c)))
     },
@@ -96,7 +94,6 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         grants: parse_grants(asked.grants, &asked.secrets)?,
         expires_at: parse_expiry(&state, asked.expires_at.as_deref())?,
     };
-    resources::require(&state, Level::CLUSTER_GRANTS).await?;
     let context = call.context.clone();
     let applied = write(&state, &call.headers, call.context, call.caller, hop, grant.set(&name)).await?;
     let (status, record) = resources::was_set::<ClusterGrant>(applied)?;
@@ -108,8 +105,6 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn delete(state: HttpState, call: Call) -> Result<Response, Problem> {
     ClusterGrant::name(&call)?;
-    // An older leader would commit the command, and say that the grant does not exist.
-    resources::require(&state, Level::CLUSTER_GRANTS).await?;
     resources::delete::<ClusterGrant>(state, call).await
 }
 

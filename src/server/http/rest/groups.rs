@@ -60,7 +60,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                 session::HEADER,
             ]),
         ],
-        problems: &[Slug::GroupConflict, Slug::UpgradeInProgress],
+        problems: &[Slug::GroupConflict],
         ..administers("POST", GROUPS, Access::Everything(Role::Admin), |s, c| Box::pin(split(s, c)))
     },
     Endpoint {
@@ -187,10 +187,10 @@ async fn change(state: &HttpState, call: Call, op: GroupOp) -> Result<(GroupId, 
     match write(state, &call.headers, call.context, call.caller, call.query.hop()?, op.into()).await {
         Ok(Applied { revision, outcome: Outcome::GroupChanged(group) }) => Ok((group, revision)),
         Ok(_) => Err(Problem::internal("a change of groups had an outcome of another operation")),
-        Err(problem) if problem.slug == Slug::OutcomeUnknown => Err(Problem::new(
-            problem.slug,
-            "the outcome of the change is unknown: see GET /api/v1/groups, and repeat the request if necessary",
-        )),
+        Err(problem) if problem.slug == Slug::OutcomeUnknown => {
+            Err(Problem::new(problem.slug, "the outcome of the change is unknown")
+                .rest_advice(": see GET /api/v1/groups, and repeat the request if necessary"))
+        }
         Err(problem) => Err(problem),
     }
 }

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use axum::http::{StatusCode, Uri};
+use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::resources::{self, Served};
 use crate::api::{Found, Keys};
 use crate::base::limits::limits;
-use crate::base::{Level, VersionVector};
+use crate::base::{HttpUrl, VersionVector};
 use crate::config::parse_duration;
 use crate::hooks;
 use crate::hooks::Message;
@@ -67,7 +67,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The hook was replaced.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
             answer(201, "The hook, with its secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION]),
         ],
-        problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::SecretUnavailable, Slug::UpgradeInProgress],
+        problems: &[Slug::HookNotAllowed, Slug::QuotaExceeded, Slug::SecretUnavailable],
         discloses: true,
         has_etag: true,
         ..administers("PUT", HOOK, MANAGES, |s, c| Box::pin(put(s, c)))
@@ -77,7 +77,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Delete a hook",
         description: "Events that wait for delivery are not sent. The receiver gets only `hook.delete`.",
         answers: &[answer(204, "The hook was deleted.", &[]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound],
         has_etag: true,
         ..administers("DELETE", HOOK, MANAGES, |s, c| Box::pin(resources::delete::<Hook>(s, c)))
     },
@@ -95,7 +95,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "The hook continues with the next revision. 412 if the message has not failed, or no longer waits.",
         body: &[json::<SkipMessageRequest>()],
         answers: &[answer(200, "The hook at its new position.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::PreconditionFailed, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::PreconditionFailed],
         discloses: true,
         ..administers("POST", "/api/v1/hooks/{name}/skip", MANAGES, |s, c| Box::pin(skip(s, c)))
     },
@@ -105,7 +105,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "For some time, each message has two signatures, so the receiver can change its secret at any moment.",
         body: &[json::<RotateHookRequest>()],
         answers: &[answer(200, "The hook, with its new secret.", &[json::<wire::Hook>()]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::SecretUnavailable, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::SecretUnavailable],
         discloses: true,
         ..administers("POST", "/api/v1/hooks/{name}/rotate", MANAGES, |s, c| Box::pin(rotate(s, c)))
     },
@@ -154,7 +154,6 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         )));
     }
     check_url(&state, &url).await?;
-    resources::require_level(&state).await?;
     let secret = HookSecret(state.random_secret());
     let mut hook = Hook {
         url: HookUrl(url),
@@ -168,7 +167,7 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         sealed_url: None,
         secrets: Vec::new(),
         overlap_until: None,
-        is_effective: effective.filter(|is| *is || state.main().level() >= Level::TEAMS),
+        is_effective: effective,
     };
     let sealer = state.services().hook_credentials.hook_sealer(&call.context.request_id).await;
     if let Some(sealer) = sealer.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))? {
@@ -228,12 +227,7 @@ async fn change(state: &HttpState, call: Call, op: Op, secret: Option<HookSecret
 /// No error quotes the URL, because it may be a credential.
 async fn check_url(state: &HttpState, url: &str) -> Result<(), Problem> {
     let is_plain = url.len() <= URL_BYTES_MAX.get() && url.bytes().all(|byte| byte.is_ascii_graphic());
-    let is_valid = url.parse::<Uri>().is_ok_and(|uri| {
-        let host = uri.host().unwrap_or_default();
-        let port = uri.port_u16().map_or(String::new(), |port| format!(":{port}"));
-        !host.is_empty() && uri.authority().is_some_and(|authority| authority.as_str() == format!("{host}{port}"))
-    });
-    if !is_plain || !is_valid || !(url.starts_with("http://") || url.starts_with("https://")) {
+    if !is_plain || HttpUrl::parse(url).is_none() {
         return Err(Problem::invalid(
             "url is an http:// or https:// URL of up to 2000 characters, without a user name",
         ));

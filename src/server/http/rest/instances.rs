@@ -12,8 +12,8 @@ use crate::api::{
     Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal,
     Rejected, Report, Requests, Running, Unreadable,
 };
+use crate::base::LogId;
 use crate::base::limits::limits;
-use crate::base::{Level, LogId};
 use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, answer, in_query, json, reads};
@@ -31,9 +31,9 @@ const INSTANCES: &str = "/api/v1/instances/{namespace}";
 
 const REPORT_HEADERS: &[Header] = &[Header {
     name: "X-Confman-Report-Level",
-    description: "From 5 on, all nodes take `outcomes`, `unaffected` and `unchecked` in a report. From 6 on, they also \
-                  take `death` and `needsRestart`.",
-    example: "5",
+    description: "The format level of the cluster, which is at least 6. All nodes take `outcomes`, `unaffected`, \
+                  `unchecked`, `death` and `needsRestart` in a report.",
+    example: "7",
     required: false,
 }];
 
@@ -67,7 +67,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The entries.", &[json::<InstanceValues>()]).with(REPORT_HEADERS),
             answer(204, "Nothing has changed.", &[]).with(REPORT_HEADERS),
         ],
-        problems: &[Slug::NotFound, Slug::InvalidValue, Slug::SecretUnavailable, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::InvalidValue, Slug::SecretUnavailable],
         spans_groups: true,
         discloses: true,
         ..reads(INSTANCES, Access::Namespace(Role::Reader), |s, c| Box::pin(poll(s, c)))
@@ -78,7 +78,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Asks all nodes for the reports of the last ten minutes. Later pages can be newer.",
         parameters: &[LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<InstanceList>()])],
-        problems: &[Slug::InvalidCursor, Slug::UpgradeInProgress],
+        problems: &[Slug::InvalidCursor],
         spans_groups: true,
         ..reads(INSTANCES, Access::Namespace(Role::Reader), |s, c| Box::pin(list(s, c)))
     },
@@ -111,9 +111,7 @@ async fn poll(state: HttpState, mut call: Call) -> Result<Response, Problem> {
             Err(unreadable(&poll.followed, &why).member("tag", tag).version(Some(revision)))
         }
     };
-    if let Ok(response) = &mut response
-        && state.main().level() >= Level::EVIDENCE
-    {
+    if let Ok(response) = &mut response {
         response.headers_mut().insert(REPORT_LEVEL, state.main().level().0.into());
     }
     stale::mark(response, age)
@@ -152,7 +150,7 @@ fn parse(state: &HttpState, call: &Call, sent: InstanceReport) -> Result<(Poll, 
         optional(rollout).map(|rollout| Rejected { tag, rollout, key: key.map(cut), error: cut(error) })
     };
     let mut course = Course::default();
-    course.death = sent.death.or_else(|| Death::of_released_error(&rejected.as_ref()?.error));
+    course.death = sent.death.or_else(|| Death::in_error(&rejected.as_ref()?.error));
     let report = Report {
         followed: followed.clone(),
         sequence,
@@ -185,7 +183,7 @@ pub(super) fn revision(text: &str) -> Result<LogId, Problem> {
 }
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
-    let (namespace, (after, limit)) = (call.namespace()?, wanted_page(&state, &call.query).await?);
+    let (namespace, (after, limit)) = (call.namespace()?, wanted_page(&call.query)?);
     if after.as_ref().is_some_and(|after| after.namespace != namespace) {
         return Err(ReadError::InvalidCursor.into());
     }
@@ -193,15 +191,11 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     Ok(respond(Some(revision), page, limit))
 }
 
-/// The instance after which a page begins, and its limit. Older nodes could not send their reports.
-pub(super) async fn wanted_page(state: &HttpState, query: &Query) -> Result<(Option<InstanceKey>, usize), Problem> {
+/// The instance after which a page begins, and its limit.
+pub(super) fn wanted_page(query: &Query) -> Result<(Option<InstanceKey>, usize), Problem> {
     let (asked, open) = (query.page()?, |cursor| postcard::from_bytes(&hex::decode(cursor).ok()?).ok());
     let after = asked.cursor.map(|cursor| open(cursor).ok_or(ReadError::InvalidCursor)).transpose()?;
-    if state.main().has_level(Level::TEAMS).await? {
-        Ok((after, asked.limit))
-    } else {
-        Err(ReadError::UpgradeInProgress.into())
-    }
+    Ok((after, asked.limit))
 }
 
 pub(super) fn respond(version: Option<LogId>, page: InstancePage, limit: usize) -> Response {

@@ -3,7 +3,6 @@
 use axum::http::{StatusCode, header};
 use axum::response::Response;
 
-use super::resources;
 use crate::api::{Caller, PageRequest, Reader};
 use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use crate::base::{GroupId, LogId};
@@ -54,13 +53,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Entries do not change. Changing the parents requires admin on the namespace, reader on all new \
                       ancestors, and `override` where a policy wants approvals.",
         parameters: &[DRY_RUN, OVERRIDE],
-        problems: &[
-            Slug::InheritanceConflict,
-            Slug::ChangeRequired,
-            Slug::SchemaViolation,
-            Slug::DifferentGroups,
-            Slug::UpgradeInProgress,
-        ],
+        problems: &[Slug::InheritanceConflict, Slug::ChangeRequired, Slug::SchemaViolation, Slug::DifferentGroups],
         has_etag: true,
         body: &[json::<NamespaceSettings>()],
         answers: &[
@@ -77,13 +70,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         parameters: &[OVERRIDE],
         has_etag: true,
         answers: &[answer(204, "The namespace was deleted.", &[])],
-        problems: &[
-            Slug::NotFound,
-            Slug::NamespaceNotEmpty,
-            Slug::InheritanceConflict,
-            Slug::ChangeRequired,
-            Slug::UpgradeInProgress,
-        ],
+        problems: &[Slug::NotFound, Slug::NamespaceNotEmpty, Slug::InheritanceConflict, Slug::ChangeRequired],
         ..writes("DELETE", NAMESPACE, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
 ];
@@ -132,11 +119,10 @@ pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Pr
         (Some(description), Some(owner), None) => Op::SetNamespace { namespace, description, owner },
         (description, _, None) => {
             let missing = if description.is_none() { "description" } else { "owner" };
-            return Err(Problem::invalid(format!("invalid body: missing field `{missing}`. Send one like {example}")));
+            return Err(body::invalid(&format!("missing field `{missing}`"), example));
         }
         (description, owner, Some(parents)) => {
             let parents = Some(parsed_parents(call.caller(), parents)?);
-            resources::require_level(&state).await?;
             Op::Settings(Box::new(Settings { namespace, description, owner, parents }))
         }
     };

@@ -53,7 +53,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             Slug::ChangeRequired,
             Slug::SchemaViolation,
             Slug::SecretUnavailable,
-            Slug::UpgradeInProgress,
         ],
         ..writes("POST", "/api/v1/config/{namespace}/{key}/rollback", Access::Namespace(Role::Writer), |s, c| {
             Box::pin(rollback(s, c))
@@ -66,7 +65,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       The current value stays. A read that needs an erased value is 410. All groups must be available.",
         parameters: &[DRY_RUN],
         answers: &[answer(200, "The values were erased.", &[json::<Erasure>()])],
-        problems: &[Slug::NotFound, Slug::ChangeConflict, Slug::GroupConflict, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::ChangeConflict, Slug::GroupConflict],
         ..writes("POST", "/api/v1/config/{namespace}/{key}/erase", Access::Namespace(Role::Admin), |s, c| {
             Box::pin(erase(s, c))
         })
@@ -96,9 +95,8 @@ pub(crate) fn moment(query: &Query, name: &str, group: GroupId) -> Result<Option
 pub(super) fn parse_moment(text: &str, name: &str, group: GroupId) -> Result<Moment, Problem> {
     let of_group = || text.parse::<VersionVector>().ok()?.for_group(group).map(Moment::Revision);
     Moment::parse(text).or_else(of_group).ok_or_else(|| {
-        Problem::invalid(format!(
-            "{name} is a revision like 5:42, or a time like 2026-01-02T03:04:05Z: a '+' in a URL is written %2B"
-        ))
+        Problem::invalid(format!("{name} is a revision like 5:42, or a time like 2026-01-02T03:04:05Z"))
+            .rest_advice(": a '+' in a URL is written %2B")
     })
 }
 
@@ -125,18 +123,17 @@ pub(crate) async fn history(state: HttpState, call: Call) -> Result<Response, Pr
     };
     let answer = reader.history(&namespace, &key, page, page_of).await?;
     let never_set = || {
-        Problem::new(Slug::NotFound, "this key was never set, or was deleted so long ago that no history is kept: GET the namespace to see its keys")
+        Problem::new(Slug::NotFound, "this key was never set, or was deleted so long ago that no history is kept")
+            .rest_advice(": GET the namespace to see its keys")
             .version(answer.applied)
     };
     Ok(shape::json_bytes(StatusCode::OK, answer.applied, answer.value.ok_or_else(never_set)??))
 }
 
 pub(crate) fn absent(version: Option<LogId>) -> Problem {
-    Problem::new(
-        Slug::NotFound,
-        "there was no entry of this namespace and key then: GET its history to see when there was one",
-    )
-    .version(version)
+    Problem::new(Slug::NotFound, "there was no entry of this namespace and key then")
+        .rest_advice(": GET its history to see when there was one")
+        .version(version)
 }
 
 pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -144,7 +141,7 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
     let body = std::mem::take(&mut call.body);
     let request: RollbackRequest = body::json(state.host(), &call.headers, body, r#"{"revision":"5:42"}"#).await?;
     let revision: LogId = request.revision.parse().map_err(|_| {
-        Problem::invalid("revision is one of the key's history, like 5:42: GET the history to see them")
+        Problem::invalid("revision is one of the key's history, like 5:42").rest_advice(": GET the history to see them")
     })?;
     let (name, op) = (format!("{namespace}/-/{key}"), Op::Rollback { namespace, key, revision });
     let applied = write(&state, &call.headers, call.context.clone(), call.caller.clone(), hop, op).await?;
@@ -159,9 +156,9 @@ pub(crate) async fn rollback(state: HttpState, mut call: Call) -> Result<Respons
             Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
         }
         Outcome::NoSuchRevision => {
-            let detail =
-                format!("the history of this key has no revision {revision}: GET the history to see those it has");
-            Err(Problem::new(Slug::NotFound, detail).version(Some(applied.revision)))
+            let detail = format!("the history of this key has no revision {revision}");
+            let problem = Problem::new(Slug::NotFound, detail).rest_advice(": GET the history to see those it has");
+            Err(problem.version(Some(applied.revision)))
         }
         Outcome::Erased { .. } => Err(problem::erased(&name, &request.revision).version(Some(applied.revision))),
         Outcome::Compacted { oldest } => Err(problem::compacted(oldest, applied.revision)),

@@ -11,8 +11,8 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use super::checks;
 use super::past::parse_moment;
 use crate::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
+use crate::base::LogId;
 use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
-use crate::base::{Level, LogId};
 use crate::formats::{self, Unreadable};
 use crate::host::Work;
 use crate::http::HttpState;
@@ -82,11 +82,6 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     }
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
         reader.require(&namespace_of(namespace)?)?;
-    }
-    // Below that level, a draft needs the values of secrets.
-    if state.main().level() < Level::REPAIRS {
-        request.revert.iter_mut().for_each(|revert| revert.by_revision = false);
-        request.rollback.iter_mut().for_each(|rollback| rollback.by_revision = false);
     }
     if let Some(revert) = &request.revert {
         let revision = reverted_revision(&request, revert)?;
@@ -361,7 +356,7 @@ impl Source for Node<'_> {
 
     async fn events(&self, revision: LogId) -> Result<Events, Problem> {
         let found = self.reader.events_of(revision).await?;
-        Ok(Events { readable: found.events, is_incomplete: Some(found.incomplete) })
+        Ok(Events { readable: found.events, is_incomplete: found.incomplete })
     }
 
     async fn live_since(&self, change: &str) -> Result<Option<LogId>, Problem> {

@@ -9,7 +9,6 @@ use axum::response::Response;
 use super::resources::{self, Served};
 use super::rollouts;
 use crate::api::{Found, Keys, Reader};
-use crate::base::Level;
 use crate::base::limits::limits;
 use crate::host::Work;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, in_query, json, reads};
@@ -21,7 +20,7 @@ use crate::http::request::write::{write, write_checked};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
 use crate::http::{HttpState, spring};
-use crate::model::{Grants, Key, Namespace, Op, Policies, Policy, Protection, Record, Resource, Role, SchemaSet};
+use crate::model::{Grants, Key, Namespace, Op, Policies, Policy, Protection, Record, Role, SchemaSet};
 use crate::schema::Schemas;
 use crate::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
 
@@ -64,7 +63,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             answer(200, "The policy was replaced.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
             answer(201, "The policy was created.", &[json::<wire::Policy>()]).with(&[shape::VERSION, shape::WARNING]),
         ],
-        problems: &[Slug::SchemaViolation, Slug::InheritanceConflict, Slug::UpgradeInProgress, Slug::DifferentGroups],
+        problems: &[Slug::SchemaViolation, Slug::InheritanceConflict, Slug::DifferentGroups],
         has_etag: true,
         ..administers("PUT", POLICY, Access::Namespace(Role::Admin), |s, c| Box::pin(put(s, c)))
     },
@@ -73,7 +72,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Delete the policy of a namespace",
         description: "Entries and changes remain.",
         answers: &[answer(204, "The policy was deleted.", &[]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::InheritanceConflict, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::InheritanceConflict],
         has_etag: true,
         ..administers("DELETE", POLICY, Access::Namespace(Role::Admin), |s, c| {
             Box::pin(resources::delete::<Policy>(s, c))
@@ -136,14 +135,9 @@ async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (prefix, is_forced, body) = (call.namespace()?, call.query.is_true("force")?, std::mem::take(&mut call.body));
     let example = r#"{"approvals":1,"schemas":{"*.port":{"type":"integer"}}}"#;
     let mut asked: SetPolicyRequest = body::json(state.host(), &call.headers, body, example).await?;
-    asked.rollout_required = rollouts::unless_void(&state, asked.rollout_required).await?;
-    asked.rollout_min_outcomes = rollouts::min_outcomes(&state, asked.rollout_min_outcomes).await?;
+    asked.rollout_min_outcomes = rollouts::min_outcomes(asked.rollout_min_outcomes)?;
     let hop = call.query.hop()?;
-    let is_old = state.main().level() < Level::TEAMS;
-    let parse = move || policy(asked).map(|it| (is_old && !Schemas::fits_level_3(&it.schemas), it));
-    let (is_too_new, policy) = state.host().offload(Work::Compute, parse).await?;
-    resources::require(&state, if is_too_new { policy.body_level().max(Level::TEAMS) } else { policy.body_level() })
-        .await?;
+    let policy = state.host().offload(Work::Compute, move || policy(asked)).await?;
     let op = Op::set_resource(prefix.as_str(), Some(prefix.clone()), &policy);
     let (reader, client) = (call.reader(&state), (&*call.headers, &*call.context, call.caller(), hop));
     check_stages(&reader, &prefix, &policy).await?;

@@ -40,7 +40,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       effect. Deletes always work, also while more is used than the quota allows.",
         body: &[json::<SetQuotaRequest>()],
         answers: &[answer(200, "The quota was set.", &[json::<Quota>()]).with(&[shape::VERSION])],
-        problems: &[Slug::UpgradeInProgress, Slug::DifferentGroups],
+        problems: &[Slug::DifferentGroups],
         ..administers("PUT", QUOTA, Access::AboveNamespace(Role::Admin), |s, c| Box::pin(put(s, c)))
     },
     Endpoint {
@@ -48,7 +48,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Delete the quota of a namespace",
         description: "Entries do not change.",
         answers: &[answer(204, "The quota was deleted.", &[]).with(&[shape::VERSION])],
-        problems: &[Slug::NotFound, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound],
         ..administers("DELETE", QUOTA, Access::AboveNamespace(Role::Admin), |s, c| Box::pin(delete(s, c)))
     },
 ];
@@ -75,7 +75,9 @@ async fn put(state: HttpState, call: Call) -> Result<Response, Problem> {
     let set: SetQuotaRequest = body::json(state.host(), &call.headers, call.body, r#"{"maxEntries":10000}"#).await?;
     let limits = Limits { entries: set.max_entries, bytes: set.max_bytes };
     if limits == Limits::default() {
-        return Err(Problem::invalid("a quota has maxEntries, maxBytes or both: to remove it, DELETE it"));
+        return Err(
+            Problem::invalid("a quota has maxEntries, maxBytes or both").rest_advice(": to remove it, DELETE it")
+        );
     }
     let applied = write(&state, &call.headers, call.context, call.caller, hop, Op::SetQuota { prefix, limits }).await?;
     match applied.outcome {

@@ -5,9 +5,9 @@ use axum::response::Response;
 use serde::Serialize;
 use serde_json::value::to_raw_value;
 
-use crate::api::{Found, Keys, ResourceFilter, WriteError};
+use crate::api::{Found, Keys, ResourceFilter};
 use crate::base::limits::VALUE_BYTES_MAX;
-use crate::base::{GroupId, Level, LogId};
+use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::request::admit::Call;
 use crate::http::request::session;
@@ -97,15 +97,6 @@ pub(crate) async fn respond(
     body: impl Serialize + Send + 'static,
 ) -> Response {
     shape::json_bytes(status, version, state.host().compute(VALUE_BYTES_MAX, move || shape::to_json(&body)).await)
-}
-
-/// Refuses a request before it asks other nodes what they may not understand.
-pub(super) async fn require_level(state: &HttpState) -> Result<(), Problem> {
-    require(state, Level::REVIEWS).await
-}
-
-pub(super) async fn require(state: &HttpState, level: Level) -> Result<(), Problem> {
-    if state.main().has_level(level).await? { Ok(()) } else { Err(WriteError::UpgradeInProgress.into()) }
 }
 
 /// The status of the response to a set, and what was stored.

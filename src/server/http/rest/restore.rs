@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::resources;
 use crate::api::{Caller, EarlierValue, Reader};
-use crate::base::{Level, LogId};
-use crate::http::HttpState;
+use crate::base::LogId;
 use crate::http::request::write::Secrecy;
 use crate::http::response::denial;
 use crate::http::response::problem::{self, Problem};
@@ -15,8 +13,8 @@ use crate::wire::{Restore, Slug};
 
 /// Replaces the last operations of a draft, which hold the places of these secrets. Returns the revision that was read.
 pub(super) async fn fill(
-    state: &HttpState,
-    (reader, caller): (&Reader<'_>, &Caller),
+    reader: &Reader<'_>,
+    caller: &Caller,
     secrets: &[Restore],
     draft: &mut Draft,
     secrecy: &mut Secrecy,
@@ -28,7 +26,6 @@ pub(super) async fn fill(
         let (namespace, key) = place.name();
         wanted.push((namespace.clone(), key.clone(), super::instances::revision(&secret.revision)?));
     }
-    resources::require(state, Level::REPAIRS).await?;
     let (at, values) = reader.earlier_values(wanted.clone()).await?;
     for ((namespace, key, revision), value) in wanted.into_iter().zip(values) {
         let name = format!("{namespace}/-/{key}");

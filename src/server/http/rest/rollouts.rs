@@ -5,7 +5,6 @@ use axum::response::Response;
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};
 use crate::api::Found;
-use crate::base::Level;
 use crate::base::limits::limits;
 use crate::config::format_duration;
 use crate::http::HttpState;
@@ -33,7 +32,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Those of its current or last rollout, in the namespaces that the key may read.",
         parameters: &[ID, LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<InstanceList>()])],
-        problems: &[Slug::NotFound, Slug::InvalidCursor, Slug::UpgradeInProgress],
+        problems: &[Slug::NotFound, Slug::InvalidCursor],
         spans_groups: true,
         ..reads("/api/v1/changes/{id}/instances", Access::Somewhere(Role::Reader), |s, c| Box::pin(canaries(s, c)))
     },
@@ -57,7 +56,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 ];
 
 async fn canaries(state: HttpState, mut call: Call) -> Result<Response, Problem> {
-    let (after, limit) = instances::wanted_page(&state, &call.query).await?;
+    let (after, limit) = instances::wanted_page(&call.query)?;
     let (version, Found::Change(home, change)) = resources::find::<ChangeRequest>(&state, &mut call).await? else {
         return Err(resources::absent::<ChangeRequest>(None));
     };
@@ -82,22 +81,13 @@ async fn make(state: &HttpState, mut call: Call, step: RolloutStep) -> Result<Re
     changes::send(state, call, Op::Rollout { home, id: change.id, step }, Secrecy::new()).await
 }
 
-/// Drops a member of format level 5 that is `false` or 0 below that level, where it has nothing to remove.
-pub(super) async fn unless_void<T: Default + PartialEq>(
-    state: &HttpState,
-    member: Option<T>,
-) -> Result<Option<T>, Problem> {
-    let removes = member == Some(T::default());
-    if removes && !state.main().has_level(Level::EVIDENCE).await? { Ok(None) } else { Ok(member) }
-}
-
 /// Checks the member `rolloutMinOutcomes`.
-pub(super) async fn min_outcomes(state: &HttpState, asked: Option<u64>) -> Result<Option<u64>, Problem> {
+pub(super) fn min_outcomes(asked: Option<u64>) -> Result<Option<u64>, Problem> {
     let max = MIN_OUTCOMES_MAX.get();
     if asked > Some(max) {
         return Err(Problem::invalid(format!("rolloutMinOutcomes is a number from 0 to {max}")));
     }
-    unless_void(state, asked).await
+    Ok(asked)
 }
 
 /// The plan of a draft.

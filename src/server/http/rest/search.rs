@@ -40,7 +40,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         CURSOR,
     ],
     answers: &[answer(200, "A page.", &[json::<SearchList>()])],
-    problems: &[Slug::InvalidCursor, Slug::UpgradeInProgress],
+    problems: &[Slug::InvalidCursor],
     spans_groups: true,
     ..reads("/api/v1/search", Access::Somewhere(Role::Reader), |s, c| Box::pin(search(s, c)))
 }];

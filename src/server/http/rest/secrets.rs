@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use super::resources;
 use crate::api::{Hidden, KeyStatus, ReadOptions, Reader};
-use crate::base::{Level, LogId, NodeId};
+use crate::base::{LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -34,7 +33,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Show the master keys",
         description: "The id of the key that the cluster uses, and those that each node has.",
         answers: &[answer(200, "The keys.", KEYRING)],
-        problems: &[Slug::UpgradeInProgress],
         ..reads("/api/v1/keyring", Access::Everything(Role::Admin), |s, c| Box::pin(get(s, c)))
     },
     Endpoint {
@@ -48,7 +46,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
             "Also if the key is the same, or if a member lacks it or does not respond.",
         )],
         answers: &[answer(200, "The keys after the rotation.", KEYRING).with(&[shape::VERSION])],
-        problems: &[Slug::SecretConflict, Slug::SecretUnavailable, Slug::UpgradeInProgress],
+        problems: &[Slug::SecretConflict, Slug::SecretUnavailable],
         ..administers("POST", "/api/v1/keyring/rotate", Access::Everything(Role::Admin), |s, c| Box::pin(rotate(s, c)))
     },
     Endpoint {
@@ -58,7 +56,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       afterwards, even if the old key is found. Refused while a member has that key.",
         parameters: &[in_query("force", forms::flag, "Also if a member lacks the new key, or does not respond.")],
         answers: &[answer(200, "The keys after the reset.", KEYRING).with(&[shape::VERSION])],
-        problems: &[Slug::SecretConflict, Slug::UpgradeInProgress],
+        problems: &[Slug::SecretConflict],
         ..administers("POST", "/api/v1/keyring/reset", Access::Everything(Role::Admin), |s, c| Box::pin(reset(s, c)))
     },
 ];
@@ -106,14 +104,12 @@ pub(super) fn warn_of_old_values(context: &Context, was_plain: bool) {
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {
-    resources::require_level(&state).await?;
     Ok(respond(None, state.services().secrets.key_status(&call.wanted).await?))
 }
 
 async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the key is the last one in the file of the node").await?;
     let (is_forced, hop) = (call.query.is_true("force")?, call.query.hop()?);
-    resources::require_level(&state).await?;
     let rotated = state.services().secrets.rotated_keyring().await;
     let keyring = rotated.map_err(|error| refused(error, call.caller(), &call.headers, &call.context, hop))?;
     let KeyStatus { keyring: before, members } = state.services().secrets.key_status(&call.wanted).await?;
@@ -131,7 +127,6 @@ async fn rotate(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 async fn reset(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "the key is the last one in the file of the node").await?;
     let hop = call.query.hop()?;
-    resources::require(&state, Level::TEAMS).await?;
     call.wanted.linearizable = true;
     let KeyStatus { keyring, members } = state.services().secrets.key_status(&call.wanted).await?;
     let refuse = |why: &str| Problem::new(Slug::SecretConflict, format!("nothing was changed: {why}"));

@@ -62,12 +62,9 @@ fn holder(caller: &Caller) -> Bytes {
     }
 }
 
-/// Older nodes send no person.
 fn decode_session(bytes: &[u8]) -> Option<Session> {
-    let (mut session, rest) = postcard::take_from_bytes::<Session>(bytes).ok()?;
-    if !rest.is_empty() {
-        session.set_person(postcard::from_bytes(rest).ok()?);
-    }
+    let (mut session, person): (Session, _) = postcard::from_bytes(bytes).ok()?;
+    session.set_person(person);
     Some(session)
 }
 

@@ -44,7 +44,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
         Slug::SchemaViolation,
         Slug::SecretConflict,
         Slug::SecretUnavailable,
-        Slug::UpgradeInProgress,
     ],
     ..writes("POST", "/api/v1/txn", Access::Somewhere(Role::Writer), |s, c| Box::pin(post(s, c)))
 }];

@@ -2,8 +2,6 @@
 
 use super::Rest;
 use super::compression::{fetch, revalidate};
-use crate::base::{Level, RequestId};
-use crate::model::Op;
 use crate::secrets::{MasterKey, MasterKeys};
 
 #[test]
@@ -25,8 +23,6 @@ fn a_repeated_list_has_the_current_entries_and_revision() {
 #[test]
 fn a_response_with_a_secret_is_not_kept() {
     let rest = Rest::node(1);
-    let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
-    rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
     let keys = |byte| MasterKeys::parse(&MasterKey::new([byte; 32]).line()).unwrap();
     rest.state.main().vault().set_master_keys(keys(1));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter","secret":true}"#).status, 201);

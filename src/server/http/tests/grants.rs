@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{ADMIN, JSON, Rest, Seen};
 use crate::api::ReadIndexError;
 use crate::api::testing::World;
-use crate::base::{Level, LogId, RequestId};
+use crate::base::{LogId, RequestId};
 use crate::config::FollowerWrites;
 use crate::http::endpoint::{Access, Effect};
 use crate::http::openapi::testing::body_of;
@@ -238,8 +238,6 @@ fn every_endpoint_stays_within_the_grants() {
 #[test]
 fn only_the_right_on_its_own_namespace_shows_a_secret() {
     let rest = Rest::node(1);
-    let raise = Op::RaiseLevel { level: Level::NEWEST, by: String::new() };
-    rest.node.state.apply(raise, "confman".to_owned(), RequestId::default());
     rest.state.main().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter2","secret":true}"#).status, 201);
     assert_eq!(rest.put("/api/v1/namespaces/b", r#"{"parents":["a"]}"#).status, 201);

@@ -7,7 +7,7 @@ use super::grants::key;
 use super::{ADMIN, JSON, READER, Rest};
 use crate::api::testing::World;
 use crate::api::{EntryQuery, Moment, ReadOptions, Reader, Refusal};
-use crate::base::{GroupId, Level, LogId, RequestId};
+use crate::base::{GroupId, LogId, RequestId};
 use crate::config::{self, ApiKey, MonitoringConfig};
 use crate::http::Options;
 use crate::http::request::auth::hash_of;
@@ -25,7 +25,6 @@ fn namespace(path: &str) -> Namespace {
 
 /// `a` has the secret `k` and the plain entry `p`, and `b` inherits them. Each has a hook.
 fn seeded(rest: Rest) -> Rest {
-    apply(&rest, Op::RaiseLevel { level: Level::NEWEST, by: String::new() });
     rest.state.main().vault().set_master_keys(MasterKeys::parse(&MasterKey::new([1; 32]).line()).expect("a key"));
     assert_eq!(rest.put("/api/v1/config/a/k", r#"{"value":"hunter2","secret":true}"#).status, 201);
     assert_eq!(rest.put("/api/v1/config/a/p", r#"{"value":"plain"}"#).status, 201);

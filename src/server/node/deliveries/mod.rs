@@ -11,13 +11,11 @@ use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
 use self::courier::Courier;
 use super::duties::{CHECK_INTERVAL, Duties};
 use crate::api::Hooks;
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, LogIndex};
+use crate::base::{GroupId, LogId, LogIndex};
 use crate::model::{Hook, HookProgress, Op, Record};
 
 limits! {
@@ -148,7 +146,7 @@ impl Deliveries {
     }
 
     async fn report_regularly(self: Arc<Self>) {
-        let Duties { host, services, .. } = &self.duties;
+        let host = &self.duties.host;
         loop {
             host.clock.sleep_until(host.clock.now().next_multiple(REPORT_INTERVAL.get())).await;
             let take = |it: &mut Served| {
@@ -159,8 +157,9 @@ impl Deliveries {
                 })
             };
             let due = Vec::from_iter(self.served().values_mut().filter_map(take));
-            let together = if services.main().level() >= Level::TEAMS { usize::MAX } else { 1 };
-            join_all(Vec::from_iter(due.chunks(together).map(|some| self.report(some)))).await;
+            if !due.is_empty() {
+                self.report(&due).await;
+            }
         }
     }
 

@@ -8,7 +8,7 @@ use super::gateway::Gateway;
 use super::locator::Locator;
 use super::{Found, ResourceQuery, Wanted};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
-use crate::base::{GroupId, Level, RequestId};
+use crate::base::{GroupId, RequestId};
 use crate::model::{ApprovingKey, Grants, Op, OpenChange, Record, Role, Write};
 
 /// Voids the approvals of revoked API keys.
@@ -24,7 +24,7 @@ impl Approvals {
 
     /// Comes before each publishing in another group. If the change request has approvals by API keys, it needs group 0.
     pub async fn void_revoked_approvals(&self, group: GroupId, id: &str) -> Result<(), WriteError> {
-        if group == GroupId::MAIN || self.groups.main().level() < Level::TEAMS {
+        if group == GroupId::MAIN {
             return Ok(());
         }
         let query = ResourceQuery::one::<OpenChange>(Arc::new(Grants::everywhere(Role::Admin)), id);

@@ -25,9 +25,6 @@ use crate::base::{GroupId, WallTime};
 /// How far the time of each attempt is ahead, in milliseconds.
 const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];
 
-/// The release whose nodes have groups, but cannot keep their state at a time.
-const VERSION_WITHOUT_CUTS: &str = "0.2.";
-
 /// Makes backups of all groups.
 pub struct Backups {
     groups: Arc<Locator>,
@@ -95,19 +92,11 @@ impl Backups {
         Err(last_error)
     }
 
-    /// The groups that cannot reach a log time. A backup must be possible without a majority, and during an upgrade.
+    /// The groups that cannot reach a log time. A backup must be possible without a majority.
     async fn groups_without_cut(&self) -> BTreeSet<GroupId> {
         let members = self.groups.main().ask_members().await;
-        let is_old = |node| {
-            let report =
-                members.iter().find(|member| member.node == node).and_then(|member| member.report.as_ref().ok());
-            report.is_some_and(|report| report.version.starts_with(VERSION_WITHOUT_CUTS))
-        };
         let groups = self.status.describe(&members).into_iter();
-        let uncut = groups.filter(|it| {
-            it.lacks_majority() || (self.groups.local(it.group).is_none() && it.voters.iter().copied().any(is_old))
-        });
-        uncut.map(|it| it.group).collect()
+        groups.filter(|view| view.lacks_majority()).map(|view| view.group).collect()
     }
 
     async fn sections(&self, time: WallTime, uncut: &BTreeSet<GroupId>, wanted: &Wanted) -> Result<Backup, ReadError> {
@@ -121,7 +110,7 @@ impl Backups {
             let groups = Vec::from_iter(uncut.iter().map(GroupId::to_string)).join(", ");
             backup.warning = Some(format!(
                 "the groups are not at one moment, so the backup may have a write without an earlier one of another \
-                 group. These groups have no majority, a full disk, or a node of version 0.2.0: {groups}"
+                 group. These groups have no majority, or a full disk: {groups}"
             ));
         }
         Ok(backup)

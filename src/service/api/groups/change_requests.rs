@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::apply::model_view;
-use crate::base::{Level, LogIndex};
+use crate::base::LogIndex;
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
@@ -12,10 +12,6 @@ use crate::model::{
 
 pub(super) fn read(view: &StateView, record: &Record) -> Result<ChangeView, StoreError> {
     let mut shown = ChangeView::of(&model_view(view), record)?;
-    // Older nodes could not decode the rest.
-    if view.level() < Level::TEAMS {
-        return Ok(shown);
-    }
     if shown.change.state == ChangeState::Draft {
         shown.self_approval = self_approval(view, &shown.change)?;
     }

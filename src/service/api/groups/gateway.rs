@@ -19,7 +19,7 @@ use crate::api::{
     ApiHandle, Backend, Freshness, LeaderRequest, OnFollower, PeerError, RaftRole, ReadError, WriteError,
 };
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, NodeId, WallTime};
+use crate::base::{GroupId, LogId, NodeId, WallTime};
 use crate::host::BoxFuture;
 use crate::model::{Applied, Write};
 
@@ -269,15 +269,6 @@ impl Gateway {
             api.fresh(&Freshness { min_version: of_gateway, timeout, ..Freshness::default() }).await?;
             request.execute(&self.groups, api, deadline).await
         })
-    }
-
-    /// Fails if this node would have to ask another one a question that only format level 3 has.
-    pub(in crate::api) async fn must_reach(&self, group: GroupId) -> Result<(), ReadError> {
-        if self.groups.local(group).is_some() || self.groups.main().has_level(Level::REVIEWS).await? {
-            Ok(())
-        } else {
-            Err(ReadError::UpgradeInProgress)
-        }
     }
 
     /// The log time of the last change in any of these groups.

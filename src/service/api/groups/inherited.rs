@@ -10,7 +10,7 @@ use super::gateway::Gateway;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::ReadError;
-use crate::base::{GroupId, Level};
+use crate::base::GroupId;
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
 use crate::model::{AuditEvent, EventId, Grant, Grants, Namespace, Role};
@@ -73,9 +73,6 @@ impl InheritedEvents {
 
     /// Grants on the namespaces whose events an heir may have inherited.
     pub(super) async fn grants_on_sources(&self, heir: &Namespace, wanted: &Wanted) -> Result<Grants, ReadError> {
-        if !self.groups.main().has_level(Level::TEAMS).await? {
-            return Err(ReadError::UpgradeInProgress);
-        }
         let ask = || self.gateway.ask(self.groups.group_of(heir), wanted, AncestorsEver { namespace: heir.clone() });
         let sources =
             self.groups.between_splits(ask).await?.into_iter().map(|it| Grant { prefix: Some(it), role: Role::Reader });

@@ -14,7 +14,7 @@ use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::effective;
 use crate::api::{ApiHandle, Moment, ReadAnswer, ReadError, Selection};
 use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
-use crate::base::{GroupId, Level, LogId, Monotonic};
+use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::Excerpt;
 use crate::model::{ContentFilter, Entry, Grants, Key, Namespace};
 
@@ -75,7 +75,6 @@ impl EntryReads {
                 let group = self.groups.group_of(&query.namespace);
                 if group != GroupId::MAIN {
                     self.groups.main().fresh(&wanted.of_main(group, false)).await?;
-                    self.gateway.must_reach(group).await?;
                 }
                 self.gateway.ask(group, wanted, query.clone()).await
             })
@@ -106,10 +105,6 @@ impl EntryReads {
                 if group != GroupId::MAIN {
                     self.groups.main().fresh(&wanted.of_main(group, false)).await?;
                 }
-                // An older node does not know the request.
-                if self.groups.local(group).is_none() && !self.groups.main().has_level(Level::EVIDENCE).await? {
-                    return Ok(Excerpt::default());
-                }
                 self.gateway.ask(group, wanted, query.clone()).await
             })
             .await
@@ -125,11 +120,8 @@ impl EntryReads {
         let read = || async {
             let mut found = BTreeSet::new();
             for group in BTreeSet::from_iter(namespaces.iter().map(|namespace| self.groups.group_of(namespace))) {
-                // An older node does not know the request.
-                if self.groups.local(group).is_some() || self.groups.main().has_level(Level::REPAIRS).await? {
-                    let request = HiddenDescendants { of: namespaces.clone(), grants: grants.clone() };
-                    found.append(&mut self.gateway.ask(group, wanted, request).await?);
-                }
+                let request = HiddenDescendants { of: namespaces.clone(), grants: grants.clone() };
+                found.append(&mut self.gateway.ask(group, wanted, request).await?);
             }
             Ok(found)
         };

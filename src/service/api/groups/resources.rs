@@ -15,7 +15,7 @@ use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use super::{Wanted, change_requests};
 use crate::api::{ApiHandle, ReadError};
 use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
-use crate::base::{GroupId, Level, LogId, VersionVector};
+use crate::base::{GroupId, LogId, VersionVector};
 use crate::host::{StoreError, Work};
 use crate::keys::{StateView, Steps, resources};
 use crate::model::{
@@ -193,7 +193,6 @@ impl Resources {
         let mut groups = match (ResourceKind::of(query.kind).map(|kind| kind.scope), tree) {
             (Some(Scope::Tree), Some(top)) => vec![GroupId::MAIN, self.groups.registry().routes.group_of(&top)],
             (Some(Scope::Cluster), _) => vec![GroupId::MAIN],
-            _ if !self.groups.main().has_level(Level::REVIEWS).await? => vec![GroupId::MAIN],
             _ => self.groups.listed_groups("", &query.grants),
         };
         groups.dedup();

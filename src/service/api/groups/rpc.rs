@@ -27,8 +27,8 @@ pub(in crate::api) trait Rpc<State = ()>: Clone + Serialize + Send + Sync + 'sta
     fn serve(self, on: Serving<'_, State>) -> impl Future<Output = Served<Self::Response>> + Send;
 }
 
-/// The tag that precedes an [`Rpc`] in its frame.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+/// The tag that precedes an [`Rpc`] in its frame. The missing numbers are retired.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::api) enum RpcKind {
     Head,
     Advanced,
@@ -42,9 +42,7 @@ pub(in crate::api) enum RpcKind {
     Values,
     Verify,
     Backup,
-    /// Nodes of version 0.2.0 do not know this request.
     BackupAt,
-    /// This request and the next ones need format level 3.
     Resources,
     Violations,
     Lag,
@@ -53,26 +51,17 @@ pub(in crate::api) enum RpcKind {
     Lineage,
     Inherited,
     Search,
-    Branch,
-    /// This request and the next ones need format level 4.
-    AncestorsEver,
+    AncestorsEver = 22,
     InheritedBy,
     EffectiveLag,
     Lacking,
-    Warnings,
-    Position,
+    Position = 27,
     Offer,
-    Rollout,
-    Affected,
-    /// This request and the next ones need format level 5.
-    RecordedRollout,
-    Excerpt,
+    Affected = 30,
+    Excerpt = 32,
     IndexedBranch,
     WriteWarnings,
-    Recent,
-    Causes,
-    /// This request and the next ones need format level 6.
-    BoundRollout,
+    BoundRollout = 37,
     RecentWithReverts,
     Explain,
     Examine,
@@ -124,7 +113,7 @@ pub(in crate::api) trait NodeRpc: Serialize {
     type Response: Serialize + DeserializeOwned;
 
     fn frame(&self) -> Frame<Self::Response> {
-        Frame { body: forward::encode(&(Self::KIND, self)), response: PhantomData }
+        Frame { body: forward::encode(&(Self::KIND as u32, self)), response: PhantomData }
     }
 
     /// Encodes the response to this request.
@@ -133,8 +122,8 @@ pub(in crate::api) trait NodeRpc: Serialize {
     }
 }
 
-/// The tag that precedes a [`NodeRpc`] in its frame.
-#[derive(Clone, Copy, Serialize)]
+/// The tag that precedes a [`NodeRpc`] in its frame. The missing numbers are retired.
+#[derive(Clone, Copy)]
 pub(in crate::api) enum NodeRpcKind {
     Ask,
     More,
@@ -142,14 +131,8 @@ pub(in crate::api) enum NodeRpcKind {
     Discard,
     Readied,
     State,
-    /// This request needs format level 3.
     MasterKeys,
-    /// This request needs format level 4.
-    Reports,
-    /// This request and the next one need format level 5.
-    DetailedReports,
-    Suspects,
-    /// This request needs format level 6.
+    Suspects = 9,
     ReportsWithCourses,
 }
 
@@ -216,7 +199,7 @@ impl<R: Rpc<State>, State: Sync> AnyRpc for BoundRpc<'_, R, State> {
     }
 
     fn frame(&self, requirements: Requirements) -> Frame<Option<Reply>> {
-        Ask { question: (R::KIND, self.request), requirements }.frame()
+        Ask { question: (R::KIND as u32, self.request), requirements }.frame()
     }
 
     fn execute<'a>(

@@ -21,7 +21,7 @@ use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::{ApiHandle, Filter, ReadError};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, Monotonic};
+use crate::base::{GroupId, LogId, Monotonic};
 use crate::keys::{Branch, Detail, EntryIndexes, Scope, TREE_BYTES_MAX};
 use crate::model::{Entry, Namespace};
 
@@ -47,19 +47,10 @@ pub struct Tree {
     pub entry_indexes: Vec<u64>,
     /// Equal for two trees of one scope only if they have the same entries. The index could be the sum of other parts.
     pub version: Vec<u8>,
-    epoch: u64,
     /// What each group had applied.
     positions: Vec<(GroupId, LogId)>,
     ancestors: BTreeSet<Namespace>,
     splits: usize,
-}
-
-impl Tree {
-    /// Gives each entry the number that identifies its write. That is not greater than [`Tree::index`].
-    pub fn indexes(&self) -> impl Fn(&Entry) -> u64 + use<> {
-        let epoch = self.epoch;
-        move |entry| epoch + entry.revision.index.0
-    }
 }
 
 /// The tree of the first reader, and where all readers learn the end.
@@ -113,7 +104,6 @@ impl Trees {
                         self.groups.main().fresh(&wanted.of(group)).await?;
                         return query.read(self.groups.main()).await;
                     }
-                    Box::pin(self.gateway.must_reach(group)).await?;
                     Box::pin(self.ask(group, wanted, query)).await
                 };
                 let branches = match groups[..] {
@@ -136,26 +126,15 @@ impl Trees {
                 }
                 let entries = (all.bytes <= TREE_BYTES_MAX.get()).then_some(all.entries);
                 let index = (epoch + all.changed.0).max(1);
-                Ok(Tree { index, entries, entry_indexes, version, epoch, positions, ancestors: all.ancestors, splits })
+                Ok(Tree { index, entries, entry_indexes, version, positions, ancestors: all.ancestors, splits })
             })
             .await
     }
 
     /// Reads the branch of a group other than group 0.
     async fn ask(&self, group: GroupId, wanted: &Wanted, query: BranchQuery) -> Result<BranchShare, ReadError> {
-        if self.groups.main().level() >= Level::EVIDENCE || self.groups.local(group).is_some() {
-            let IndexedShare { mut share, indexes } =
-                self.gateway.ask(group, wanted, IndexedBranchQuery { query }).await?;
-            share.branch.indexes = indexes;
-            return Ok(share);
-        }
-        // An older node tells only the revisions of the entries in a list.
-        let is_list = !matches!(*query.scope, Scope::Entry(..));
-        let mut share = self.gateway.ask(group, wanted, query).await?;
-        let branch = &mut share.branch;
-        for (_, entry) in &branch.entries {
-            branch.indexes.changed.push(if is_list { entry.revision.index } else { branch.changed });
-        }
+        let IndexedShare { mut share, indexes } = self.gateway.ask(group, wanted, IndexedBranchQuery { query }).await?;
+        share.branch.indexes = indexes;
         Ok(share)
     }
 
@@ -306,7 +285,7 @@ impl Trees {
     }
 }
 
-/// Requests the part of a tree that is in one group.
+/// Selects the part of a tree that is in one group.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct BranchQuery {
     scope: Arc<Scope>,
@@ -325,16 +304,6 @@ impl BranchQuery {
         let view = replica.view()?;
         let branch = replica.look(&view, move |view| Ok(view.read_branch(&self.scope, self.detail)?)).await?;
         Ok(BranchShare { applied: view.applied().unwrap_or_default(), branch })
-    }
-}
-
-impl Rpc for BranchQuery {
-    const KIND: RpcKind = RpcKind::Branch;
-    type Response = BranchShare;
-
-    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        let share = self.read(on.replica).await?;
-        Ok(on.groups.host().compute(share.branch.bytes, move || Encoded::new(&share)).await)
     }
 }
 

@@ -41,7 +41,7 @@ impl Writes {
     pub(in crate::api) async fn require_level(&self, write: &Write) -> Result<(), WriteError> {
         // A node of an older version cannot say that it has not executed such a write.
         let level = write.level();
-        if level >= Level::REVIEWS
+        if level > Level::OLDEST_SERVED
             && !matches!(write.op, Op::RaiseLevel { .. })
             && !self.groups.main().has_level(level).await.map_err(|_| WriteError::NoLeader)?
         {
@@ -93,19 +93,9 @@ impl Writes {
             if let Op::Review(review) = &write.op
                 && matches!(review.step, Step::Approve(_))
                 && review.qualifier.is_none()
-                && self.groups.main().level() >= Level::TEAMS
             {
                 let qualifier = Some(Qualifier::Key(ApprovingKey::of(&key)));
-                let op = Review { qualifier, ..Review::clone(review) }.into();
-                match self
-                    .gateway
-                    .write_in(group, request.clone().map(|it| Arc::new(Write { op, ..Write::clone(&it) })))
-                    .await
-                {
-                    // A group reaches a new level a moment after group 0.
-                    Err(WriteError::UpgradeInProgress) => {}
-                    done => return done,
-                }
+                write.op = Review { qualifier, ..Review::clone(review) }.into();
             }
         }
         if let Some(id) = request.operation.op.published_change() {

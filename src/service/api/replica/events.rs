@@ -6,7 +6,7 @@ use super::actor::ApiHandle;
 use crate::api::{LeaderRequest, OnFollower};
 use crate::base::RequestId;
 use crate::base::limits::limits;
-use crate::model::{Action, ClusterEvent, Key, Op, Resource, Write};
+use crate::model::{Action, ClusterEvent, Key, Op, Write};
 
 limits! {
     /// How long a request waits for its audit event. Operators must be able to work while the cluster cannot write.
@@ -45,11 +45,6 @@ impl ApiHandle {
     }
 
     async fn write_event(&self, request: LeaderRequest<Write>) -> Result<(), String> {
-        // An older leader does not refuse a kind of resource that it does not know. It would commit the event, and only
-        // the newer nodes would add it to their audit log.
-        if !self.has_level(ClusterEvent::KIND.level).await.map_err(|error| error.to_string())? {
-            return Err("the upgrade of the cluster is not finished".to_owned());
-        }
         self.write(request).await.map(drop).map_err(|error| error.to_string())
     }
 }

@@ -75,7 +75,7 @@ impl ApiHandle {
             "Changes that still wait after their time, in the groups that this node leads.",
             health.timers.overdue.len() as f64,
         )?;
-        // With one kind that is always there, a healthy node differs from one of an older version.
+        // With one kind that is always there, a healthy node has the metric too.
         let mut troubles = BTreeMap::from([("disk-full".to_owned(), 0.0)]);
         for warning in self.own_warnings() {
             *troubles.entry(warning.kind).or_default() += 1.0;

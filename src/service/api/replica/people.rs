@@ -8,7 +8,7 @@ use crate::api::{LeaderRequest, OnFollower};
 use crate::base::RequestId;
 use crate::base::limits::limits;
 use crate::keys::NamedGrant;
-use crate::model::{ClusterGrant, Grants, Op, PrincipalName, Resource, TOKEN_GRANTS_MAX, Write};
+use crate::model::{ClusterGrant, Grants, Op, PrincipalName, TOKEN_GRANTS_MAX, Write};
 use crate::oidc::Session;
 
 limits! {
@@ -63,7 +63,7 @@ impl ApiHandle {
     /// Stores the name of a principal that is about to write, if it is new. A failure only leaves the old name.
     pub async fn note_name(&self, principal: &str, name: &str, request_id: &RequestId) {
         let view = self.shared.backend.state.view();
-        if view.level() < PrincipalName::KIND.level || view.api_keys().people().name_of(principal) == Some(name) {
+        if view.api_keys().people().name_of(principal) == Some(name) {
             return;
         }
         drop(view);

@@ -2,13 +2,11 @@
 
 use super::cluster::NodeReport;
 use super::cluster::health::Health;
-use super::cluster::upgrade::Reads;
 use super::read::cursor::{Cursor, Query};
 use super::read::past::Moment;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
 use crate::base::TraceContext;
 use crate::base::pins::Pins;
-use crate::config::Unencrypted;
 use crate::model::{Key, LabelFilter, Namespace, ValueType};
 
 #[test]
@@ -20,7 +18,7 @@ fn forwarded_writes_and_status() {
         pins.check_with("Envelope", &mut |body: u64, observed| {
             observed.fact("sent as", &hex::encode(forward::encode(&body)));
         });
-        pins.check::<(NodeReport, Reads, Unencrypted, Health)>("Status");
+        pins.check::<(NodeReport, Health)>("Status");
         pins.check::<crate::metrics::Trouble>("Trouble");
     });
 }

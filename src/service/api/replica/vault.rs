@@ -9,7 +9,7 @@ use rand::RngExt;
 
 use crate::api::{ReadError, State};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogIndex, Monotonic, sha256};
+use crate::base::{GroupId, LogIndex, Monotonic, sha256};
 use crate::host::{Host, Rng, StoreError, Work};
 use crate::keys::{StateView, resources};
 use crate::model::{Content, Entry, Key, Keyring, Namespace, Resource};
@@ -89,7 +89,6 @@ impl Vault {
     }
 
     /// The keys by the newest state of this node.
-    #[doc(hidden)]
     pub async fn current_keys(&self) -> Result<Keys, ReadError> {
         let view = self.state.view();
         let row = match view.read_in_memory(keyring_row) {
@@ -167,9 +166,6 @@ impl Vault {
 }
 
 fn keyring_row(view: &StateView) -> Result<Option<Bytes>, StoreError> {
-    if view.level() < Level::ENVIRONMENTS {
-        return Ok(None);
-    }
     view.raw().get(&resources::key(GroupId::MAIN, Keyring::KIND.byte, Keyring::NAME))
 }
 
@@ -188,7 +184,6 @@ mod tests {
     async fn a_secret_from_a_node_that_is_ahead_waits_for_its_keyring() {
         let (fake, state, master) = (fake::host(), FakeState::new(), MasterKey::new([1; 32]));
         let apply = |write: Write| state.apply(write, "confman".to_owned(), RequestId::default());
-        apply(Op::RaiseLevel { level: Level::NEWEST, by: String::new() }.into());
         let vault = Vault::new(fake.host.clone(), Arc::new(state.clone()));
         vault.set_master_keys(MasterKeys::parse(&master.line()).unwrap());
         let first = vault.with_rng(DataKeys::new);

@@ -29,10 +29,10 @@ pub(crate) struct RolloutView {
     pub reached: BTreeMap<Namespace, BTreeSet<String>>,
     /// A notice may name an instance or a key only if the change has a single namespace.
     pub only: Option<OnlyNamespace>,
-    /// `GetRecordedRollout` encodes this field.
+    /// `GetBoundRollout` encodes this field.
     #[serde(skip)]
     pub records: CanaryRecords,
-    /// Those of `reached` that require stages, from format level 6 on. `GetBoundRollout` encodes this field.
+    /// Those of `reached` that require stages. `GetBoundRollout` encodes this field.
     #[serde(skip)]
     pub bound: BTreeMap<Namespace, Binding>,
     /// Whether the current stage is in its second wave. Only the leader needs it, which reads its own state.

@@ -8,12 +8,9 @@ use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
 
 use super::canaries::RolloutView;
-use super::collected::{DetailedReports, NodeReports, ReportsWithCourses};
+use super::collected::{NodeReports, ReportsWithCourses};
 use super::offer::{Followed, Offer, Position};
-use super::requests::{
-    FindAffected, GetBoundRollout, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout,
-    GetReportsWithCourses, GetRollout, GetSuspects,
-};
+use super::requests::{FindAffected, GetBoundRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects};
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
 use crate::api::groups::changes::AwaitIndex;
@@ -27,7 +24,7 @@ use crate::api::groups::transport::Transport;
 use crate::api::replica::write::forward;
 use crate::api::{Age, ReadError, Readiness, Wanted};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, NodeId};
+use crate::base::{GroupId, LogId, NodeId};
 use crate::host::Host;
 use crate::model::Namespace;
 use crate::peer::PeerError;
@@ -72,25 +69,12 @@ impl Rollouts {
         self.groups.host()
     }
 
-    pub(super) fn level(&self) -> Level {
-        self.groups.main().level()
-    }
-
     pub(super) fn members(&self) -> Vec<NodeId> {
         self.groups.main().members().members.keys().copied().collect()
     }
 
     pub(super) fn cluster_key(&self) -> Option<[u8; 32]> {
         self.groups.main().shared.backend.state.view().cursor_key()
-    }
-
-    /// Fails unless all nodes understand reports.
-    pub(super) fn require_level(&self) -> Result<(), ReadError> {
-        if self.level() >= Level::TEAMS {
-            return Ok(());
-        }
-        self.groups.main().may_watch()?;
-        Err(if self.groups.main().is_initialized() { ReadError::UpgradeInProgress } else { ReadError::NoLeader })
     }
 
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
@@ -172,15 +156,7 @@ impl Rollouts {
         id: &str,
         wanted: &Wanted,
     ) -> Result<Option<RolloutView>, ReadError> {
-        let id = id.to_owned();
-        if self.level() < Level::EVIDENCE {
-            return self.ask_owner(home, wanted, GetRollout { id }).await;
-        }
-        if self.level() < Level::REPAIRS {
-            let found = self.ask_owner(home, wanted, GetRecordedRollout { id }).await?;
-            return Ok(found.map(|(records, rollout)| RolloutView { records, ..rollout }));
-        }
-        let found = self.ask_owner(home, wanted, GetBoundRollout { id }).await?;
+        let found = self.ask_owner(home, wanted, GetBoundRollout { id: id.to_owned() }).await?;
         Ok(found.map(|(bound, records, rollout)| RolloutView { bound, records, ..rollout }))
     }
 
@@ -195,14 +171,8 @@ impl Rollouts {
 
     /// Returns `None` if the node does not respond in time.
     pub(super) async fn fetch_reports(&self, node: NodeId, query: &ReportQuery) -> Option<NodeReports> {
-        let query = query.clone();
-        if self.level() < Level::EVIDENCE {
-            self.fetch_pieces(node, query).await
-        } else if self.level() < Level::REPAIRS {
-            self.fetch_pieces::<DetailedReports>(node, GetDetailedReports { query }).await.map(Into::into)
-        } else {
-            self.fetch_pieces::<ReportsWithCourses>(node, GetReportsWithCourses { query }).await.map(Into::into)
-        }
+        let request = GetReportsWithCourses { query: query.clone() };
+        self.fetch_pieces::<ReportsWithCourses>(node, request).await.map(Into::into)
     }
 
     /// Returns `None` if the node does not respond in time.
@@ -227,9 +197,9 @@ impl Rollouts {
         self.host().until(self.host().clock.now().after(REST_WAIT.get()), rest).await?
     }
 
-    /// Begins to send the reports of this node, in the form of a format level.
-    pub(in crate::api) async fn send_reports(&self, query: ReportQuery, level: Level) -> Result<Piece, ReadError> {
-        let reports = self.encoded_reports(query, level).await;
+    /// Begins to send the reports of this node.
+    pub(in crate::api) async fn send_reports(&self, query: ReportQuery) -> Result<Piece, ReadError> {
+        let reports = self.encoded_reports(query).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
     }
 

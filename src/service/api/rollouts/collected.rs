@@ -9,7 +9,6 @@ use super::course::Course;
 use super::history::{History, Requests};
 use super::report::{Details, End, InstanceKey, ProcessKey, Rejected, Report};
 use crate::base::{LogId, NodeId};
-use crate::wire::Death;
 
 /// The reports that one node has for a query. It is sent between nodes.
 #[derive(Serialize, Deserialize)]
@@ -19,57 +18,34 @@ pub(crate) struct NodeReports {
     pub reports: Vec<(ProcessKey, Report)>,
 }
 
-/// [`NodeReports`] with the fields of format level 5.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct DetailedReports {
-    basic: NodeReports,
-    /// One for each report.
-    details: Vec<(Details, History)>,
-}
-
-impl From<NodeReports> for DetailedReports {
-    fn from(basic: NodeReports) -> DetailedReports {
-        let details = basic.reports.iter().map(|(_, report)| (report.details, report.history)).collect();
-        DetailedReports { basic, details }
-    }
-}
-
-impl From<DetailedReports> for NodeReports {
-    fn from(DetailedReports { mut basic, details }: DetailedReports) -> NodeReports {
-        for ((_, report), (details, history)) in basic.reports.iter_mut().zip(details) {
-            report.details = details;
-            report.history = history;
-            report.course.death = report.rejected.as_ref().and_then(|it| Death::of_released_error(&it.error));
-        }
-        basic
-    }
-}
-
-/// [`NodeReports`] with the fields of format level 6.
+/// [`NodeReports`] as they are sent. The fields that the encoding of a report skips follow in lists, with an item for each.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ReportsWithCourses {
-    detailed: DetailedReports,
-    /// Both have an item for each report.
+    basic: NodeReports,
+    details: Vec<(Details, History)>,
     courses: Vec<Course>,
     restart_keys: Vec<Vec<String>>,
 }
 
 impl From<NodeReports> for ReportsWithCourses {
-    fn from(all: NodeReports) -> ReportsWithCourses {
-        let courses = all.reports.iter().map(|(_, report)| report.course).collect();
-        let restart_keys = all.reports.iter().map(|(_, report)| report.restart_keys.clone()).collect();
-        ReportsWithCourses { detailed: all.into(), courses, restart_keys }
+    fn from(basic: NodeReports) -> ReportsWithCourses {
+        let details = basic.reports.iter().map(|(_, report)| (report.details, report.history)).collect();
+        let courses = basic.reports.iter().map(|(_, report)| report.course).collect();
+        let restart_keys = basic.reports.iter().map(|(_, report)| report.restart_keys.clone()).collect();
+        ReportsWithCourses { basic, details, courses, restart_keys }
     }
 }
 
 impl From<ReportsWithCourses> for NodeReports {
-    fn from(ReportsWithCourses { detailed, courses, restart_keys }: ReportsWithCourses) -> NodeReports {
-        let mut all = NodeReports::from(detailed);
-        for (((_, report), course), keys) in all.reports.iter_mut().zip(courses).zip(restart_keys) {
+    fn from(ReportsWithCourses { mut basic, details, courses, restart_keys }: ReportsWithCourses) -> NodeReports {
+        let rest = details.into_iter().zip(courses).zip(restart_keys);
+        for ((_, report), (((details, history), course), keys)) in basic.reports.iter_mut().zip(rest) {
+            report.details = details;
+            report.history = history;
             report.course = course;
             report.restart_keys = keys;
         }
-        all
+        basic
     }
 }
 

@@ -22,7 +22,7 @@ limits! {
     IDLE_MAX: Duration = Duration::from_secs(60);
 }
 
-/// It is sent between nodes, from format level 6 on.
+/// It is sent between nodes.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Course {
     /// What its last report says about the end of its program.

@@ -14,7 +14,7 @@ use super::timing::{Disruptions, Timing};
 use super::{Rollouts, serve};
 use crate::api::{ApiHandle, OVERDUE_AFTER, Obstacle, WriteError};
 use crate::base::limits::limits;
-use crate::base::{Level, LogId, Monotonic};
+use crate::base::{LogId, Monotonic};
 use crate::model::{Applied, ChangeState, Denial, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
 
 limits! {
@@ -55,7 +55,6 @@ struct Blocked {
 struct Facts {
     collected: CollectedReports,
     timing: Timing,
-    level: Level,
 }
 
 impl Rollouts {
@@ -104,12 +103,11 @@ impl<L: Leader> Driver<'_, L> {
         let now = host.clock.now();
         let waits = self.rollouts.table().start.get().map(|start| start.waits).unwrap_or_default();
         let namespaces = rolling.iter().flat_map(RolloutView::namespaces).collect();
-        let level = self.leader.replica().level();
         let collected = self.rollouts.collect(ReportQuery::all(namespaces)).await;
         let timing = self.disruptions.observe(&collected, waits, now, agreed);
         let instances = collected.instances.len();
         let bytes = instances * size_of::<Report>();
-        let facts = Arc::new(Facts { collected, timing, level });
+        let facts = Arc::new(Facts { collected, timing });
         for rollout in rolling {
             let Some(stage) = rollout.attempt.as_ref().map(|attempt| attempt.progress.stage) else { continue };
             let eligibility = self.rollouts.eligibility(&rollout, &facts.collected).await.ok();
@@ -197,9 +195,6 @@ impl Facts {
             collected: &self.collected,
             candidates: candidates.as_deref(),
             timing: &self.timing,
-            has_records: self.level >= Level::EVIDENCE,
-            judges_single_deaths: self.level >= Level::REPAIRS,
-            has_waves: self.level >= Level::REPAIRS,
         };
         step_for(&round, tracker.decide(&round))
     }

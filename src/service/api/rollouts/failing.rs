@@ -18,8 +18,6 @@ use crate::wire::InstanceStatus;
 pub(in crate::api) struct Suspects {
     pub namespaces: BTreeSet<Namespace>,
     pub unreachable: BTreeSet<NodeId>,
-    /// Whether the other nodes were not asked, because they may not know the request.
-    pub is_of_one_node: bool,
 }
 
 /// It is sent between nodes.

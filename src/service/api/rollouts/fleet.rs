@@ -9,7 +9,7 @@ use futures_util::future::{join_all, try_join};
 
 use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
-use super::collected::{CollectedReports, DetailedReports, NodeReports, ReportsWithCourses};
+use super::collected::{CollectedReports, NodeReports, ReportsWithCourses};
 use super::counts::{self, FleetCounts, Guard};
 use super::failing::{self, Failure, Suspects};
 use super::pages::{self, InstancePage, Listing};
@@ -22,7 +22,7 @@ use super::store::ReportQuery;
 use crate::api::replica::write::forward;
 use crate::api::{ReadError, Wanted};
 use crate::base::limits::limits;
-use crate::base::{Level, LogId, NodeId};
+use crate::base::{LogId, NodeId};
 use crate::host::Work;
 use crate::model::{Fate, Namespace, StageId};
 
@@ -84,9 +84,6 @@ impl Rollouts {
 
     /// Whether a change request has stages, and no instance could be a canary of the first one.
     pub(in crate::api) async fn lacks_instances(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
-        if self.level() < Level::TEAMS {
-            return Ok(false);
-        }
         let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
         // All instances may report to a node that misses one request.
         for _ in 0..2 {
@@ -119,11 +116,6 @@ impl Rollouts {
     /// Asks all members where instances may fail. That spares them from sending the reports of healthy namespaces.
     pub(in crate::api) async fn suspects(&self) -> Suspects {
         let mut suspects = Suspects::default();
-        if self.level() < Level::EVIDENCE {
-            suspects.namespaces = self.own_suspects().await;
-            suspects.is_of_one_node = self.level() >= Level::TEAMS;
-            return suspects;
-        }
         let members = self.members();
         let found = join_all(members.iter().map(|node| self.fetch_suspects(*node))).await;
         for (node, namespaces) in members.into_iter().zip(found) {
@@ -168,20 +160,14 @@ impl Rollouts {
     }
 
     /// The [`NodeReports`] of this node, encoded for the node that collects them.
-    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery, level: Level) -> Bytes {
+    pub(in crate::api) async fn encoded_reports(&self, query: ReportQuery) -> Bytes {
         let rollouts = self.clone();
         let now = self.host().clock.now();
         let encode = move || {
             let table = rollouts.table();
             let uptime = table.start.get().map_or(Duration::ZERO, |start| now.since(start.at));
             let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
-            if level < Level::EVIDENCE {
-                forward::encode(&reports)
-            } else if level < Level::REPAIRS {
-                forward::encode(&DetailedReports::from(reports))
-            } else {
-                forward::encode(&ReportsWithCourses::from(reports))
-            }
+            forward::encode(&ReportsWithCourses::from(reports))
         };
         self.host().offload(Work::Compute, encode).await
     }

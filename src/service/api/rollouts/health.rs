@@ -63,7 +63,7 @@ pub(super) struct Examiner<'a> {
     /// The habit of the instances that are not canaries.
     pub habit_of_others: Endings,
     pub silence: Silence,
-    /// Below format level 5, no canary is replaced.
+    /// Whether canaries that are gone are retired. Only the leader decides that.
     pub replaces: bool,
     /// Whether a canary of the namespace has needed a restart lately.
     pub expects_restarts: bool,

@@ -22,7 +22,7 @@ pub struct Requests {
     pub failed: u64,
 }
 
-/// It is sent between nodes, from format level 5 on.
+/// It is sent between nodes.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct History {
     /// The process had run for at least this long at its last report.

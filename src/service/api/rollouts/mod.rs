@@ -88,7 +88,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 pub(crate) use self::cluster::Rollouts;
 #[cfg(test)]
-pub(super) use self::collected::{DetailedReports, NodeReports, ReportsWithCourses};
+pub(super) use self::collected::ReportsWithCourses;
 pub(super) use self::counts::{FleetCounts, Guard};
 pub use self::course::Course;
 pub(super) use self::delivery::PollError;
@@ -106,7 +106,6 @@ pub use self::poll::{News, Poll, Polled};
 use self::report::FRESH_FOR;
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub(super) use self::restarts::Restarts;
-pub(super) use self::store::ReportQuery;
 use self::store::ReportStore;
 pub(super) use self::symptom::Evidence;
 use self::waits::Waits;

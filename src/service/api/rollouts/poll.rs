@@ -13,7 +13,7 @@ use super::report::{InstanceKey, ProcessKey, Report};
 use super::succession::FIRST_POLL_MAX;
 use crate::api::{Age, Disclosure, ReadError, Wanted};
 use crate::base::limits::COMPUTE_HERE_BYTES;
-use crate::base::{GroupId, Level, LogId, Monotonic, sha256};
+use crate::base::{GroupId, LogId, Monotonic, sha256};
 use crate::model::{Grants, InstanceId};
 
 /// What a process waits for.
@@ -60,13 +60,11 @@ impl Poll {
 
 impl Rollouts {
     /// Keeps the report of a poll. A node takes it in any state: the leader may still be able to ask for it.
-    pub(in crate::api) fn keep_report(&self, poll: &Poll, mut report: Report) -> Result<(), ReadError> {
-        self.require_level()?;
+    pub(in crate::api) fn keep_report(&self, poll: &Poll, mut report: Report) {
         report.course.got_until = self.applied(&poll.followed.namespace);
         let key = poll.key();
         let now = self.host().clock.now();
         self.table().reports().add(key, report, now);
-        Ok(())
     }
 
     /// Drops the report of a process whose selection is too large. It goes on with lists, and would look outdated for ever.
@@ -97,7 +95,7 @@ impl Rollouts {
             rollout.filter(|rollout| !is_cut_off && self.table().reports().give(&poll.key(), *rollout))
         };
         let now = self.host().clock.now();
-        let mut awaits_place = poll.awaits_place && !is_cut_off && self.level() >= Level::REPAIRS;
+        let mut awaits_place = poll.awaits_place && !is_cut_off;
         let deadline = if awaits_place { poll.deadline.min(now.after(FIRST_POLL_MAX.get())) } else { poll.deadline };
         loop {
             let audience = Box::pin(self.audience(followed, &mut position)).await?;

@@ -48,7 +48,7 @@ pub struct Report {
     pub end: Option<End>,
     /// The time from the arrival of the report to its collection.
     pub age: Duration,
-    /// `DetailedReports` encodes this field and the next one.
+    /// `ReportsWithCourses` encodes this field and the next one.
     #[serde(skip)]
     pub details: Details,
     #[serde(skip)]
@@ -61,7 +61,7 @@ pub struct Report {
     pub restart_keys: Vec<String>,
 }
 
-/// The part of a report that format level 5 has added.
+/// The counters and flags of a report.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Details {
     /// The requests since the start of the process.

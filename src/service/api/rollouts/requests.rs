@@ -44,38 +44,7 @@ impl Rpc for GetOffer {
     }
 }
 
-/// Requests the rollout of a change request.
-#[derive(Clone, Serialize, Deserialize)]
-pub(in crate::api) struct GetRollout {
-    pub id: String,
-}
-
-impl Rpc for GetRollout {
-    const KIND: RpcKind = RpcKind::Rollout;
-    type Response = Option<RolloutView>;
-
-    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        Ok(Encoded::new(&serve::rollout(on.replica, self.id).await?))
-    }
-}
-
-/// Requests the same with the records of its canaries.
-#[derive(Clone, Serialize, Deserialize)]
-pub(in crate::api) struct GetRecordedRollout {
-    pub id: String,
-}
-
-impl Rpc for GetRecordedRollout {
-    const KIND: RpcKind = RpcKind::RecordedRollout;
-    type Response = Option<(CanaryRecords, RolloutView)>;
-
-    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        let rollout = serve::rollout(on.replica, self.id).await?;
-        Ok(Encoded::new(&rollout.map(|mut rollout| (std::mem::take(&mut rollout.records), rollout))))
-    }
-}
-
-/// Requests the same with the namespaces that require stages.
+/// Requests the rollout of a change request, with the namespaces that require stages and the records of its canaries.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct GetBoundRollout {
     pub id: String,
@@ -107,12 +76,6 @@ impl Rpc for FindAffected {
     }
 }
 
-/// The pieces make up the encoded reports of one node.
-impl NodeRpc for ReportQuery {
-    const KIND: NodeRpcKind = NodeRpcKind::Reports;
-    type Response = Result<Piece, ReadError>;
-}
-
 /// Requests the namespaces in which a node has the report of a failure. The pieces make up their set.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct GetSuspects;
@@ -122,18 +85,7 @@ impl NodeRpc for GetSuspects {
     type Response = Result<Piece, ReadError>;
 }
 
-/// Requests the same as `DetailedReports`.
-#[derive(Clone, Serialize, Deserialize)]
-pub(in crate::api) struct GetDetailedReports {
-    pub query: ReportQuery,
-}
-
-impl NodeRpc for GetDetailedReports {
-    const KIND: NodeRpcKind = NodeRpcKind::DetailedReports;
-    type Response = Result<Piece, ReadError>;
-}
-
-/// Requests the same as `ReportsWithCourses`.
+/// Requests the reports of one node. The pieces make up `ReportsWithCourses`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct GetReportsWithCourses {
     pub query: ReportQuery,

@@ -10,7 +10,7 @@ use crate::api::replica::rolling::RollingChanges;
 use crate::api::{ApiHandle, ReadError, Selection};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
-use crate::base::{Level, LogId, WallTime};
+use crate::base::{LogId, WallTime};
 use crate::keys::StateView;
 use crate::model::{
     CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Policies, RequiredPlan, Resource, RolloutPlan,
@@ -175,9 +175,7 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
     for namespace in namespaces {
         let above = namespace.with_parents().filter_map(|prefix| all_policies.0.get_key_value(&prefix));
         let policies = Policies(above.map(|(prefix, policy)| (prefix.clone(), policy.clone())).collect());
-        if view.level() >= Level::REPAIRS {
-            bound.extend(binding(&policies, &changed).map(|binding| (namespace.clone(), binding)));
-        }
+        bound.extend(binding(&policies, &changed).map(|binding| (namespace.clone(), binding)));
         reached.insert(namespace, RolloutPlan::of(&policies).principals);
     }
     let only = match record.namespaces.first() {

@@ -50,12 +50,6 @@ pub(super) struct Round<'a> {
     /// In the order of their keys. `None` if they could not be determined.
     pub candidates: Option<&'a [Candidate<'a>]>,
     pub timing: &'a Timing,
-    /// Whether the format level has records of canaries.
-    pub has_records: bool,
-    /// Whether the format level lets single deaths of many canaries count.
-    pub judges_single_deaths: bool,
-    /// Whether the format level lets a stage do without some of its namespaces.
-    pub has_waves: bool,
 }
 
 impl Round<'_> {
@@ -65,8 +59,8 @@ impl Round<'_> {
     }
 
     fn wave(&self, id: StageId, turn: Turn) -> Wave {
-        let candidates = self.candidates.filter(|_| self.has_waves);
-        candidates.map(|candidates| Wave::new(self.rollout, id, turn, candidates, self.collected)).unwrap_or_default()
+        let Some(candidates) = self.candidates else { return Wave::default() };
+        Wave::new(self.rollout, id, turn, candidates, self.collected)
     }
 
     /// The canaries that a healthy stage must get before it can pass.
@@ -143,7 +137,7 @@ impl Tracker {
         }
         // Clocks that were set back must not hold the stage.
         let now = progress.since.after(timing.now.since(self.phase.since)).max(timing.agreed.unwrap_or_default());
-        let examiner = Examiner { replaces: round.has_records, ..Examiner::new(attempt, now) };
+        let examiner = Examiner { replaces: true, ..Examiner::new(attempt, now) };
         let mut cohorts = cohort::examine(rollout, round.collected, &examiner, timing.node_wait.is_zero());
         self.go_on(round, &examiner, &mut cohorts).unwrap_or_else(|why| {
             for examined in cohorts.values_mut().flat_map(|cohort| &mut cohort.canaries) {
@@ -151,8 +145,7 @@ impl Tracker {
                     examiner.retire(examined, fate);
                 }
             }
-            let records = if round.has_records { changed_records(&cohorts) } else { CanaryRecords::new() };
-            Decision::Abort { why, records }
+            Decision::Abort { why, records: changed_records(&cohorts) }
         })
     }
 
@@ -202,8 +195,8 @@ impl Tracker {
         if obstacle.is_none() && self.witness.is_missing() {
             obstacle = Some("no canary that needed a restart had come back at the deadline".to_owned());
         }
-        let is_undecided = vacancies.is_awaited || suspect.is_some() || (round.has_records && tally.away > 0);
-        let revision = if round.has_records { phase.revise(round, cohorts, vacancies.added) } else { None };
+        let is_undecided = vacancies.is_awaited || suspect.is_some() || tally.away > 0;
+        let revision = phase.revise(round, cohorts, vacancies.added);
         if is_undecided {
             phase.deadline.postpone(examiner.now);
         }
@@ -218,7 +211,7 @@ impl Tracker {
             && let second_wave = round.second_wave(&wave, examiner.ago(attempt.progress.since))
             && (attempt.bake().is_some() || second_wave.is_some())
         {
-            if round.judges_single_deaths && retire_if_all_died(cohorts, examiner) {
+            if retire_if_all_died(cohorts, examiner) {
                 let tally = Tally::of(cohorts, rollout, attempt.plan.tolerate_percent);
                 return Err(tally.with_fates("nearly all canaries have died once, without a report".to_owned()));
             }
@@ -293,7 +286,7 @@ impl Phase {
         may_pick: bool,
     ) -> Vacancies {
         let mut vacancies = Vacancies::default();
-        if !self.is_picked || !round.has_records {
+        if !self.is_picked {
             return vacancies;
         }
         let Some(all) = round.candidates else { return Vacancies { is_awaited: true, ..vacancies } };
@@ -344,9 +337,7 @@ impl Phase {
                 Share::Exhausted => losses.push(refill.loss(true)),
             }
         }
-        if round.has_waves {
-            losses = churn.unexplained(losses, round.attempt.plan.tolerate_percent);
-        }
+        let losses = churn.unexplained(losses, round.attempt.plan.tolerate_percent);
         vacancies.is_depleted = losses.iter().any(|loss| !loss.is_exhausted);
         vacancies.is_exhausted = losses.iter().any(|loss| loss.is_exhausted);
         vacancies

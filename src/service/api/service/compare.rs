@@ -9,7 +9,6 @@ use crate::api::groups::read::EntryReads;
 use crate::api::groups::{EntryPage, EntryQuery, Wanted};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{DiffAnswer, Difference, Moment, PageRequest, ReadError};
-use crate::base::Level;
 use crate::base::limits::limits;
 use crate::keys::heir_bytes;
 use crate::model::{Entry, Key, Namespace};
@@ -39,8 +38,7 @@ impl Comparisons {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<DiffAnswer, ReadError> {
-        let (query, [(one, mut from), (other, mut to)]) =
-            (Query::Comparison(sides).encode_with(is_effective, Level::ENVIRONMENTS), sides);
+        let (query, [(one, mut from), (other, mut to)]) = (Query::Comparison(sides).encode_with(is_effective), sides);
         let mut after = None;
         if let Some(cursor) = self.groups.main().open_cursor(page.cursor, &query)? {
             let Position::AfterDifference { key, from: first } = cursor.position else {

@@ -18,7 +18,7 @@ use crate::api::groups::read::LineageQuery;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::effective::{Inherited, InheritedQuery};
 use crate::api::{Age, Audience, Difference, Filter, GroupWatcher, Hidden, ReadAnswer, ReadError, Reader};
-use crate::base::{Level, LogId, Monotonic, VersionVector};
+use crate::base::{LogId, Monotonic, VersionVector};
 use crate::model::{Entry, Namespace};
 use crate::watch::{Event, Revision};
 use crate::wire::{self, WatchAction, WatchEvent};
@@ -75,9 +75,7 @@ impl Feeds {
         let heir = filter.namespace.clone().filter(|_| is_effective);
         let followed = heir.clone().map_or_else(|| filter.clone(), |heir| following(vec![heir]));
         let ReadAnswer { applied, value: mut watcher } = self.watches.watch(from, followed, wanted).await?;
-        if let Some(heir) = heir
-            && self.groups.main().level() >= Level::ENVIRONMENTS
-        {
+        if let Some(heir) = heir {
             let (start, any) = (watcher.start(), wanted.only_timeout());
             let ask = || {
                 self.gateway.ask(self.groups.group_of(&heir), &any, LineageQuery { namespace: heir.clone(), at: start })

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::secrets::Secrets;
 use crate::api::groups::locator::Locator;
 use crate::api::{Keys, SubmitError, Vault, WriteError};
-use crate::base::{Level, RequestId};
+use crate::base::RequestId;
 use crate::model::{Hook, HookSecret, HookUrl, Key, Namespace, Op, Record, SigningSecret};
 use crate::secrets::DataKeys;
 
@@ -53,7 +53,6 @@ impl Keys {
     }
 
     /// The error says why it cannot be decrypted.
-    #[doc(hidden)]
     pub fn hook_url(&self, record: &Record) -> Result<HookUrl, String> {
         let hook: Hook = record.body();
         hook.sealed_url.map_or(Ok(hook.url), |sealed| self.open_credential(&record.id.name, &sealed).map(HookUrl))
@@ -71,15 +70,13 @@ impl HookCredentials {
         Arc::new(HookCredentials { groups: groups.clone(), secrets: secrets.clone() })
     }
 
-    /// `None` if the credentials stay plain: the cluster has no master key, or has not reached format level 4.
+    /// `None` if the credentials stay plain: the cluster has no master key.
     pub async fn hook_sealer(&self, request_id: &RequestId) -> Result<Option<Sealer<'_>>, SubmitError> {
         let is_unused = matches!(
             self.groups.main().vault().current_keys().await.map_err(|_| WriteError::Overloaded)?,
             Keys::Unused
         );
-        if self.groups.main().level() < Level::TEAMS
-            || (is_unused && self.groups.main().vault().master_keys().newest().is_none())
-        {
+        if is_unused && self.groups.main().vault().master_keys().newest().is_none() {
             return Ok(None);
         }
         Ok(Some(Sealer(self.groups.main().vault(), self.secrets.data_keys(request_id).await?)))

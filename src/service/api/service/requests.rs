@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::hooks::{EffectiveHookLag, HookLag};
-use super::recent::{CauseQuery, ExplainFailures, RecentQuery, RecentWithReverts};
+use super::recent::{ExplainFailures, RecentWithReverts};
 use super::repairs::{ExamineWrite, GetEarlierValues};
 use super::search::SearchQuery;
 use super::secrets::ListMasterKeys;
@@ -27,17 +27,15 @@ use crate::api::groups::rpc::{AnyRpc, Ask, BoundRpc, NodeRpc, Rpc};
 use crate::api::groups::state::GetState;
 use crate::api::groups::streams::{DiscardStream, KeepStream, NextPiece};
 use crate::api::groups::transport::{GetReadied, Loopback};
-use crate::api::groups::tree::{BranchQuery, IndexedBranchQuery};
+use crate::api::groups::tree::IndexedBranchQuery;
 use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
 use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
-use crate::api::rollouts::ReportQuery;
 use crate::api::rollouts::requests::{
-    FindAffected, GetBoundRollout, GetDetailedReports, GetOffer, GetPosition, GetRecordedRollout,
-    GetReportsWithCourses, GetRollout, GetSuspects,
+    FindAffected, GetBoundRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
 };
-use crate::api::{EntryQuery, ResourceQuery, Written};
-use crate::base::{GroupId, Level};
+use crate::api::{EntryQuery, ResourceQuery};
+use crate::base::GroupId;
 use crate::host::BoxFuture;
 
 /// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
@@ -60,6 +58,14 @@ macro_rules! requests {
     };
 }
 
+/// Holds the position of a request that no supported version sends. It has no values, so such a request fails to decode.
+#[derive(Serialize, Deserialize)]
+pub(in crate::api) enum Retired<const TAG: usize> {}
+
+impl<const TAG: usize> Retired<TAG> {
+    const KIND: usize = TAG;
+}
+
 requests! {
     /// The body of a [`FrameKind::Group`](crate::peer::FrameKind).
     enum GroupRequest {
@@ -70,8 +76,8 @@ requests! {
         Readied(GetReadied),
         State(GetState),
         MasterKeys(ListMasterKeys),
-        Reports(ReportQuery),
-        DetailedReports(GetDetailedReports),
+        RetiredReports(Retired<7>),
+        RetiredDetailedReports(Retired<8>),
         Suspects(GetSuspects),
         ReportsWithCourses(GetReportsWithCourses),
     }
@@ -101,22 +107,22 @@ requests! {
         Lineage(LineageQuery),
         Inherited(InheritedQuery),
         Search(SearchQuery),
-        Branch(BranchQuery),
+        RetiredBranch(Retired<21>),
         AncestorsEver(AncestorsEver),
         InheritedBy(InheritedBy),
         EffectiveLag(EffectiveHookLag),
         Lacking(LackingKeys),
-        Warnings(Written),
+        RetiredWarnings(Retired<26>),
         Position(GetPosition),
         Offer(GetOffer),
-        Rollout(GetRollout),
+        RetiredRollout(Retired<29>),
         Affected(FindAffected),
-        RecordedRollout(GetRecordedRollout),
+        RetiredRecordedRollout(Retired<31>),
         Excerpt(ExcerptQuery),
         IndexedBranch(IndexedBranchQuery),
         WriteWarnings(WarningsQuery),
-        Recent(RecentQuery),
-        Causes(CauseQuery),
+        RetiredRecent(Retired<35>),
+        RetiredCauses(Retired<36>),
         BoundRollout(GetBoundRollout),
         RecentWithReverts(RecentWithReverts),
         Explain(ExplainFailures),
@@ -150,21 +156,15 @@ impl Question {
             Question::Lineage(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Inherited(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Search(request) => Box::new(BoundRpc { request, state: &*services.search }),
-            Question::Branch(request) => Box::new(BoundRpc { request, state: &() }),
             Question::AncestorsEver(request) => Box::new(BoundRpc { request, state: &() }),
             Question::InheritedBy(request) => Box::new(BoundRpc { request, state: &() }),
             Question::EffectiveLag(request) => Box::new(BoundRpc { request, state: &*services.hooks }),
             Question::Lacking(request) => Box::new(BoundRpc { request, state: &() }),
-            Question::Warnings(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Position(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Offer(request) => Box::new(BoundRpc { request, state: &() }),
-            Question::Rollout(request) => Box::new(BoundRpc { request, state: &() }),
-            Question::RecordedRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Excerpt(request) => Box::new(BoundRpc { request, state: &() }),
             Question::IndexedBranch(request) => Box::new(BoundRpc { request, state: &() }),
             Question::WriteWarnings(request) => Box::new(BoundRpc { request, state: &() }),
-            Question::Recent(request) => Box::new(BoundRpc { request, state: &() }),
-            Question::Causes(request) => Box::new(BoundRpc { request, state: &() }),
             Question::BoundRollout(request) => Box::new(BoundRpc { request, state: &() }),
             Question::RecentWithReverts(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Explain(request) => Box::new(BoundRpc { request, state: &() }),
@@ -172,6 +172,12 @@ impl Question {
             Question::EarlierValues(request) => Box::new(BoundRpc { request, state: &() }),
             Question::HiddenDescendants(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::RetiredBranch(never) => match *never {},
+            Question::RetiredWarnings(never) => match *never {},
+            Question::RetiredRollout(never) => match *never {},
+            Question::RetiredRecordedRollout(never) => match *never {},
+            Question::RetiredRecent(never) => match *never {},
+            Question::RetiredCauses(never) => match *never {},
         }
     }
 }
@@ -199,14 +205,8 @@ impl Services {
             GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
             GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
             GroupRequest::Suspects(request) => request.respond(&self.rollouts.send_suspects().await),
-            GroupRequest::Reports(request) => {
-                request.respond(&self.rollouts.send_reports(request.clone(), Level::TEAMS).await)
-            }
-            GroupRequest::DetailedReports(request) => {
-                request.respond(&self.rollouts.send_reports(request.query.clone(), Level::EVIDENCE).await)
-            }
             GroupRequest::ReportsWithCourses(request) => {
-                request.respond(&self.rollouts.send_reports(request.query.clone(), Level::REPAIRS).await)
+                request.respond(&self.rollouts.send_reports(request.query.clone()).await)
             }
         })
     }
@@ -227,11 +227,33 @@ impl Loopback for Services {
 }
 
 #[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::groups::rpc::Requirements;
+    use crate::api::testing::World;
+
+    #[test]
+    fn a_retired_request_gets_an_error() {
+        let world = World::new();
+        let node = world.node(1);
+        let handle = |body| world.run(node.services.handle(GroupId::MAIN, body));
+        let ask_for_rollout = |tag: u8| forward::encode(&(0_u8, tag, "id", Requirements::default()));
+        assert!(handle(ask_for_rollout(GetBoundRollout::KIND as u8)).is_ok());
+        for tag in [21, 26, 29, 31, 35, 36] {
+            assert!(handle(ask_for_rollout(tag)).is_err(), "{tag}");
+        }
+        for tag in [7_u8, 8] {
+            assert!(handle(forward::encode(&(tag, [0_u8; 3]))).is_err(), "{tag}");
+        }
+    }
+}
+
+#[cfg(test)]
 mod pinned {
     use super::*;
     use crate::api::ReadError;
     use crate::api::groups::relay::Relays;
-    use crate::api::rollouts::{DetailedReports, NodeReports, ReportsWithCourses};
+    use crate::api::rollouts::ReportsWithCourses;
     use crate::api::service::hooks::Hooks;
     use crate::api::service::search::Search;
     use crate::base::pins::Pins;
@@ -247,10 +269,6 @@ mod pinned {
             pins.check::<<GetReadied as NodeRpc>::Response>("Response.Readied");
             pins.check::<<GetState as NodeRpc>::Response>("Response.State");
             pins.check::<<ListMasterKeys as NodeRpc>::Response>("Response.MasterKeys");
-            pins.check::<<ReportQuery as NodeRpc>::Response>("Response.Reports");
-            pins.check::<NodeReports>("Reports");
-            pins.check::<<GetDetailedReports as NodeRpc>::Response>("Response.DetailedReports");
-            pins.check::<DetailedReports>("DetailedReports");
             pins.check::<<GetSuspects as NodeRpc>::Response>("Response.Suspects");
             pins.check::<<GetReportsWithCourses as NodeRpc>::Response>("Response.ReportsWithCourses");
             pins.check::<ReportsWithCourses>("ReportsWithCourses");
@@ -284,22 +302,16 @@ mod pinned {
             pins.check::<<LineageQuery as Rpc>::Response>("Response.Lineage");
             pins.check::<<InheritedQuery as Rpc>::Response>("Response.Inherited");
             pins.check::<<SearchQuery as Rpc<Search>>::Response>("Response.Search");
-            pins.check::<<BranchQuery as Rpc>::Response>("Response.Branch");
             pins.check::<<AncestorsEver as Rpc>::Response>("Response.AncestorsEver");
             pins.check::<<InheritedBy as Rpc>::Response>("Response.InheritedBy");
             pins.check::<<EffectiveHookLag as Rpc<Hooks>>::Response>("Response.EffectiveLag");
             pins.check::<<LackingKeys as Rpc>::Response>("Response.Lacking");
-            pins.check::<<Written as Rpc>::Response>("Response.Warnings");
             pins.check::<<GetPosition as Rpc>::Response>("Response.Position");
             pins.check::<<GetOffer as Rpc>::Response>("Response.Offer");
-            pins.check::<<GetRollout as Rpc>::Response>("Response.Rollout");
             pins.check::<<FindAffected as Rpc>::Response>("Response.Affected");
-            pins.check::<<GetRecordedRollout as Rpc>::Response>("Response.RecordedRollout");
             pins.check::<<ExcerptQuery as Rpc>::Response>("Response.Excerpt");
             pins.check::<<IndexedBranchQuery as Rpc>::Response>("Response.IndexedBranch");
             pins.check::<<WarningsQuery as Rpc>::Response>("Response.WriteWarnings");
-            pins.check::<<RecentQuery as Rpc>::Response>("Response.Recent");
-            pins.check::<<CauseQuery as Rpc>::Response>("Response.Causes");
             pins.check::<<GetBoundRollout as Rpc>::Response>("Response.BoundRollout");
             pins.check::<<RecentWithReverts as Rpc>::Response>("Response.RecentWithReverts");
             pins.check::<<ExplainFailures as Rpc>::Response>("Response.Explain");

@@ -63,10 +63,7 @@ impl Search {
             Some(_) => return Err(ReadError::InvalidCursor),
         };
         let asked = SearchQuery { text: text.to_owned(), grants, after, limit: page.limit };
-        let ask = async |group| {
-            self.gateway.must_reach(group).await?;
-            self.gateway.ask_with(self, group, wanted, asked.clone()).await
-        };
+        let ask = |group| self.gateway.ask_with(self, group, wanted, asked.clone());
         let shares = self
             .groups
             .between_splits(|| try_join_all(self.groups.listed_groups("", &asked.grants).into_iter().map(&ask)))

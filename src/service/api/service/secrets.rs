@@ -72,7 +72,6 @@ impl Secrets {
                 Write::from(Op::set_resource(Keyring::NAME, None, &keyring))
             };
             let mut operation = creation(master);
-            self.writes.require_level(&operation).await?;
             if let Some(id) = Box::pin(self.key_of_others(&master.id())).await {
                 operation = creation(masters.find(&id).ok_or(SubmitError::Denied(Denial::Locked(id)))?);
             }
@@ -155,7 +154,7 @@ impl Secrets {
             .await
     }
 
-    /// Asks all members. The cluster must have format level 3.
+    /// Asks all members.
     pub async fn key_status(&self, wanted: &Wanted) -> Result<KeyStatus, ReadError> {
         let query = ResourceQuery::one::<Keyring>(Arc::new(Grants::everywhere(Role::Admin)), Keyring::NAME);
         let found = self.resources.resources(&query, wanted).await?.1.found.pop();

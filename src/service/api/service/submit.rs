@@ -10,7 +10,7 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::write::Writes;
 use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
-use crate::base::{Level, LogId, SessionToken};
+use crate::base::{LogId, SessionToken};
 use crate::model::{
     Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, Hindsight, IdempotencyKey, Key,
     Missing, Namespace, Once, Op, Qualifier, Step, Write,
@@ -71,13 +71,11 @@ impl Submission {
     }
 
     /// See [`Checked::source`].
-    #[doc(hidden)]
-    pub fn set_checked_at(&mut self, at: Option<LogId>) {
-        self.checked_at = at;
+    pub fn set_checked_at(&mut self, at: LogId) {
+        self.checked_at = Some(at);
     }
 
     /// See [`Hindsight::Copied`].
-    #[doc(hidden)]
     pub fn set_copied_at(&mut self, at: Option<LogId>) {
         self.copied_at = at;
     }
@@ -171,9 +169,7 @@ impl Submissions {
             return Box::pin(erase(&self.writes, request, namespace, key)).await;
         }
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
-        if matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_))
-            && self.groups.main().level() >= Level::REPAIRS
-        {
+        if matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_)) {
             match Box::pin(self.repairs.judge(&request.operation.op)).await {
                 Ok(Some(verdict)) => request.operation.hindsight = Some(Box::new(verdict)),
                 // An override works without a verdict.
@@ -194,7 +190,6 @@ impl Submissions {
         if request.operation.override_reason().is_none()
             && let Op::Review(review) = &mut request.operation.op
             && review.qualifier == Some(Qualifier::NoRollout)
-            && self.groups.main().level() >= Level::EVIDENCE
             && Box::pin(self.rollouts.lacks_evidence(&review.home, &review.id)).await.unwrap_or(false)
         {
             review.qualifier = Some(Qualifier::NoEvidence);

@@ -14,7 +14,7 @@ use crate::api::replica::unconfirmed::EntryWrite;
 use crate::api::{ApiHandle, ReadError, Wanted};
 use crate::apply::model_view;
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogIndex};
+use crate::base::{GroupId, LogIndex};
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
@@ -116,9 +116,8 @@ impl From<WarningsQuery> for Written {
     }
 }
 
-/// The entries of a write, as format level 4 requests their warnings. It is sent between nodes.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Written {
+/// The entries of a write, by namespace.
+struct Written {
     keys: BTreeMap<Namespace, Vec<Key>>,
     /// A schema could be used to guess other secrets.
     rights: Arc<Grants>,
@@ -157,7 +156,7 @@ impl Written {
                 }
             }
         }
-        if has_policies && view.level() >= Level::EVIDENCE {
+        if has_policies {
             let staged = self.optional_stages(&model_view(view))?;
             warnings.extend(staged.map(|prefix| format!("the policy of {prefix} {SKIPPED_STAGES}")));
         }
@@ -222,14 +221,7 @@ impl Warnings {
         if let Some(replica) = self.groups.local(group) {
             return query.run(&self.groups, &replica).await;
         }
-        let level = self.groups.main().level();
-        if level >= Level::EVIDENCE {
-            Box::pin(self.gateway.ask(group, &Wanted::default(), query)).await
-        } else if level >= Level::TEAMS && query.written_at.is_some() {
-            Box::pin(self.gateway.ask(group, &Wanted::default(), Written::from(query))).await
-        } else {
-            Ok(Vec::new())
-        }
+        Box::pin(self.gateway.ask(group, &Wanted::default(), query)).await
     }
 }
 
@@ -238,15 +230,6 @@ async fn warnings_in(groups: &Locator, replica: &ApiHandle, written: Written) ->
     let violations = replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await;
     warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
     Ok(warnings)
-}
-
-impl Rpc for Written {
-    const KIND: RpcKind = RpcKind::Warnings;
-    type Response = Vec<String>;
-
-    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        Ok(Encoded::new(&warnings_in(on.groups, on.replica, self).await?))
-    }
 }
 
 impl Rpc for WarningsQuery {

@@ -8,7 +8,7 @@ use futures_util::FutureExt;
 use super::LOG_TIME;
 use crate::api::State;
 use crate::apply::{self, ApplyEntry, ApplyPayload, ApplyStatus};
-use crate::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
+use crate::base::{GroupId, Level, LogId, LogIndex, RequestId, Term, WallTime};
 use crate::host::fake::FakeStores;
 use crate::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
 use crate::keys::meta::Summary;
@@ -34,7 +34,12 @@ impl FakeState {
     /// Creates a state with one applied entry: `5:0`, the blank entry of a new leader.
     pub(crate) fn new() -> FakeState {
         let store = FakeStores::new().open("fake").now_or_never().expect("it is there at once").expect("a store");
-        let summary = Summary { log_time: LOG_TIME, cursor_key: Some(CursorKey([9; 32])), ..Summary::default() };
+        let summary = Summary {
+            level: Level::NEWEST,
+            log_time: LOG_TIME,
+            cursor_key: Some(CursorKey([9; 32])),
+            ..Summary::default()
+        };
         let inner = Inner { store, summary, state_hash: 0, alarm: None, is_broken: false, waiting: Vec::new() };
         let state = FakeState(Arc::new(Mutex::new(inner)));
         state.touch();

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::health::Health;
 use crate::api::ApiHandle;
+use crate::base::NodeId;
 use crate::base::limits::limits;
-use crate::base::{Level, NodeId};
 use crate::raft::{Candidate, Handicap, Handicaps, RaftHandle, RaftRole};
 
 limits! {
@@ -55,8 +55,7 @@ async fn candidates(replica: &ApiHandle, main: &ApiHandle) -> BTreeMap<NodeId, C
         let serves =
             report.groups.iter().any(|it| it.group == replica.identity().group && it.caught_up && it.alarm.is_none());
         if serves && !has_trouble(health, &["disk-full", "disk-stuck", "store-stuck"]) {
-            let alarms = (report.reads.newest >= Level::EVIDENCE).then_some(health.troubles.len());
-            candidates.insert(member.node, Candidate { handicap: handicap(health), alarms });
+            candidates.insert(member.node, Candidate { handicap: handicap(health), alarms: health.troubles.len() });
         }
     }
     candidates

@@ -23,7 +23,7 @@ limits! {
     AGE_WITHOUT_DATA: Duration = Duration::from_hours(50 * 365 * 24);
 }
 
-/// A part of the report of a node, since version 0.4.0. It is sent between nodes, so the order of fields is fixed.
+/// A part of the report of a node. It is sent between nodes, so the order of fields is fixed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Health {
     /// The round trips to other voters that are too long for the settings of this node.
@@ -34,7 +34,7 @@ pub struct Health {
     pub missing_key: Option<String>,
     /// In the groups that it leads.
     pub timers: TimerTrouble,
-    /// Sent after the other fields, and only to nodes that request it: version 0.4.0 cannot read it.
+    /// Sent after the other fields.
     #[serde(skip)]
     pub troubles: Vec<Trouble>,
 }
@@ -142,10 +142,7 @@ fn of_trouble(reporter: NodeId, Trouble { kind, detail, subject }: &Trouble) -> 
     Warning { kind: kind.clone(), nodes, detail }
 }
 
-fn of_safety_nets(
-    node: NodeId,
-    Health { missing_key, timers, troubles, .. }: &Health,
-) -> impl Iterator<Item = Warning> {
+fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> impl Iterator<Item = Warning> {
     let missing = missing_key.as_ref().map(|key| {
         format!(
             "node {node} lacks the master key {key}, and can neither read nor write secrets. Add it to the file of \
@@ -158,13 +155,7 @@ fn of_safety_nets(
              also a comment, ends this warning"
         )
     });
-    // A node of version 0.4.0 reports no causes.
-    let has_causes = troubles.iter().any(|trouble| trouble.kind == OVERDUE);
-    let unexplained = if has_causes { None } else { named(&timers.overdue) };
-    let overdue = unexplained.map(|ids| {
-        format!("the time of these changes has passed, and they still wait: {ids}. Node {node} reports no cause: check its other alarms")
-    });
-    let all = [("master-key-missing", missing), ("change-failed", failed), (OVERDUE, overdue)];
+    let all = [("master-key-missing", missing), ("change-failed", failed)];
     all.into_iter().filter_map(move |(kind, detail)| Some(Warning::new(kind, [node.0], detail?)))
 }
 

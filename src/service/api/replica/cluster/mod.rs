@@ -4,6 +4,7 @@ mod clocks;
 pub(in crate::api) mod group_view;
 pub(in crate::api) mod handicaps;
 pub(in crate::api) mod health;
+mod no_report;
 #[cfg(test)]
 mod tests;
 pub(in crate::api) mod timers;
@@ -18,6 +19,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use self::health::Health;
+use self::no_report::NoReport;
 use self::upgrade::{Reads, Upgrade};
 use super::actor::ApiHandle;
 use super::write::forward;
@@ -47,11 +49,7 @@ pub struct NodeReport {
     /// The history limits in the node's settings.
     pub history: HistoryLimits,
     pub groups: Vec<GroupReport>,
-    /// Sent after the other fields, and only to nodes that request it: version 0.1.0 cannot read it.
-    #[serde(skip)]
     pub reads: Reads,
-    /// Sent like `reads`.
-    #[serde(skip)]
     pub unencrypted: Unencrypted,
 }
 
@@ -94,7 +92,7 @@ pub struct VoterReports {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupReport {
     pub group: GroupId,
-    /// Never [`RaftRole::Stopped`], which older releases cannot read.
+    /// Never [`RaftRole::Stopped`].
     pub role: RaftRole,
     pub term: Term,
     pub leader: Option<NodeId>,
@@ -126,7 +124,7 @@ pub struct MemberView {
     pub member: Member,
     pub voter: bool,
     /// The member's report, or the reason why there is none.
-    pub report: Result<NodeReport, String>,
+    pub report: Result<NodeReport, NoReport>,
 }
 
 /// A condition that needs an operator.
@@ -189,6 +187,8 @@ pub enum Readiness {
     },
     /// The node has not caught up since it started, or its cluster is new and not initialized yet.
     NotCaughtUp,
+    /// The cluster is below [`Level::OLDEST_SERVED`].
+    Outdated(Level),
     /// The node's state is damaged.
     Damaged,
     /// The node knows no leader, or is stale and gets nothing from it.
@@ -226,6 +226,9 @@ impl ApiHandle {
         }
         match status.leader_member() {
             _ if self.shared.backend.state.status().alarm.is_some() => Readiness::Damaged,
+            // A node that replays an old log passes through its levels.
+            Some(_) if !status.caught_up => Readiness::NotCaughtUp,
+            _ if let Some(level) = self.outdated_level() => Readiness::Outdated(level),
             _ if !status.caught_up => Readiness::NotCaughtUp,
             Some(_) if !self.is_initialized() => Readiness::NotCaughtUp,
             Some((_, member)) => match self.age().staleness {
@@ -288,20 +291,9 @@ impl ApiHandle {
     }
 
     /// Handles a request for this node's report ([`FrameKind::Status`]).
-    ///
-    /// `question` is empty, or contains the newest format level that the other node reads. Since version 0.4.0, a byte
-    /// follows that asks for the health too. Since version 0.5.0, a second one asks for the troubles.
-    pub fn handle_status(&self, question: &[u8]) -> Bytes {
-        let report = self.report();
-        match postcard::take_from_bytes::<Level>(question) {
-            Err(_) => forward::encode(&report),
-            Ok((_, [])) => forward::encode(&(&report, report.reads, report.unencrypted)),
-            Ok((_, [_])) => forward::encode(&(&report, report.reads, report.unencrypted, self.health())),
-            Ok(_) => {
-                let health = self.health();
-                forward::encode(&(&report, report.reads, report.unencrypted, &health, &health.troubles))
-            }
-        }
+    pub fn handle_status(&self) -> Bytes {
+        let health = self.health();
+        forward::encode(&(self.report(), &health, &health.troubles))
     }
 
     /// Asks all members at once. A member that does not respond in time has an error instead of a report.
@@ -367,7 +359,8 @@ impl ApiHandle {
         }
     }
 
-    pub(in crate::api) async fn ask_members(&self) -> Vec<MemberView> {
+    /// The reports of all members.
+    pub async fn ask_members(&self) -> Vec<MemberView> {
         self.ask_members_and_health().await.0
     }
 
@@ -384,23 +377,22 @@ impl ApiHandle {
         join_all(reports).await.into_iter().unzip()
     }
 
-    async fn report_of(&self, node: NodeId, member: &Member, wait: Duration) -> Result<(NodeReport, Health), String> {
+    async fn report_of(&self, node: NodeId, member: &Member, wait: Duration) -> Result<(NodeReport, Health), NoReport> {
         if node == self.shared.identity.node {
             return Ok((self.report(), self.health()));
         }
         let deadline = self.shared.host.clock.now().after(wait);
+        // Version 0.6.0 sends its whole report only in response to this body.
         let question = Bytes::from(postcard::to_stdvec(&(Level::NEWEST, true, true)).expect("numbers always encode"));
         let (to, group) = (PeerTarget { node, address: member.peer.clone() }, self.shared.identity.group);
         let call = self.shared.backend.peers.call(to, group, FrameKind::Status, question, deadline);
         match self.shared.host.until(deadline, call).await {
-            Some(Ok(answer)) => forward::decode(&answer)
-                .map(|(report, health, troubles)| (report, Health { troubles, ..health }))
-                .or_else(|_| forward::decode(&answer))
-                .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default())))
-                .map(|((report, reads, unencrypted), health)| (NodeReport { reads, unencrypted, ..report }, health))
-                .or_else(|_| forward::decode(&answer).map(|report| (report, Health::default()))),
-            Some(Err(error)) => Err(error.to_string()),
-            None => Err(format!("no answer within {} ms", wait.as_millis())),
+            Some(Ok(answer)) => {
+                let (report, health, troubles): (_, Health, _) = forward::decode(&answer)?;
+                Ok((report, Health { troubles, ..health }))
+            }
+            Some(Err(error)) => Err(NoReport::of_call(&error, &member.peer)),
+            None => Err(format!("no answer within {} ms", wait.as_millis()).into()),
         }
     }
 

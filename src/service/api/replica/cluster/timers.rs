@@ -27,7 +27,7 @@ pub enum Obstacle {
     FullDisk,
     #[error("The upgrade of the cluster is not finished")]
     Upgrade,
-    #[error("An old value is too large for a secret, so the revert fails once the upgrade of the cluster is finished")]
+    #[error("The values are too large to be stored as secrets")]
     OversizedSecret,
     #[error("The clocks of a majority, or the log time, have not reached that time")]
     Clocks,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::apply::model_view;
-use crate::base::{Level, Monotonic};
+use crate::base::Monotonic;
 use crate::host::{Host, Work};
 use crate::keys::StateView;
 use crate::model::{Counted, Namespace, View};
@@ -17,7 +17,7 @@ pub(in crate::api) async fn count_ahead(
     prefix: &Namespace,
     deadline: Monotonic,
 ) -> Option<Counted> {
-    let (upto, prefix) = (view.applied().filter(|_| view.level() >= Level::REVIEWS)?.index, prefix.clone());
+    let (upto, prefix) = (view.applied()?.index, prefix.clone());
     let count = host.offload(Work::Read, move || {
         let state = model_view(&view);
         if state.quota(&prefix).ok()?.is_some() { None } else { state.usage(&prefix).ok() }

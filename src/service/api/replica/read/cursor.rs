@@ -12,7 +12,7 @@ use sha2::Sha256;
 
 use super::ReadError;
 use super::past::Moment;
-use crate::base::{Level, LogId, LogIndex, WallTime};
+use crate::base::{LogId, LogIndex, WallTime};
 use crate::keys::StateView;
 use crate::model::{EventId, Key, LabelFilter, Namespace, ValueType};
 
@@ -30,7 +30,7 @@ pub(in crate::api) enum Query<'a> {
         value_type: Option<ValueType>,
         fields: &'a str,
         at: Option<Moment>,
-        /// Omitted if empty. The encoding is then that of version 0.1.0, so the cursors of that version stay valid.
+        /// Omitted if empty. All nodes must sign the same bytes, so that cannot change.
         #[serde(skip_serializing_if = "<[_]>::is_empty")]
         labels: &'a [LabelFilter],
     },
@@ -63,10 +63,8 @@ impl Query<'_> {
         postcard::to_stdvec(self).expect("plain data into memory always encodes")
     }
 
-    /// The same for a query that may include what a namespace inherits. Below format level 3 nothing is inherited,
-    /// and the next page may come from a node that does not know the parameter.
-    pub fn encode_with(&self, is_effective: bool, level: Level) -> Vec<u8> {
-        let is_effective = is_effective && level >= Level::ENVIRONMENTS;
+    /// The same for a query that may include what a namespace inherits.
+    pub fn encode_with(&self, is_effective: bool) -> Vec<u8> {
         // No encoded query ends with this.
         [&self.encode()[..], if is_effective { &[0xff] } else { &[] }].concat()
     }

@@ -130,8 +130,8 @@ impl ApiHandle {
         let Selection { namespace, prefix, content, is_effective } = of;
         let query =
             Query::Entries { namespace, prefix, value_type: content.value_type, fields, at, labels: &content.labels };
-        let cursor = self.open_cursor_of(page.cursor, &query, is_effective.then_some(namespace)).await?;
-        let query = query.encode_with(is_effective, self.view()?.level());
+        let query = query.encode_with(is_effective);
+        let cursor = self.open_cursor(page.cursor, &query)?;
         let (view, at, after) = match cursor {
             None => {
                 let (view, at) = self.view_at(at, self.read_deadline()).await?;

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use self::cursor::{Cursor, Position, Query};
 use super::actor::ApiHandle;
 use crate::audit::{AuditError, AuditRecord, Verification};
-use crate::base::{GroupId, Level, LogId, WallTime};
+use crate::base::{GroupId, LogId, WallTime};
 use crate::host::{StoreError, Work};
 use crate::keys::StateView;
 use crate::model::{Entry, Grants, Key, Namespace, NamespaceState, QuotaState};
@@ -99,7 +99,7 @@ pub enum ReadError {
     /// No replica of the group responds.
     #[error("group {0} does not respond")]
     GroupUnavailable(GroupId),
-    /// The read needs another node, which may have an older version.
+    /// The format level of the group is too low for the read.
     #[error("the upgrade of the cluster is not finished")]
     UpgradeInProgress,
     /// The read needs the value that an entry got at a revision, and that value was erased.
@@ -199,26 +199,6 @@ impl ApiHandle {
         Cursor::open(text, &key, query).map(Some).ok_or(ReadError::InvalidCursor)
     }
 
-    /// The same for a query that includes what `heir` inherits. An upgrade can finish between two pages, so the cursor
-    /// of the plain query is valid too, if nothing was inherited at its revisions.
-    pub(super) async fn open_cursor_of(
-        &self,
-        text: Option<&str>,
-        query: &Query<'_>,
-        heir: Option<&Namespace>,
-    ) -> Result<Option<Cursor>, ReadError> {
-        let opened = self.open_cursor(text, &query.encode_with(heir.is_some(), Level::ENVIRONMENTS));
-        let Some(heir) = heir.filter(|_| opened.is_err()).cloned() else { return opened };
-        let cursor = self.open_cursor(text, &query.encode())?.ok_or(ReadError::InvalidCursor)?;
-        let (view, last) = (Box::pin(self.view_of_page(&cursor)).await?, cursor.revision);
-        let first = if let Position::AfterDifference { from, .. } = cursor.position { from } else { last };
-        let is_alone = move |view: &StateView| {
-            let lineages = [view.lineage(&heir, Some(first.index))?, view.lineage(&heir, Some(last.index))?];
-            Ok(lineages.into_iter().all(|lineage| lineage.is_some_and(|it| it.namespaces.len() == 1)))
-        };
-        if Box::pin(self.look(&view, is_alone)).await? { Ok(Some(cursor)) } else { Err(ReadError::InvalidCursor) }
-    }
-
     /// A view for the next page of a cursor. It includes the revision of the previous page, which must still be kept.
     pub(super) async fn view_of_page(&self, cursor: &Cursor) -> Result<StateView, ReadError> {
         let view = match self.view_with(cursor.furthest(), self.read_deadline()).await {
@@ -273,6 +253,10 @@ impl ApiHandle {
 
     pub(in crate::api) fn readable(&self) -> Result<(), ReadError> {
         self.recovered()?;
+        // Another group follows the level of group 0 in a moment. Group 0 must know the API keys at any level.
+        if self.identity().group != GroupId::MAIN && self.outdated_level().is_some() {
+            return Err(ReadError::NotCaughtUp { leader_known: self.members().leader.is_some() });
+        }
         match self.shared.backend.state.status().alarm {
             Some(alarm) => Err(ReadError::Damaged(alarm)),
             None => Ok(()),

@@ -125,8 +125,8 @@ impl ApiHandle {
         shape: impl Fn(DiffAnswer) -> T + Send + 'static,
     ) -> Result<ReadAnswer<T>, ReadError> {
         let query = Query::Diff { namespace, from, to };
-        let cursor = self.open_cursor_of(page.cursor, &query, is_effective.then_some(namespace)).await?;
-        let query = query.encode_with(is_effective, self.view()?.level());
+        let query = query.encode_with(is_effective);
+        let cursor = self.open_cursor(page.cursor, &query)?;
         let (view, from, to, after) = match cursor {
             None => {
                 let deadline = self.read_deadline();

@@ -48,7 +48,7 @@ pub(in crate::api) enum ForwardReply {
     /// See [`WriteError::Conflict`](crate::api::WriteError).
     Conflict(String),
     NoSuchMember(NodeId),
-    /// Not executed. Sent only for requests that version 0.1.0 cannot make.
+    /// Not executed: the format level of the group is too low.
     UpgradeInProgress,
     /// See `WriteError::Forceable`. New variants go before this one.
     #[serde(skip)]
@@ -61,8 +61,7 @@ pub(in crate::api) fn encode(message: &impl Serialize) -> Bytes {
     Bytes::from(encoded)
 }
 
-/// Encodes a request with its trace context, which only nodes of format level 2 can read. Without a trace, the bytes
-/// are the same as at level 1.
+/// Encodes a request with its trace context, if it has one.
 pub(super) fn encode_request(request: &ForwardRequest, trace: Option<TraceContext>) -> Bytes {
     match trace {
         Some(trace) => encode(&(request, trace)),

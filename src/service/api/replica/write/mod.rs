@@ -22,6 +22,7 @@ use super::prepare::schemas::SchemaChecks;
 use super::prepare::sealing::Unsealed;
 use super::vault::Vault;
 use crate::apply::model_view;
+use crate::api::replica::cluster::upgrade::is_allowed_at_any_level;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
@@ -281,6 +282,9 @@ impl Routing {
         write: &Arc<Write>,
         deadline: Monotonic,
     ) -> Attempt {
+        if self.backend.state.view().level() < Level::OLDEST_SERVED && !is_allowed_at_any_level(&write.op) {
+            return Attempt::TryAgain;
+        }
         if write.is_dry_run() && self.backend.consensus.read_index(deadline).await.is_err() {
             return Attempt::TryAgain;
         }
@@ -458,7 +462,6 @@ impl Routing {
             request_id: request.request_id.clone(),
             wait_ms: u64::try_from(wait.as_millis()).unwrap_or(u64::MAX),
         };
-        let trace = trace.filter(|_| self.backend.state.view().level() >= Level::LABELS);
         let encode = move || forward::encode_request(&message, trace);
         let body = self.host.compute(request.operation.value_bytes(), encode).await;
         let to = PeerTarget { node: leader, address: member.peer.clone() };
@@ -506,7 +509,9 @@ impl Routing {
             ForwardReply::StorageFull { free_bytes } => Err(WriteError::StorageFull { free_bytes }),
             ForwardReply::OutcomeUnknown => Err(WriteError::OutcomeUnknown),
             ForwardReply::UpgradeInProgress => Err(WriteError::UpgradeInProgress),
-            ForwardReply::Refused(_) if request.operation.level() > Level::FIRST => Err(WriteError::UpgradeInProgress),
+            ForwardReply::Refused(_) if request.operation.level() > Level::OLDEST_SERVED => {
+                Err(WriteError::UpgradeInProgress)
+            }
             // The two nodes have different versions. The client can still send the request to the leader itself.
             ForwardReply::Refused(reason) => {
                 crate::warn!(request_id = %request.request_id, leader = leader.0, reason, "forward refused");

@@ -275,9 +275,6 @@ fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyr
     vault.set_master_keys(MasterKeys::parse(&master.line()).expect("a key"));
     let (keys, mut sealed) = (vault.with_rng(DataKeys::new), set_with_key().operation);
     vault.seal_write(&keys, &mut sealed, |_| true).expect("it is small");
-    for replica in [&main, &node] {
-        apply(replica, Op::RaiseLevel { level: Level::NEWEST, by: String::new() }.into());
-    }
     let first = apply(&node, sealed);
     assert_eq!(write(&world, &node, set_with_key()).0, Err(WriteError::Overloaded));
 

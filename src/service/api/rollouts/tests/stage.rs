@@ -1,4 +1,4 @@
-//! Whether a stage waits, passes or fails, also without the records of format level 5.
+//! Whether a stage waits, passes or fails.
 
 use super::*;
 use crate::api::rollouts::stage::{Decision, Round, Tracker};
@@ -27,18 +27,22 @@ impl Scene {
     fn decide(&mut self, timing: Timing, reports: &[Report]) -> String {
         let attempt = self.attempt().clone();
         let collected = &collected(reports);
-        let round = Round {
-            rollout: &self.rollout,
-            attempt: &attempt,
-            collected,
-            candidates: None,
-            timing: &timing,
-            has_records: false,
-            has_waves: false,
-            judges_single_deaths: false,
-        };
+        let round =
+            Round { rollout: &self.rollout, attempt: &attempt, collected, candidates: Some(&[]), timing: &timing };
         match self.tracker.decide(&round) {
-            Decision::Revise { .. } | Decision::Widen { .. } => panic!("older nodes cannot read that step"),
+            Decision::Widen { .. } => panic!("the stage has one wave"),
+            Decision::Revise { deadline, records } => {
+                self.attempt().progress.deadline = deadline;
+                let before = self.rollout.records.clone();
+                for (namespace, records) in records {
+                    self.rollout.records.entry(namespace).or_default().extend(records);
+                }
+                assert!(
+                    self.rollout.records != before || *self.attempt() != attempt,
+                    "a revision must change something"
+                );
+                self.decide(timing, reports)
+            }
             Decision::Amend { deadline, goodbyes } => {
                 self.attempt().progress.deadline = deadline;
                 self.attempt().canaries.entry(shop()).or_default().extend(goodbyes.into_values().flatten());

@@ -48,9 +48,6 @@ impl Company {
             collected,
             candidates: Some(&candidates),
             timing: &timing(BAKE),
-            has_records: true,
-            judges_single_deaths: true,
-            has_waves: true,
         })
     }
 

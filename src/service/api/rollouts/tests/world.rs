@@ -184,16 +184,7 @@ impl World {
         let candidates = self.rollout.candidates(collected, &Targets { by_selection: [(followed, target)].into() });
         let attempt = &self.attempt().clone();
         let timing = &timing(self.time);
-        let round = Round {
-            rollout: &self.rollout,
-            attempt,
-            collected,
-            candidates: Some(&candidates),
-            timing,
-            has_records: true,
-            judges_single_deaths: true,
-            has_waves: true,
-        };
+        let round = Round { rollout: &self.rollout, attempt, collected, candidates: Some(&candidates), timing };
         self.attempt().progress.deadline = match self.tracker.decide(&round) {
             Decision::Wait => return None,
             Decision::Pick { .. } | Decision::Widen { .. } => panic!("the stage has its canaries"),

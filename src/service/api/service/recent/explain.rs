@@ -53,7 +53,7 @@ impl Rpc for ExplainFailures {
 }
 
 impl ExplainFailures {
-    pub(super) fn explain(&self, states: &States) -> Result<Vec<Explanation>, StoreError> {
+    fn explain(&self, states: &States) -> Result<Vec<Explanation>, StoreError> {
         let mut writes = OwnWrites::new(states);
         let mut by_write = BTreeMap::<_, Joined>::new();
         for (n, evidence) in self.failures.iter().enumerate() {

@@ -9,13 +9,11 @@
 //! | `changes` | aborted rollouts and failed timers |
 //! | `reached`, `suspects` | the writes that failing instances got, and which of them can be the cause |
 //! | `explain`, `problems` | one problem for all failures after the same write |
-//! | `level5` | the same for older nodes |
 //!
 //! Unlike the audit log, a page waits for no common log time. So it needs no leader.
 
 mod changes;
 mod explain;
-mod level5;
 mod page;
 mod problems;
 mod reached;
@@ -35,9 +33,8 @@ use serde::de::DeserializeOwned;
 use self::changes::ChangeProblem;
 pub(super) use self::explain::ExplainFailures;
 use self::explain::Explanation;
-pub(super) use self::level5::CauseQuery;
-use self::page::RecentShare;
-pub(super) use self::page::{RecentQuery, RecentWithReverts};
+pub(super) use self::page::RecentWithReverts;
+use self::page::{RecentQuery, RecentShare};
 use self::walk::Place;
 pub(super) use self::walk::States;
 use crate::api::groups::gateway::Gateway;
@@ -47,7 +44,7 @@ use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::rollouts::{Rollouts, Suspects};
 use crate::api::{PageRequest, ReadError, Wanted};
 use crate::base::limits::limits;
-use crate::base::{GroupId, Level, NodeId, VersionVector, WallTime};
+use crate::base::{GroupId, NodeId, VersionVector, WallTime};
 use crate::model::{Grant, Grants, Namespace, Role};
 use crate::wire::{Pagination, RecentList, RecentProblem};
 
@@ -91,7 +88,6 @@ struct Gaps {
     /// The groups whose failures have no explanation.
     histories: BTreeMap<GroupId, ReadError>,
     nodes: BTreeSet<NodeId>,
-    has_only_own_reports: bool,
 }
 
 pub struct Recent {
@@ -171,7 +167,6 @@ impl Recent {
         gaps: &mut Gaps,
     ) -> Vec<RecentProblem> {
         gaps.nodes = suspects.unreachable;
-        gaps.has_only_own_reports = suspects.is_of_one_node;
         let mut by_group = BTreeMap::<GroupId, BTreeSet<Namespace>>::new();
         for namespace in suspects.namespaces {
             let group = self.groups.group_of(&namespace);
@@ -203,7 +198,7 @@ impl Recent {
         }
         let evidence = failures.iter().map(|failure| failure.evidence.clone()).collect();
         let request = ExplainFailures { grants: grants.clone(), failures: evidence };
-        let explanations = self.ask(group, &Wanted::default(), Level::REPAIRS, request).await.unwrap_or_else(|error| {
+        let explanations = self.ask(group, &Wanted::default(), request).await.unwrap_or_else(|error| {
             gaps.histories.insert(group, error);
             (0..failures.len()).map(|n| Explanation { failures: vec![n], ..Explanation::default() }).collect()
         });
@@ -211,24 +206,16 @@ impl Recent {
     }
 
     async fn share(&self, group: GroupId, wanted: &Wanted, query: RecentQuery) -> Result<RecentShare, ReadError> {
-        if self.groups.local(group).is_none() && self.groups.main().level() < Level::REPAIRS {
-            return self.ask(group, wanted, Level::EVIDENCE, query).await;
-        }
-        let (reverts, share) = self.ask(group, wanted, Level::REPAIRS, RecentWithReverts { query }).await?;
+        let (reverts, share) = self.ask(group, wanted, RecentWithReverts { query }).await?;
         Ok(share.with_reverts(reverts))
     }
 
-    /// Other nodes know the request from `level` on.
     async fn ask<R: Rpc<Response: DeserializeOwned>>(
         &self,
         group: GroupId,
         wanted: &Wanted,
-        level: Level,
         request: R,
     ) -> Result<R::Response, ReadError> {
-        if self.groups.local(group).is_none() && self.groups.main().level() < level {
-            return Err(ReadError::UpgradeInProgress);
-        }
         let response = self.gateway.ask(group, wanted, request);
         if group == GroupId::MAIN {
             return response.await;
@@ -245,7 +232,6 @@ impl Gaps {
         for (group, error) in &self.groups {
             let why = match error {
                 ReadError::GroupUnavailable(_) => "does not respond".to_owned(),
-                ReadError::UpgradeInProgress => format!("is on other nodes, and {error}"),
                 _ => format!("cannot be read, because {error}"),
             };
             all.push(format!("group {group} {why}: its changes and problems are missing"));
@@ -255,9 +241,6 @@ impl Gaps {
         }
         for node in &self.nodes {
             all.push(format!("node {node} does not respond: the reports of its instances are missing"));
-        }
-        if self.has_only_own_reports {
-            all.push(format!("{}: instances that report to other nodes may be missing", ReadError::UpgradeInProgress));
         }
         all
     }

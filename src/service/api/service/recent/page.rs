@@ -16,7 +16,7 @@ use crate::host::StoreError;
 use crate::model::Grants;
 use crate::wire::RecentRevision;
 
-/// Requests the rows of the namespaces that a group has now, also those from before its split.
+/// Selects the rows of the namespaces that a group has now, also those from before its split.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct RecentQuery {
     /// Those of the client.
@@ -37,17 +37,7 @@ pub(in crate::api) struct RecentShare {
     end: Option<Place>,
 }
 
-impl Rpc for RecentQuery {
-    const KIND: RpcKind = RpcKind::Recent;
-    type Response = RecentShare;
-
-    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        let now = on.groups.host().clock.wall();
-        States::read(&on, move |states| Ok(Encoded::new(&self.read(states, now)?))).await
-    }
-}
-
-/// Requests the same with the revision that each row reverts.
+/// Requests a share, and the revision that each of its rows reverts.
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct RecentWithReverts {
     pub(super) query: RecentQuery,

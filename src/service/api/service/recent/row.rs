@@ -54,7 +54,7 @@ struct RowDiff {
     detail: Option<String>,
 }
 
-/// A row with the fields of format level 6.
+/// A row with all its fields, as it is sent.
 #[derive(Serialize, Deserialize)]
 pub(in crate::api) struct FullRow {
     row: Row,
