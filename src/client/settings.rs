@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Error;
+use crate::base::HttpUrl;
 use crate::host::BoxFuture;
 
 /// The default timeout of an operation, including retries.
@@ -139,33 +140,26 @@ impl fmt::Debug for ClientConfig {
 
 /// Normalises an address to `http://host:port` or `https://host:port`.
 fn base_url(address: &str) -> Result<String, InvalidAddress> {
+    const ONLY_HOST: &str = "it must not contain a path or a user";
     let invalid = |why| InvalidAddress { address: address.to_owned(), why };
-    let (scheme, rest) = match address.split_once("://") {
-        Some((scheme @ ("http" | "https"), rest)) => (scheme, rest),
-        Some(_) => return Err(invalid("it must begin with http:// or https://")),
-        None => ("http", address),
-    };
-    let authority = rest.strip_suffix('/').unwrap_or(rest);
-    if authority.contains(['/', '?', '#', '@']) {
-        return Err(invalid("it must not contain a path or a user"));
+    let has_scheme = address.contains("://");
+    if has_scheme && !address.starts_with("http://") && !address.starts_with("https://") {
+        return Err(invalid("it must begin with http:// or https://"));
     }
-    let parsed: http::uri::Authority =
-        authority.parse().map_err(|_| invalid("expected an address like http://10.0.0.1:7400"))?;
-    // Without a scheme, a port is required: a single word is probably a mistake.
-    if parsed.host().is_empty()
-        || (parsed.port_u16().is_none() && (parsed.port().is_some() || !address.contains("://")))
-    {
-        return Err(invalid("expected an address like http://10.0.0.1:7400"));
+    let text = if has_scheme { address.to_owned() } else { format!("http://{address}") };
+    match HttpUrl::parse(&text) {
+        Some(url) if url.base() != text.strip_suffix('/').unwrap_or(&text) => Err(invalid(ONLY_HOST)),
+        // Without a scheme, a port is required: a single word is probably a mistake.
+        Some(url) if has_scheme || url.authority().port().is_some() => Ok(url.base()),
+        None if text.contains('@') => Err(invalid(ONLY_HOST)),
+        _ => Err(invalid("expected an address like http://10.0.0.1:7400")),
     }
-    Ok(format!("{scheme}://{authority}"))
 }
 
-/// Splits the absolute URL of a redirect into base URL and path.
-pub(super) fn split_url(url: &str) -> Option<(String, String)> {
-    let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://"))?;
-    let at = rest.find('/')?;
-    let base = base_url(&url[..url.len() - rest.len() + at]).ok()?;
-    Some((base, rest[at..].to_owned()))
+/// Splits the absolute URL of a redirect into base URL and path. `None` if it has no path.
+pub(super) fn split_url(text: &str) -> Option<(String, String)> {
+    let url = HttpUrl::parse(text).filter(|url| url.base() != text)?;
+    Some((url.base(), url.path_and_query().to_owned()))
 }
 
 #[cfg(test)]
@@ -186,9 +180,19 @@ mod tests {
         ] {
             assert_eq!(base_url(address).as_deref(), Ok(base), "{address}");
         }
-        for bad in
-            ["", "confman", "http://", "https://", "ftp://a:1", "http://a:7400/api", "u@a:1", "a:x", "a:99999", "a b:1"]
-        {
+        for bad in [
+            "",
+            "confman",
+            "http://",
+            "https://",
+            "ftp://a:1",
+            "http://a:7400/api",
+            "u@a:1",
+            "a:x",
+            "a:99999",
+            "http://a:x",
+            "a b:1",
+        ] {
             assert!(base_url(bad).is_err(), "{bad}");
         }
         assert!(ClientConfig::new(Vec::<String>::new()).is_err());

@@ -7,18 +7,20 @@ use bytes::Bytes;
 use http::{HeaderValue, Request, Response, header};
 
 use super::detached::Repeated;
+use crate::base::{Encoding, HttpUrl};
 use crate::host::{BoxFuture, Connection, SendError, Transport};
 
 /// Sends the token to the origin of `url`, and to no other. The file is read for each connection: tokens are rotated.
 pub fn with_token_file(inner: Arc<dyn Transport>, url: &str, file: &Path) -> Arc<dyn Transport> {
-    let origin = Vec::from_iter(url.split('/').take(3)).join("/");
+    let origin = HttpUrl::parse(url).map(|url| url.base());
     Arc::new(WithToken { inner, origin, file: file.to_owned(), reads: Repeated::default() })
 }
 
 /// The header `Authorization` for the token in this file.
 pub fn read_token_file(file: &Path) -> Result<HeaderValue, String> {
     let failed = |why: &dyn std::fmt::Display| format!("auth.issuers.tokenFile {}: {why}", file.display());
-    let text = std::fs::read_to_string(file).map_err(|error| failed(&error))?;
+    let bytes = std::fs::read(file).map_err(|error| failed(&error))?;
+    let text = Encoding::UTF_8.decode(&bytes).map_err(|why| failed(&format_args!("{why}: save it as UTF-8")))?;
     let value = HeaderValue::try_from(format!("Bearer {}", text.trim())).ok().filter(|_| !text.trim().is_empty());
     let mut value = value.ok_or_else(|| failed(&"it must contain one token"))?;
     value.set_sensitive(true);
@@ -27,21 +29,22 @@ pub fn read_token_file(file: &Path) -> Result<HeaderValue, String> {
 
 struct WithToken {
     inner: Arc<dyn Transport>,
-    origin: String,
+    origin: Option<String>,
     file: PathBuf,
     reads: Repeated<Result<HeaderValue, String>>,
 }
 
 impl Transport for WithToken {
     fn connect(&self, base: &str) -> BoxFuture<'_, Result<Box<dyn Connection>, String>> {
-        if base != self.origin {
+        if self.origin.as_deref() != Some(base) {
             return self.inner.connect(base);
         }
+        let base = base.to_owned();
         Box::pin(async move {
             let file = self.file.clone();
             let read = self.reads.join_or_start(move || read_token_file(&file));
             let token = read.result().await.map_err(|error| error.to_string())??;
-            Ok(Box::new(Authorized { inner: self.inner.connect(&self.origin).await?, token }) as Box<dyn Connection>)
+            Ok(Box::new(Authorized { inner: self.inner.connect(&base).await?, token }) as Box<dyn Connection>)
         })
     }
 }

@@ -24,6 +24,7 @@ use super::resolver::resolve;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
 use super::tls::{ClientTls, TlsOptions, default_tls, refused_certificate};
+use crate::base::HttpUrl;
 use crate::host::{BoxFuture, ClientHost, Connection, InstanceName, SendError, Transport};
 
 /// Maximum size of a response. A page has up to 4 MiB of values, or one value of 1 MiB, and escaping in JSON can make
@@ -117,12 +118,8 @@ pub async fn begin_response(
 #[cfg(not(feature = "tls"))]
 pub(super) enum ClientTls {}
 
-pub(super) fn has_port(authority: &str) -> bool {
-    authority.rsplit(':').next().is_some_and(|port| port.parse::<u16>().is_ok())
-}
-
-pub(super) async fn connect_tcp(authority: &str, port: u16) -> Result<TcpStream, String> {
-    let address = if has_port(authority) { authority.to_owned() } else { format!("{authority}:{port}") };
+pub(super) async fn connect_tcp(url: &HttpUrl) -> Result<TcpStream, String> {
+    let address = format!("{}:{}", url.authority().host(), url.port());
     let addresses = resolve(&address).await.map_err(|error| error.to_string())?;
     let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
     tune(&stream, KEEPALIVE_AFTER).map_err(|error| error.to_string())?;
@@ -159,29 +156,28 @@ pub(super) struct HttpConnection {
 impl HttpConnection {
     /// Connects to the node at `base`. Without `tls`, HTTPS uses the authorities of the system.
     pub(super) async fn open(base: &str, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
-        match base.strip_prefix("https://") {
-            Some(authority) => HttpConnection::open_with_tls(authority, tls).await,
-            None => {
-                let authority = base.strip_prefix("http://").unwrap_or(base);
-                HttpConnection::over(connect_tcp(authority, 80).await?, authority).await
-            }
+        let url = HttpUrl::parse(base).ok_or("invalid URL")?;
+        if url.is_https() {
+            HttpConnection::open_with_tls(&url, tls).await
+        } else {
+            HttpConnection::over(connect_tcp(&url).await?, url.authority().as_str()).await
         }
     }
 
     #[cfg(feature = "tls")]
-    async fn open_with_tls(authority: &str, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
+    async fn open_with_tls(url: &HttpUrl, tls: Option<&ClientTls>) -> Result<HttpConnection, String> {
         let tls = tls.cloned().map_or_else(default_tls, Ok).map_err(|error| error.to_string())?;
-        HttpConnection::secure(connect_tcp(authority, 443).await?, authority, &tls).await
+        HttpConnection::secure(connect_tcp(url).await?, url, &tls).await
     }
 
     #[cfg(feature = "tls")]
-    pub(super) async fn secure(stream: TcpStream, authority: &str, tls: &ClientTls) -> Result<HttpConnection, String> {
-        let host = authority.rsplit_once(':').filter(|_| has_port(authority)).map_or(authority, |(host, _)| host);
-        HttpConnection::over(tls.connect(host, stream).await?, authority).await
+    pub(super) async fn secure(stream: TcpStream, url: &HttpUrl, tls: &ClientTls) -> Result<HttpConnection, String> {
+        let authority = url.authority();
+        HttpConnection::over(tls.connect(authority.host(), stream).await?, authority.as_str()).await
     }
 
     #[cfg(not(feature = "tls"))]
-    async fn open_with_tls(_: &str, _: Option<&ClientTls>) -> Result<HttpConnection, String> {
+    async fn open_with_tls(_: &HttpUrl, _: Option<&ClientTls>) -> Result<HttpConnection, String> {
         Err("HTTPS needs the feature `tls` of the crate confman".to_owned())
     }
 

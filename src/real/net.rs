@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::{Buf, Bytes, BytesMut};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
+use http::uri::Authority;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, OwnedSemaphorePermit, Semaphore};
@@ -69,9 +70,9 @@ impl PeerNet for TcpPeers {
         Box::pin(async move {
             let stream = connect_to_any(&PEER_NAMES.addresses(&addr).await?).await?;
             let Some(PeerTls { port, connects: true }) = &shared.tls else { return link(stream, addr, None) };
-            let host = addr.rsplit_once(':').map_or(&*addr, |(host, _)| host);
+            let authority: Authority = addr.parse().map_err(io::Error::other)?;
             tune(&stream, KEEPALIVE_AFTER)?;
-            Ok(link_over(tokio::io::split(port.connect(host, stream).await?), addr, None))
+            Ok(link_over(tokio::io::split(port.connect(authority.host(), stream).await?), addr, None))
         })
     }
 

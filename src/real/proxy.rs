@@ -1,18 +1,21 @@
 //! HTTPS through the proxy that the environment names, as for curl: `HTTPS_PROXY`, `ALL_PROXY` and `NO_PROXY`.
 
+use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
 use hyper::Uri;
+use hyper::header::{HeaderMap, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
+use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::client::proxy::matcher::{Intercept, Matcher};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
+use tower::{ServiceExt, service_fn};
 
-use super::client::{AGENT, HttpConnection, connect_tcp, has_port};
+use super::client::{AGENT, HttpConnection, connect_tcp};
 use super::tls::{ClientTls, TlsOptions};
+use crate::base::HttpUrl;
 use crate::host::{BoxFuture, Connection, Transport};
-
-const RESPONSE_BYTES_MAX: usize = 16 << 10;
 
 /// Connections to servers outside of the cluster. Fails if a file cannot be used.
 pub fn transport_by_proxy(options: &TlsOptions) -> io::Result<Arc<dyn Transport>> {
@@ -37,11 +40,11 @@ impl Transport for ByProxy {
         let base = base.to_owned();
         Box::pin(async move {
             let proxy = base.parse::<Uri>().ok().and_then(|uri| self.proxies.intercept(&uri));
-            let connection = match base.strip_prefix("https://").zip(proxy) {
-                Some((authority, proxy)) => {
+            let connection = match HttpUrl::parse(&base).filter(HttpUrl::is_https).zip(proxy) {
+                Some((url, proxy)) => {
                     let stream =
-                        tunnel(&proxy, authority).await.map_err(|why| format!("the proxy {}: {why}", proxy.uri()))?;
-                    HttpConnection::secure(stream, authority, &self.tls).await?
+                        tunnel(&proxy, &url).await.map_err(|why| format!("the proxy {}: {why}", proxy.uri()))?;
+                    HttpConnection::secure(stream, &url, &self.tls).await?
                 }
                 None => HttpConnection::open(&base, Some(&self.tls)).await?,
             };
@@ -50,27 +53,65 @@ impl Transport for ByProxy {
     }
 }
 
-/// RFC 9110, section 9.3.6.
-async fn tunnel(proxy: &Intercept, authority: &str) -> Result<TcpStream, String> {
-    let address = proxy.uri().authority().filter(|_| proxy.uri().scheme_str() == Some("http"));
-    let mut stream = connect_tcp(address.ok_or("only http:// proxies are supported")?.as_str(), 80).await?;
-    let target = if has_port(authority) { authority.to_owned() } else { format!("{authority}:443") };
-    let credentials = proxy.basic_auth().and_then(|value| value.to_str().ok());
-    let credentials = credentials.map_or(String::new(), |value| format!("Proxy-Authorization: {value}\r\n"));
-    let request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\nUser-Agent: {AGENT}\r\n{credentials}\r\n");
-    stream.write_all(request.as_bytes()).await.map_err(|error| error.to_string())?;
-    // The server sends nothing before the handshake, so all of this is the response of the proxy.
-    let mut response = Vec::new();
-    while !response.windows(4).any(|end| end == b"\r\n\r\n") {
-        if response.len() > RESPONSE_BYTES_MAX
-            || stream.read_buf(&mut response).await.map_err(|error| error.to_string())? == 0
-        {
-            return Err("its response is incomplete".to_owned());
-        }
+/// Connects to the host of `url` with the method `CONNECT`.
+async fn tunnel(proxy: &Intercept, url: &HttpUrl) -> Result<TcpStream, String> {
+    let address = HttpUrl::parse(&proxy.uri().to_string()).filter(|address| !address.is_https());
+    let address = address.ok_or("only http:// proxies are supported")?;
+    let connector = service_fn(move |_: Uri| {
+        let address = address.clone();
+        async move { connect_tcp(&address).await.map(TokioIo::new) }
+    });
+    let mut headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(AGENT))]);
+    headers.extend(proxy.basic_auth().map(|credentials| (PROXY_AUTHORIZATION, credentials.clone())));
+    let target = Uri::from(url.authority().clone());
+    match Tunnel::new(proxy.uri().clone(), connector).with_headers(headers).oneshot(target).await {
+        Ok(stream) => Ok(stream.into_inner()),
+        // The library does not say which status the proxy has sent, unless it is 407.
+        Err(error) => Err(error.source().map_or_else(|| error.to_string(), ToString::to_string)),
     }
-    match String::from_utf8_lossy(&response).split_whitespace().nth(1).and_then(|status| status.parse::<u16>().ok()) {
-        Some(200..300) => Ok(stream),
-        Some(status) => Err(format!("it responded with {status}")),
-        None => Err("its response is not HTTP".to_owned()),
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// The request that a proxy gets, and the result if it sends this response.
+    async fn exchange(response: &str) -> (String, Result<(), String>) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxies = Matcher::builder().all(format!("http://user:pass@{}", listener.local_addr().unwrap())).build();
+        let proxy = proxies.intercept(&Uri::from_static("https://a.test")).unwrap();
+        let url = HttpUrl::parse("https://a.test").unwrap();
+        let serve = async {
+            let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+            let mut request = String::new();
+            while !request.ends_with("\r\n\r\n") {
+                assert_ne!(stream.read_line(&mut request).await.unwrap(), 0, "{request}");
+            }
+            stream.write_all(response.as_bytes()).await.unwrap();
+            request
+        };
+        let (request, stream) = tokio::join!(serve, tunnel(&proxy, &url));
+        (request, stream.map(drop))
+    }
+
+    #[tokio::test]
+    async fn a_tunnel_sends_the_credentials_and_reports_a_refusal() {
+        let (request, result) = exchange("HTTP/1.0 200 Connection established\r\n\r\n").await;
+        assert!(request.starts_with("CONNECT a.test:443 HTTP/1.1\r\n"), "{request}");
+        assert!(
+            request.contains("proxy-authorization: Basic dXNlcjpwYXNz\r\n") && request.contains(AGENT),
+            "{request}"
+        );
+        assert_eq!(result, Ok(()));
+        for (response, expected) in [
+            ("HTTP/1.1 407 No\r\n\r\n", "tunnel error: proxy authorization required"),
+            ("HTTP/1.1 403 No\r\n\r\n", "tunnel error: unsuccessful"),
+            ("", "tunnel error: unexpected end of file"),
+        ] {
+            assert_eq!(exchange(response).await.1, Err(expected.to_owned()));
+        }
     }
 }

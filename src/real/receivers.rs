@@ -5,13 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hyper::{Request, Response, Uri};
+use hyper::{Request, Response};
 use tokio::time::timeout;
 
 use super::client::{HttpConnection, connect_to_any};
 use super::detached::Repeated;
 use super::resolver::resolve;
 use super::tls::{ClientTls, TlsError, default_tls};
+use crate::base::HttpUrl;
 use crate::config::HookTargets;
 use crate::host::{BoxFuture, Receivers};
 
@@ -36,10 +37,9 @@ enum Refusal {
 
 impl Allowed {
     /// The allowed addresses of a receiver. A call uses these, and does not resolve the name again.
-    async fn addresses(&self, uri: &Uri) -> Result<Vec<SocketAddr>, Refusal> {
-        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = uri.port_u16().unwrap_or(if is_secure(uri) { 443 } else { 80 });
-        let all = resolve(&format!("{}:{port}", uri.host().unwrap_or_default())).await;
+    async fn addresses(&self, url: &HttpUrl) -> Result<Vec<SocketAddr>, Refusal> {
+        let host = url.authority().host().trim_matches(['[', ']']);
+        let all = resolve(&format!("{}:{}", url.authority().host(), url.port())).await;
         let all = all.map_err(|error| Refusal::Unresolved(format!("cannot resolve {host}: {error}")))?;
         let allowed = Vec::from_iter(all.into_iter().filter(|address| self.targets.allow(host, *address)));
         if allowed.is_empty() {
@@ -49,16 +49,12 @@ impl Allowed {
     }
 }
 
-fn is_secure(uri: &Uri) -> bool {
-    uri.scheme_str() == Some("https")
-}
-
 impl Receivers for Allowed {
     fn allows(&self, url: &str) -> BoxFuture<'_, Result<(), String>> {
-        let uri = url.parse::<Uri>();
+        let url = HttpUrl::parse(url);
         Box::pin(async move {
-            let uri = uri.map_err(|error| error.to_string())?;
-            match timeout(CHECK_TIMEOUT, self.addresses(&uri)).await {
+            let url = url.ok_or("invalid URL")?;
+            match timeout(CHECK_TIMEOUT, self.addresses(&url)).await {
                 Ok(Err(Refusal::NotAllowed(why))) => Err(why),
                 Ok(Ok(_) | Err(Refusal::Unresolved(_))) | Err(_) => Ok(()),
             }
@@ -67,20 +63,19 @@ impl Receivers for Allowed {
 
     fn send(&self, mut request: Request<Bytes>) -> BoxFuture<'_, Result<Response<()>, String>> {
         Box::pin(async move {
-            let uri = request.uri().clone();
-            let addresses = self.addresses(&uri).await;
+            let url = HttpUrl::parse(&request.uri().to_string()).ok_or("invalid URL")?;
+            let addresses = self.addresses(&url).await;
             let addresses = addresses.map_err(|(Refusal::Unresolved(why) | Refusal::NotAllowed(why))| why)?;
             let stream = connect_to_any(&addresses).await.map_err(|error| error.to_string())?;
-            let authority = uri.authority().map_or("", |authority| authority.as_str());
-            let mut connection = match is_secure(&uri) {
+            let mut connection = match url.is_https() {
                 true => {
                     let tls = self.tls.join_or_start(default_tls).result().await.map_err(|error| error.to_string())?;
-                    HttpConnection::secure(stream, authority, &tls.map_err(|error| error.to_string())?).await?
+                    HttpConnection::secure(stream, &url, &tls.map_err(|error| error.to_string())?).await?
                 }
-                false => HttpConnection::over(stream, authority).await?,
+                false => HttpConnection::over(stream, url.authority().as_str()).await?,
             };
-            let target = format!("{}{}", uri.path(), uri.query().map_or(String::new(), |query| format!("?{query}")));
-            *request.uri_mut() = target.parse().map_err(|_| "the path of the URL is invalid".to_owned())?;
+            *request.uri_mut() =
+                url.path_and_query().parse().map_err(|_| "the path of the URL is invalid".to_owned())?;
             connection.begin(request).await.map(|response| response.map(drop)).map_err(|error| error.to_string())
         })
     }

@@ -101,9 +101,42 @@ fn warnings_have_their_line_and_strict_refuses_them() {
     user.run(&["get", "app", "file.mode"], 1);
     assert!(user.import("a.yaml", text, &[], 0).1.contains("warning: line 2: \"file.mode\": imported as a string"));
     let text = b"name=Zo\xeb\n#---\nspring.config.activate.on-profile=dev\nport=2\n";
-    assert!(user.import("a.properties", text, &["--strict"], 2).1.contains("--spring-profile"));
-    user.import("a.properties", text, &["--strict", "--spring-profile", "dev"], 0);
+    assert!(user.import("a.properties", text, &["--strict", "--encoding", "latin1"], 2).1.contains("--spring-profile"));
+    user.import("a.properties", text, &["--strict", "--encoding", "latin1", "--spring-profile", "dev"], 0);
     assert_eq!((user.get("name"), user.get("port")), ("Zoë".to_owned(), "2".to_owned()));
+}
+
+#[test]
+fn a_file_that_is_not_utf8_needs_a_byte_order_mark_or_its_encoding() {
+    let user = User::new();
+    let (windows, unmarked) = (&b"price=5 \x80\n"[..], &b"a\0=\0b\0\n\0"[..]);
+    for text in [windows, unmarked] {
+        let error = user.import("a.properties", text, &[], 2).1;
+        assert!(error.contains("a.properties") && error.contains("--encoding"), "{error}");
+    }
+    for options in
+        [&["--encoding", "nonsense"][..], &["--encoding", "replacement"], &["--encoding", "latin1", "--whole"]]
+    {
+        assert!(user.import("a.properties", "a=1", options, 2).1.contains("--encoding"), "{options:?}");
+    }
+    user.import("a.properties", windows, &["--encoding", "latin1"], 0);
+    user.import("a.properties", unmarked, &["--encoding", "utf-16le"], 0);
+    user.import("a.env", b"\xfe\xff\0C\0=\0\xe4", &["--encoding", "shift_jis"], 0);
+    assert_eq!(["price", "a", "C"].map(|key| user.get(key)), ["5 €", "b", "ä"]);
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let (top, file) = (folder.path().to_str().expect("UTF-8"), folder.path().join("other.properties"));
+    std::fs::write(&file, windows).expect("a file");
+    let set = ["set", "app", "line", "--file", file.to_str().expect("UTF-8")];
+    user.run(&["pull", top], 0);
+    for command in [&["apply", top][..], &set] {
+        let error = user.run(command, 2).1;
+        assert!(error.contains("other.properties") && error.contains("--encoding"), "{error}");
+        user.run(&[command, &["--encoding", "latin1"]].concat(), 0);
+    }
+    assert_eq!(user.run(&["get", "other", "price"], 0).0, "5 €");
+    // The pulled file of `app` was read as UTF-8.
+    assert_eq!(["price", "line"].map(|key| user.get(key)), ["5 €", "price=5 €\n"]);
 }
 
 #[test]

@@ -7,6 +7,7 @@ use std::process::Command;
 
 use confman::wire::{FileFormat, FileWriter, ValueType};
 use confman_cli::cli::probe_file;
+use confman_core::base::Encoding;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
@@ -115,6 +116,10 @@ impl Reader {
 
     /// Compares imports of generated files, and exports of generated values.
     fn compare(&self, format: &str, files: Vec<Vec<u8>>) {
+        self.compare_in(Encoding::UTF_8, format, files);
+    }
+
+    fn compare_in(&self, encoding: Encoding, format: &str, files: Vec<Vec<u8>>) {
         let exports = FileFormat::parse(format).map_or(Vec::new(), exports);
         let all: Vec<Vec<u8>> = files.iter().cloned().chain(exports.iter().map(|(file, _)| file.clone())).collect();
         let Some(read) = self.read(&all) else { return };
@@ -122,7 +127,7 @@ impl Reader {
         for (file, theirs) in files.iter().zip(&read) {
             // All readers take the last value of a key.
             let is_harmless = |(_, why): &(usize, String)| why.contains("replaces the value");
-            let ours = probe_file("file", file, Some(format)).ok();
+            let ours = probe_file("file", file, Some(format), encoding).ok();
             let Some(ours) = ours.filter(|it| it.problems.is_empty() && it.warnings.iter().all(is_harmless)) else {
                 continue;
             };
@@ -214,7 +219,7 @@ fn properties_are_read_as_by_java() {
         format!("{start}{key}{sign}{}", random.text(&["\\\n", "\\\n  #", "\\\r", r"\u00e9", r"\u00", r"\\", r"\f"]))
     });
     let latin1 = |file: Vec<u8>| String::from_utf8(file).expect("UTF-8").chars().map(|c| c as u8).collect();
-    java().compare("properties", files.into_iter().map(latin1).collect());
+    java().compare_in("latin1".parse().expect("a label"), "properties", files.into_iter().map(latin1).collect());
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::base::Encoding;
 use crate::cli::Failure;
 use crate::formats::export::StoreFormat;
 use crate::formats::layout::Layout;
@@ -40,6 +41,7 @@ pub(super) fn advice_for(remedy: Remedy) -> &'static str {
     match remedy {
         Remedy::Namespace => "Set it with --namespace",
         Remedy::Format => "Select the format with --format",
+        Remedy::Encoding => "Or name its encoding with --encoding",
         Remedy::SpringProfile => "Select profiles with --spring-profile",
         Remedy::NoProfile => "Omit --spring-profile",
         Remedy::Separator => "Omit --separator",
@@ -68,9 +70,9 @@ pub struct ProbedFile {
 
 /// Reads a file as `confman import` does, in the format of this name or a detected one. It is for the fuzzer and for
 /// tests against other readers, and not a stable interface.
-pub fn probe_file(name: &str, bytes: &[u8], format: Option<&str>) -> Result<ProbedFile, String> {
+pub fn probe_file(name: &str, bytes: &[u8], format: Option<&str>, encoding: Encoding) -> Result<ProbedFile, String> {
     let (name, source) = (Some(Path::new(name)), format.and_then(Source::named));
-    let (text, mut warnings) = formats::decode(name, bytes, source).map_err(|error| error.to_string())?;
+    let (text, mut warnings) = formats::decode(name, bytes, source, encoding).map_err(|error| error.what)?;
     let parsed = formats::read(name, &text, source, &Destination::namespace("n")).map_err(|error| error.what)?;
     warnings.extend(parsed.warnings);
     let entries = parsed.lines.into_iter().map(|line| (line.key, line.value_type, line.value)).collect();

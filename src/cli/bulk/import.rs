@@ -12,12 +12,13 @@ use super::formats::advice_for;
 use super::plan::notes::{self, Files, WarningOptions};
 use super::plan::{self, show, write};
 use crate::cli::connection::{ConnectionOptions, Format};
+use crate::cli::input::InputOptions;
 use crate::cli::output::{self, ProgressLines, count};
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, input};
 use crate::client::plans::{Event, Review};
-use crate::formats::Source;
+use crate::formats::{Remedy, Source};
 use crate::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
 use crate::wire::{PlanNote, TxnOutcome};
 
@@ -29,6 +30,8 @@ pub(in crate::cli) struct Import {
     /// The format of the file [default: detected from its name and content].
     #[arg(long, value_name = "FORMAT")]
     format: Option<Source>,
+    #[command(flatten)]
+    input: InputOptions,
     /// The namespace for the entries. Required if the file does not name one.
     #[arg(long, short, value_name = "NAMESPACE")]
     namespace: Option<String>,
@@ -39,7 +42,7 @@ pub(in crate::cli) struct Import {
     #[arg(long, value_name = "TEXT", default_value = ".")]
     separator: String,
     /// Store the file as one entry with its name, byte for byte. `confman render --entry` writes it.
-    #[arg(long, requires = "namespace", conflicts_with_all = ["separator", "skip_invalid", "prune", "allow_empty", "spring_profiles"])]
+    #[arg(long, requires = "namespace", conflicts_with_all = ["encoding", "separator", "skip_invalid", "prune", "allow_empty", "spring_profiles"])]
     whole: bool,
     /// With --whole, the key of the entry. Required for standard input [default: the name of the file].
     #[arg(long, value_name = "KEY")]
@@ -173,6 +176,7 @@ fn read(arguments: &Import) -> Result<File, Failure> {
     let options = FileOptions {
         name: arguments.file.clone(),
         format: arguments.format,
+        encoding: arguments.input.encoding,
         namespace: arguments.namespace.clone(),
         prefix: arguments.prefix.clone(),
         separator: Some(arguments.separator.clone()),
@@ -184,7 +188,12 @@ fn read(arguments: &Import) -> Result<File, Failure> {
         ..FileOptions::default()
     };
     let bytes = bytes.map_err(|error| Failure::invalid(format!("cannot read {name}: {error}")))?;
-    Ok(File::read(&bytes, options)?)
+    File::read(&bytes, options).map_err(|mut unreadable| {
+        if unreadable.option == Some(Remedy::Encoding) {
+            unreadable.what = format!("{name}: {}", unreadable.what);
+        }
+        unreadable.into()
+    })
 }
 
 /// Refuses a file that the options do not allow.

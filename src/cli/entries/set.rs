@@ -9,14 +9,13 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use super::warnings::Warnings;
 use super::{erase, nesting, not_found, warn_of_old_values};
 use crate::cli::connection::WriteOptions;
+use crate::cli::input::InputOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
-use crate::cli::{Failure, input, output};
+use crate::cli::{Failure, output};
 use crate::client::{Client, Error};
 use crate::plan::{Overridden, Typing, enclosing_keys, kind};
-use crate::wire::{
-    ChangeRequest, DraftRequest, Entry, FullEntry, FullNewValue, Labels, Slug, TxnOp, TxnRequest, ValueType,
-};
+use crate::wire::{ChangeRequest, DraftRequest, Entry, FullEntry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -31,6 +30,8 @@ pub(in crate::cli) struct Set {
     /// Read the value from this file.
     #[arg(long, value_name = "FILE", conflicts_with = "value")]
     file: Option<PathBuf>,
+    #[command(flatten)]
+    input: InputOptions,
     /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. An entry that is a secret
     /// remains one without this option.
     #[arg(long)]
@@ -71,12 +72,12 @@ impl Set {
         let cannot = |what: &str, error: io::Error| Failure::invalid(format!("cannot read {what}: {error}"));
         match (self.value.as_deref(), &self.file) {
             (_, Some(file)) => {
-                Ok((input::file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
+                Ok((self.input.file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
             }
             (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
                 Ok((rpassword::prompt_password("Secret value: ").map_err(|error| cannot("the secret", error))?, false))
             }
-            (None | Some("-"), _) => Ok((input::stdin_of_request()?, true)),
+            (None | Some("-"), _) => Ok((self.input.stdin_of_request()?, true)),
             (Some(_), _) if self.secret => {
                 let what =
                     "a secret on the command line is visible to other processes, and is kept in the shell's history";
@@ -122,9 +123,7 @@ impl Input {
 /// A write that is ready to be sent.
 struct Prepared<'a> {
     arguments: &'a Set,
-    new: FullNewValue,
-    /// The value as a string, if it has taken another type from an ancestor.
-    untyped: Option<FullNewValue>,
+    new: NewValue,
     lost_type: Option<ValueType>,
     /// Whether the newest value in the history of the entry is plain.
     was_plain: bool,
@@ -145,16 +144,13 @@ impl<'a> Prepared<'a> {
                 Typing::over(old, *secret, |old| input.text_as(old))
             }
         };
-        let labels = nesting::labels_to_send(client, key, input.labels.clone(), effective.as_ref()).await;
-        let value_as = |value_type| FullNewValue {
-            value: input.text_as(value_type).to_owned(),
-            value_type,
-            labels: labels.clone(),
+        let labels = nesting::labels_to_send(key, input.labels.clone(), effective.as_ref());
+        let new = NewValue {
+            value: input.text_as(typing.value_type).to_owned(),
+            value_type: typing.value_type,
+            labels,
             secret: secret.then_some(true),
         };
-        let new = value_as(typing.value_type);
-        let inherits_type = value_type.is_none() && own.is_none() && typing.value_type != ValueType::String;
-        let untyped = inherits_type.then(|| value_as(ValueType::String));
         let was_plain = match own {
             Some(own) => !own.secret,
             None => *secret && was_deleted_as_plain(client, namespace, key).await == Some(true),
@@ -163,16 +159,7 @@ impl<'a> Prepared<'a> {
         if typing.lost.is_some() {
             warnings = warnings.without(kind::TYPE_CHANGE);
         }
-        Ok(Prepared { arguments, new, untyped, lost_type: typing.lost, was_plain, warnings })
-    }
-
-    /// Sends the value. Versions before 0.5.0 took no type from an ancestor, so if the idempotency key was used for
-    /// another request, this tries theirs. The key is taken, so that can only return the first result.
-    async fn send<T>(&self, send: impl AsyncFn(&FullNewValue) -> Result<T, Error>) -> Result<T, Error> {
-        match (send(&self.new).await, &self.untyped) {
-            (Err(error), Some(untyped)) if error.slug() == Some(Slug::IdempotencyMismatch) => send(untyped).await,
-            (result, _) => result,
-        }
+        Ok(Prepared { arguments, new, lost_type: typing.lost, was_plain, warnings })
     }
 
     fn print_warnings(&self) {
@@ -212,7 +199,7 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
     let (prepared, written) = options.run(async |client| {
         let prepared = Prepared::read(&client, arguments, &input).await?;
         let writer = review.writer(client);
-        let written = prepared.send(async |new| writer.put_entry(namespace, key, new).await).await;
+        let written = writer.put_entry(namespace, key, &prepared.new).await;
         Ok((prepared, staged::unless_required(written)?))
     })?;
     prepared.print_warnings();
@@ -254,15 +241,15 @@ async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) 
         return Err(Failure::refused(why));
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
-    let draft_of = |new: &FullNewValue| DraftRequest { ops: vec![operation(arguments, new)], ..empty.clone() };
-    let created = prepared.send(async |new| client.create_change(draft_of(new)).await).await?;
+    let created =
+        client.create_change(DraftRequest { ops: vec![operation(arguments, &prepared.new)], ..empty }).await?;
     prepared.print_warnings();
     prepared.print_effects();
     Ok(change::summary(created))
 }
 
-fn operation(arguments: &Set, new: &FullNewValue) -> TxnOp {
-    TxnOp::set(arguments.namespace.clone(), arguments.key.clone(), new.clone().into())
+fn operation(arguments: &Set, new: &NewValue) -> TxnOp {
+    TxnOp::set(arguments.namespace.clone(), arguments.key.clone(), new.clone())
 }
 
 /// What the value takes the place of. `effective` is the entry with its key.

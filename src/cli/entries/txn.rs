@@ -2,9 +2,10 @@
 
 use super::warnings::Warnings;
 use crate::cli::connection::{Format, WriteOptions};
+use crate::cli::input::InputOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
-use crate::cli::{Failure, input, output};
+use crate::cli::{Failure, output};
 use crate::client::Client;
 use crate::plan::kind;
 use crate::wire::{self, TxnOutcome, TxnRequest};
@@ -14,6 +15,8 @@ use crate::wire::{self, TxnOutcome, TxnRequest};
 pub(in crate::cli) struct Arguments {
     /// A file with the transaction in JSON, or - for standard input.
     file: String,
+    #[command(flatten)]
+    input: InputOptions,
     #[command(flatten)]
     review: ReviewOptions,
     #[command(flatten)]
@@ -34,10 +37,10 @@ Exit codes: 0 success, 1 rollout aborted, 2 usage, 3 refused (for example, a com
 (nothing was changed), 5 outcome unknown (read the entries before you try again).";
 
 /// Reads a transaction from a file, or from standard input if the name is `-`.
-pub(in crate::cli) fn read(file: &str) -> Result<TxnRequest, Failure> {
+pub(in crate::cli) fn read(file: &str, input: &InputOptions) -> Result<TxnRequest, Failure> {
     let text = match file {
-        "-" => input::stdin_of_request()?,
-        file => input::file(file.as_ref()).map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?,
+        "-" => input.stdin_of_request()?,
+        file => input.file(file.as_ref()).map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?,
     };
     wire::from_json(&text).map_err(|error| {
         Failure::invalid(format!("invalid transaction in {file}: {error}")).advise("See `confman txn --help`")
@@ -50,9 +53,9 @@ async fn check(client: &Client, txn: &TxnRequest) -> Warnings {
 }
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { file, review, options } = arguments;
+    let Arguments { file, input, review, options } = arguments;
     let format = options.format()?;
-    let txn = read(file)?;
+    let txn = read(file, input)?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async move |client| {
             let warnings = check(&client, &txn).await;

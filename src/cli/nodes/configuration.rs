@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::{CommandFactory, Subcommand};
+use unicode_width::UnicodeWidthStr;
 
 use super::logging;
 use super::serve::Tls;
@@ -161,9 +162,10 @@ fn describe(loaded: &Loaded) -> String {
     let lines: Vec<(String, String)> =
         loaded.effective.iter().map(|one| (format!("{} = {}", one.name, one.value), one.origin.to_string())).collect();
     // Longer lines do not count for the alignment.
-    let width = lines.iter().map(|(setting, _)| setting.chars().count()).filter(|width| *width <= 60).max();
+    let width = lines.iter().map(|(setting, _)| setting.width()).filter(|width| *width <= 60).max();
     let width = width.unwrap_or_default();
-    lines.iter().map(|(setting, origin)| format!("{setting:width$}  # {origin}\n")).collect()
+    let padding = |setting: &str| " ".repeat(width.saturating_sub(setting.width()));
+    lines.iter().map(|(setting, origin)| format!("{setting}{}  # {origin}\n", padding(setting))).collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 mod editor;
 pub(super) mod follow;
-mod objection;
 mod rollout;
 mod text;
 
@@ -20,6 +19,7 @@ use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
 use crate::cli::entries::warnings::Warnings;
+use crate::cli::input::InputOptions;
 use crate::cli::output::{self, Listing, plain};
 use crate::cli::terminal::times;
 use crate::client::{ChangeAction, Client};
@@ -178,6 +178,8 @@ struct Content {
     /// Read a transaction in JSON from this file, or from standard input with -, and open no editor.
     #[arg(long, value_name = "FILE")]
     file: Option<String>,
+    #[command(flatten)]
+    input: InputOptions,
     /// Publishing schedules the change for this time, like 2h or 'tomorrow 6:00'. '' removes the time.
     #[arg(long, value_name = "TIME", value_parser = times::future_or_empty)]
     publish_at: Option<String>,
@@ -283,8 +285,10 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             rollout::advance(id, *stage, override_reason.as_deref(), options)
         }
         Command::Abort { reason, step: Step { id, options } } => rollout::abort(id, reason, options),
-        Command::Withdraw(Step { id, options }) => objection::withdraw(id, options),
-        Command::Reject { reason: Some(reason), step: Step { id, options } } => objection::reject(id, reason, options),
+        Command::Withdraw(Step { id, options }) => withdraw(options, id),
+        Command::Reject { reason: Some(reason), step: Step { id, options } } => {
+            step(options, id, ChangeAction::RejectWithReason { reason: reason.clone() })
+        }
         Command::Reject { reason: None, step: Step { id, options } } => step(options, id, ChangeAction::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
         Command::Revert { override_reason, step: Step { id, options } } => step_as(
@@ -398,7 +402,7 @@ fn compose<T>(
 ) -> Result<T, Failure> {
     let submit = |edited: Edited| check_size(&edited.txn).and_then(|()| submit(edited));
     if let Some(file) = &content.file {
-        return submit(Edited { txn: txn::read(file)?, keep: Vec::new() });
+        return submit(Edited { txn: txn::read(file, &content.input)?, keep: Vec::new() });
     }
     let sheet = sheet()?;
     let workspace = Workspace::new(sheet.text())?;
@@ -520,6 +524,16 @@ impl Decision {
 /// Makes a step, and prints its result.
 fn step(options: &WriteOptions, id: &str, step: ChangeAction) -> Result<(), Failure> {
     step_as(options, id, step, &ReviewOptions::default())
+}
+
+fn withdraw(options: &WriteOptions, id: &str) -> Result<(), Failure> {
+    let format = options.format()?;
+    let change = options
+        .run(async |client| client.act_on_change(id, ChangeAction::Withdraw).await.map_err(Failure::of_resource))?;
+    if change.state == ChangeState::Scheduled {
+        output::note("the change still has the approvals that it needs. To stop it, reject it");
+    }
+    print_step(format, &ChangeAction::Withdraw, &change)
 }
 
 fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &ReviewOptions) -> Result<(), Failure> {

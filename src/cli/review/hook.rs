@@ -117,16 +117,16 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
-            let mut request =
-                SetHookRequest { url, namespace, actions, format: *format, values: *values, effective: None };
+            let request = SetHookRequest {
+                url,
+                namespace,
+                actions,
+                format: *format,
+                values: *values,
+                effective: Some(*effective),
+            };
             let format = connection.format()?;
-            let hook = connection.run_linearizable(async |client| {
-                // Older nodes refuse the member.
-                let has_member =
-                    *effective || client.resource::<Hook>(name).await?.is_some_and(|old| old.effective.is_some());
-                request.effective = has_member.then_some(*effective);
-                Ok(client.put_hook(name, &request).await?)
-            })?;
+            let hook = connection.run_linearizable(async |client| Ok(client.put_hook(name, &request).await?))?;
             let text = match &hook.secret {
                 Some(secret) => {
                     output::note("save the secret now: it is not shown again");
@@ -187,10 +187,10 @@ fn not_found(name: &str) -> Failure {
 }
 
 /// The host and port of a URL. The rest can be a credential.
-fn host(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    authority.rsplit_once('@').map_or(authority, |(_, host)| host)
+fn host(url: &str) -> String {
+    let Ok(uri) = url.parse::<http::Uri>() else { return String::new() };
+    let port = uri.port().map_or(String::new(), |port| format!(":{port}"));
+    format!("{}{port}", uri.host().unwrap_or_default())
 }
 
 fn state(hook: &Hook) -> &'static str {
@@ -213,7 +213,7 @@ fn outcome(response: &HookResponse) -> String {
 
 fn row(hook: Hook) -> Vec<Cell> {
     let (namespace, actions) = (hook.namespace.as_deref().unwrap_or("*"), actions(&hook));
-    let cells = [hook.name.as_str(), host(&hook.url), namespace, &actions, hook.format.as_str(), state(&hook)];
+    let cells = [hook.name.as_str(), &host(&hook.url), namespace, &actions, hook.format.as_str(), state(&hook)];
     cells.map(plain).to_vec()
 }
 

@@ -1,30 +1,25 @@
-//! Text from files and standard input, in UTF-8 or UTF-16.
+//! Text from files and standard input.
 
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use crate::base::Encoding;
 use crate::base::limits::BODY_BYTES_MAX;
 use crate::cli::Failure;
-use crate::formats::unicode;
 
 /// The maximum size of a value, a transaction, a schema, a template or a file of settings: a request in UTF-16, with
 /// as much white space.
 const TEXT_BYTES_MAX: usize = 4 * BODY_BYTES_MAX;
 
+/// Reads a file for which the command has no `--encoding`, like a key file.
 pub(in crate::cli) fn file(path: &Path) -> io::Result<String> {
-    text(std::fs::File::open(path)?)
+    decode(&bounded(File::open(path)?)?, Encoding::UTF_8, "save it as UTF-8")
 }
 
+/// Like [`file`], for standard input.
 pub(in crate::cli) fn stdin() -> io::Result<String> {
-    text(io::stdin().lock())
-}
-
-fn text(from: impl Read) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    if from.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)? > TEXT_BYTES_MAX {
-        return Err(io::Error::other(format!("it has more than {} MiB", TEXT_BYTES_MAX >> 20)));
-    }
-    unicode(&bytes)
+    decode(&bounded(io::stdin().lock())?, Encoding::UTF_8, "convert it to UTF-8")
 }
 
 pub(in crate::cli) fn stdin_bytes() -> io::Result<Vec<u8>> {
@@ -33,14 +28,53 @@ pub(in crate::cli) fn stdin_bytes() -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Standard input as the value or the body of one request.
-pub(in crate::cli) fn stdin_of_request() -> Result<String, Failure> {
+/// How a command reads the files that a user gives it.
+#[derive(clap::Args)]
+pub(in crate::cli) struct InputOptions {
+    /// The encoding of the input, like windows-1252. A byte order mark overrides it.
+    #[arg(long, value_name = "LABEL", default_value = "utf-8")]
+    pub encoding: Encoding,
+}
+
+impl InputOptions {
+    pub fn file(&self, path: &Path) -> io::Result<String> {
+        self.decode(&bounded(File::open(path)?)?)
+    }
+
+    /// Reads standard input if the path is `-`.
+    pub fn file_or_stdin(&self, path: &Path) -> io::Result<String> {
+        if path == Path::new("-") { self.decode(&bounded(io::stdin().lock())?) } else { self.file(path) }
+    }
+
+    /// Standard input as the value or the body of one request.
+    pub fn stdin_of_request(&self) -> Result<String, Failure> {
+        let mut bytes = Vec::new();
+        // One byte more than the limit is enough: the node refuses it with an explanation.
+        let read = io::stdin().lock().take(BODY_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
+        read.and_then(|_| self.decode(&bytes)).map_err(|error| {
+            let failure = Failure::invalid(format!("cannot read standard input: {error}"));
+            match error.kind() {
+                io::ErrorKind::InvalidData => {
+                    failure.advise("Values are text: encode binary data, for example with base64")
+                }
+                _ => failure,
+            }
+        })
+    }
+
+    fn decode(&self, bytes: &[u8]) -> io::Result<String> {
+        decode(bytes, self.encoding, "save it as UTF-8, or name its encoding with --encoding")
+    }
+}
+
+fn bounded(from: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    // One byte more than the limit is enough: the node refuses it with an explanation.
-    let read = io::stdin().lock().take(BODY_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
-    read.and_then(|_| unicode(&bytes)).map_err(|error| {
-        let failure = Failure::invalid(format!("cannot read standard input: {error}"));
-        let is_text = error.kind() != io::ErrorKind::InvalidData;
-        if is_text { failure } else { failure.advise("Values are text: encode binary data, for example with base64") }
-    })
+    if from.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)? > TEXT_BYTES_MAX {
+        return Err(io::Error::other(format!("it has more than {} MiB", TEXT_BYTES_MAX >> 20)));
+    }
+    Ok(bytes)
+}
+
+fn decode(bytes: &[u8], encoding: Encoding, advice: &str) -> io::Result<String> {
+    encoding.decode(bytes).map_err(|why| io::Error::new(io::ErrorKind::InvalidData, format!("{why}: {advice}")))
 }

@@ -7,6 +7,7 @@ use std::io::{self, IsTerminal, Write};
 use rustix::event::{PollFd, PollFlags, poll};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use unicode_width::UnicodeWidthStr;
 
 use super::names;
 use crate::base::limits::PAGE_ITEMS_MAX;
@@ -20,9 +21,11 @@ use crate::real::output::STDERR;
 /// Exit code: standard output cannot be written (`EX_IOERR` of sysexits.h).
 const UNWRITABLE: u8 = 74;
 /// Longer cells are truncated on a terminal.
-const CELL_CHARS_MAX: usize = 60;
+const CELL_COLUMNS_MAX: usize = 60;
 /// The same for the name of a person.
-const NAME_CHARS_MAX: usize = 30;
+const NAME_COLUMNS_MAX: usize = 30;
+/// Enough for a letter with several combining marks, or half an emoji of several people.
+const COLUMN_BYTES_MAX: usize = 16;
 
 /// Writes all of the text to stdout. If the reader has closed the pipe, the process exits with 0: use this only for
 /// commands that have nothing left to do but print.
@@ -368,11 +371,7 @@ impl Screen {
             .collect();
         let columns = rows.iter().map(Vec::len).max().unwrap_or_default();
         let width = |column: usize| {
-            rows.iter()
-                .filter_map(|row| row.get(column))
-                .map(|(cell, _)| cell.chars().count())
-                .max()
-                .unwrap_or_default()
+            rows.iter().filter_map(|row| row.get(column)).map(|(cell, _)| cell.width()).max().unwrap_or_default()
         };
         let widths: Vec<usize> = (0..columns).map(width).collect();
         for row in &rows {
@@ -381,7 +380,7 @@ impl Screen {
                 let is_last = column + 1 == row.len();
                 line += &self.paint(cell, *tone);
                 if !is_last {
-                    line += &" ".repeat(widths[column] - cell.chars().count() + 2);
+                    line += &" ".repeat(widths[column] - cell.width() + 2);
                 }
             }
             lines += &(line + "\n");
@@ -414,20 +413,24 @@ pub(in crate::cli) fn one_line(text: &str) -> String {
 
 /// A person chooses the name, so a long one must not push the principal out of the cell.
 fn person(principal: &str, name: Option<&String>) -> Cell {
-    let with_name = |name: &String| format!("{} ({principal})", truncated(name, NAME_CHARS_MAX));
+    let with_name = |name: &String| format!("{} ({principal})", truncated(name, NAME_COLUMNS_MAX));
     (name.map_or_else(|| principal.to_owned(), with_name), Tone::Whole)
 }
 
 fn fitted(text: &str, tone: Tone) -> Cell {
     let line = one_line(text);
-    (if tone == Tone::Whole { line } else { truncated(&line, CELL_CHARS_MAX) }, tone)
+    (if tone == Tone::Whole { line } else { truncated(&line, CELL_COLUMNS_MAX) }, tone)
 }
 
-fn truncated(line: &str, chars_max: usize) -> String {
-    if line.chars().count() <= chars_max {
+/// Cuts a line that needs more columns of a terminal. A wide character takes two, and a combining one none.
+fn truncated(line: &str, columns_max: usize) -> String {
+    // Characters without a width must not make a cell endless.
+    let bounded = &line[..line.floor_char_boundary(columns_max * COLUMN_BYTES_MAX)];
+    if bounded == line && line.width() <= columns_max {
         return line.to_owned();
     }
-    line.chars().take(chars_max - 1).chain(['…']).collect()
+    let starts = bounded.char_indices().map(|(end, _)| &bounded[..end]);
+    format!("{}…", starts.take_while(|start| start.width() < columns_max).last().unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -463,6 +466,17 @@ mod tests {
         let (name, principal) = (format!("Bob oidc:1{}", "\u{2800}".repeat(54)), format!("ci:{}", "m".repeat(70)));
         let table = Screen { is_terminal: true, colours: false }.table(&[], &[vec![person(&principal, Some(&name))]]);
         assert!(table.starts_with("Bob oidc:1") && table.ends_with(&format!("… ({principal})\n")), "{table}");
+    }
+
+    #[test]
+    fn cells_are_measured_in_columns() {
+        let rows = ["日本語", "e\u{301}", "abc"].map(|text| vec![plain(text), plain("|")]);
+        let table = Screen { is_terminal: true, colours: false }.table(&[], &rows);
+        assert_eq!(table, "日本語  |\ne\u{301}       |\nabc     |\n");
+        assert_eq!([5, 6].map(|columns| truncated("日本語", columns)), ["日本…", "日本語"]);
+        assert_eq!(truncated("日本語", 4), "日…");
+        assert_eq!(truncated("e\u{301}e\u{301}ee", 3), "e\u{301}e\u{301}…");
+        assert!(truncated(&"\u{301}".repeat(1000), 3).len() < 100);
     }
 
     #[test]

@@ -9,7 +9,6 @@ use time::macros::format_description;
 use time::{Date, OffsetDateTime, PrimitiveDateTime, Time};
 
 use crate::base::{VersionVector, WallTime};
-use crate::config::parse_duration;
 use crate::real::time_zone;
 
 const DAY_SECONDS: i64 = 86_400;
@@ -155,26 +154,15 @@ impl LocalClock {
 
 /// Parses `90m`, `1h30m` or `2 hours`.
 fn duration(words: &str) -> Option<Duration> {
-    let mut total = Duration::ZERO;
-    let mut rest = words;
-    loop {
-        let (number, after) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit())?);
-        let (unit, after) = after.split_at(after.find(|c: char| c.is_ascii_digit()).unwrap_or(after.len()));
-        let (unit, factor) = match unit.trim() {
-            "sec" | "second" | "seconds" => ("s", 1),
-            "min" | "minute" | "minutes" => ("m", 1),
-            "hour" | "hours" => ("h", 1),
-            "day" | "days" => ("d", 1),
-            "w" | "week" | "weeks" => ("d", 7),
-            unit => (unit, 1),
-        };
-        let part = parse_duration(&format!("{number}{unit}"))?;
-        total = total.saturating_add(part.saturating_mul(factor));
-        if after.is_empty() {
-            return Some(total.min(Duration::from_millis(u64::MAX)));
+    // Each number needs a unit: humantime would read `1 30m` as 130 minutes, and `0` as no time.
+    let mut parts = words.split(' ').peekable();
+    while let Some(part) = parts.next() {
+        let is_unit_next = parts.peek().is_some_and(|next| next.starts_with(char::is_alphabetic));
+        if part.ends_with(|c: char| c.is_ascii_digit()) && !is_unit_next {
+            return None;
         }
-        rest = after;
     }
+    Some(humantime::parse_duration(words).ok()?.min(Duration::from_millis(u64::MAX)))
 }
 
 #[cfg(test)]
@@ -201,7 +189,11 @@ mod tests {
             ("yesterday 01:16", Tense::Past, "2026-10-24T23:16:00"),
             ("tomorrow 6:00", Tense::Future, "2026-10-27T05:00:00"),
             ("2026-07-01T12:00", Tense::Past, "2026-07-01T10:00:00"),
-            ("99999999999999999999w", Tense::Past, "1970-01-01T00:00:00"),
+            ("1.5h", Tense::Past, "2026-10-25T22:00:00"),
+            ("1M", Tense::Past, "2026-10-25T23:29:00"),
+            ("2 days", Tense::Past, "2026-10-23T23:30:00"),
+            ("1 week 1min 1 sec 1000ms", Tense::Past, "2026-10-18T23:28:58"),
+            ("9999999999999w", Tense::Past, "1970-01-01T00:00:00"),
         ] {
             assert_eq!(parse(text, tense), Ok(format!("{expected}.000Z")), "{text}");
         }
@@ -211,7 +203,18 @@ mod tests {
     fn an_unclear_time_is_refused() {
         assert!(parse("today 23:50", Tense::Past).expect_err("the future").contains("'yesterday 23:50'"));
         assert!(parse("today 0:10", Tense::Future).expect_err("the past").contains("'tomorrow 0:10'"));
-        for text in ["", "5", "h", "1 2h", "1.5h", "today 24:00", "2026-02-30", "yesterday 2:30", "2026-03-29 2:30"] {
+        for text in [
+            "",
+            "0",
+            "5",
+            "h",
+            "1 2h",
+            "99999999999999999999w",
+            "today 24:00",
+            "2026-02-30",
+            "yesterday 2:30",
+            "2026-03-29 2:30",
+        ] {
             assert!(parse(text, Tense::Any).is_err(), "{text}");
         }
     }

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::key_matches;
+
 use super::{Mark, Update};
 use crate::wire::{Entry, ValueType};
 
@@ -34,19 +36,7 @@ fn covers(pattern: &str, Entry { key, value_type, .. }: &Entry) -> bool {
     let mut outer = key.match_indices(['.', '[']).map(|(at, _)| &key[..at]);
     let is_document = matches!(value_type, ValueType::Json | ValueType::Yaml);
     let is_member = is_document && pattern.strip_prefix(key.as_str()).is_some_and(|rest| rest.starts_with(['.', '[']));
-    is_member || matches(pattern, key) || outer.any(|start| matches(pattern, start))
-}
-
-/// A star stands for any text.
-fn matches(pattern: &str, name: &str) -> bool {
-    let mut parts = Vec::from_iter(pattern.split('*'));
-    let Some(mut rest) = name.strip_prefix(parts.remove(0)) else { return false };
-    let Some(last) = parts.pop() else { return rest.is_empty() };
-    for part in parts {
-        let Some((_, after)) = rest.split_once(part) else { return false };
-        rest = after;
-    }
-    rest.ends_with(last)
+    is_member || key_matches(pattern, key) || outer.any(|start| key_matches(pattern, start))
 }
 
 #[cfg(test)]
@@ -69,7 +59,7 @@ mod tests {
 
         #[test]
         fn a_star_stands_for_any_text(pattern in "[ab*]{0,5}", name in "[ab]{0,5}") {
-            prop_assert_eq!(matches(&pattern, &name), matches_slowly(pattern.as_bytes(), name.as_bytes()));
+            prop_assert_eq!(key_matches(&pattern, &name), matches_slowly(pattern.as_bytes(), name.as_bytes()));
         }
     }
 }

@@ -1496,7 +1496,7 @@ export interface components {
              * @example false
              */
             allowEmpty?: boolean;
-            /** @description Its bytes, instead of `text`. The node detects their encoding. */
+            /** @description Its bytes, instead of `text`: UTF-8, or UTF-16 with a byte order mark. */
             base64?: string;
             /** @description A format of `confman import --format`. Absent: it is detected. */
             format?: string;

@@ -3,6 +3,7 @@
 mod alarms;
 #[cfg(feature = "node")]
 mod build;
+mod encoding;
 mod ids;
 mod json;
 mod level;
@@ -20,11 +21,13 @@ mod text;
 mod time;
 mod trace;
 mod trouble;
+mod url;
 mod versioned;
 
 pub use alarms::ALARMS;
 #[cfg(feature = "node")]
 pub use build::IS_OPTIMISED;
+pub use encoding::{Encoding, Malformed};
 pub use ids::{GroupId, LogId, LogIndex, NodeId, ParseLogIdError, RequestId, Revision, StorageId, Term};
 pub use json::{JsonObject, JsonValue, json_bytes, write_joined, write_quoted};
 pub use level::Level;
@@ -36,4 +39,5 @@ pub use text::{NotText, text, with_short_quotes};
 pub use time::{HeardTime, Monotonic, SteadyTime, WallTime};
 pub use trace::TraceContext;
 pub use trouble::{Raised, RaisedTroubles, Subject, Trouble};
+pub use url::HttpUrl;
 pub use versioned::encode_versioned;

@@ -4,8 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 
-use super::is_base_url;
 use super::section::Section;
+use super::units::HostPort;
+use crate::base::HttpUrl;
 
 /// A link must leave room for the events in a message.
 const CONSOLE_URL_BYTES_MAX: usize = 500;
@@ -41,10 +42,10 @@ pub(super) fn read_console_url(top: &Section<'_, '_>) -> Option<String> {
 }
 
 fn is_console_url(text: &str) -> bool {
-    let path_start = text.match_indices('/').nth(2).map_or(text.len(), |(at, _)| at);
-    let (origin, path) = text.split_at(path_start);
+    let Some(url) = HttpUrl::parse(text) else { return false };
+    let path = url.path_and_query();
     let is_plain_path = path.chars().all(|c| c.is_ascii_alphanumeric() || "/-._~%:@".contains(c));
-    is_base_url(origin) && is_plain_path && text.len() <= CONSOLE_URL_BYTES_MAX
+    HostPort::of(&url).is_some() && is_plain_path && !text.contains('#') && text.len() <= CONSOLE_URL_BYTES_MAX
 }
 
 fn parse(text: &str) -> Option<(Hosts, Option<u16>)> {

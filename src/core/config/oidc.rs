@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use super::SignInConfig;
 use super::auth::read_prefixes_of_secrets;
 use super::grant_template::{GrantTemplate, is_pattern};
 use super::parse::resolve_path;
 use super::section::Section;
 use super::sources::Origin;
-use super::units::{is_base_url, is_loopback};
+use super::units::HostPort;
+use crate::base::HttpUrl;
 use crate::model::{Grant, Role};
 
 /// An OpenID provider, and what its tokens may do.
@@ -35,7 +35,6 @@ pub struct ClaimGrant {
 
 /// One of `[[auth.issuers]]`, or `[auth.oidc]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct IssuerConfig {
     /// What its principals begin with, before a colon.
     pub name: String,
@@ -47,6 +46,15 @@ pub struct IssuerConfig {
     /// Replaces the discovery.
     pub keys_url: Option<String>,
     pub token_file: Option<PathBuf>,
+}
+
+/// The console as a client of the identity provider.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SignInConfig {
+    pub client_id: String,
+    pub scope: String,
+    /// Whether the authorization request has the parameter `audience`.
+    pub sends_audience: bool,
 }
 
 /// The name of the issuer of `[auth.oidc]`.
@@ -217,10 +225,8 @@ fn read_condition(section: &Section<'_, '_>) -> Option<(String, String)> {
 
 /// Whether what comes from this URL cannot be changed on its way: `https://`, or `http://` on this machine.
 pub fn is_safe_url(url: &str) -> bool {
-    let Some((scheme, rest)) = url.split_once("://") else { return false };
-    let authority = rest.split('/').next().unwrap_or_default();
-    let is_on_loopback = is_loopback(authority) || is_loopback(&format!("{authority}:80"));
-    is_base_url(&format!("{scheme}://{authority}")) && (scheme == "https" || is_on_loopback)
+    let Some(url) = HttpUrl::parse(url) else { return false };
+    HostPort::of(&url).is_some_and(|address| url.is_https() || address.is_loopback())
 }
 
 #[cfg(test)]
@@ -236,6 +242,10 @@ mod tests {
         for bad in ["http://a.example", "http://127.0.0.1.example/", "ftp://localhost", "a.example", "https://", ""] {
             assert!(!is_safe_url(bad), "{bad}");
         }
-        assert!(!is_safe_url("http://localhost@a.example/") && !is_safe_url("https://a b/"));
+        for bad in
+            ["http://localhost@a.example", "http://localhost:80@a.example/", "https://u@a.example", "https://a b/"]
+        {
+            assert!(!is_safe_url(bad), "{bad}");
+        }
     }
 }

@@ -435,23 +435,8 @@ fn shown(value: &DeValue<'_>) -> String {
 pub(super) fn closest<'a>(word: &str, names: &[&'a str]) -> Option<&'a str> {
     let plain = |text: &str| text.replace(['_', '-'], "").to_lowercase();
     let word = plain(word);
-    let scored = names.iter().map(|name| (edit_distance(&word, &plain(name)), *name));
+    let scored = names.iter().map(|name| (strsim::levenshtein(&word, &plain(name)), *name));
     scored.filter(|(edits, name)| *edits <= 1.max(name.len() / 3)).min().map(|(_, name)| name)
-}
-
-/// Levenshtein distance, in bytes.
-fn edit_distance(a: &str, b: &str) -> usize {
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.bytes().enumerate() {
-        let mut corner = row[0];
-        row[0] = i + 1;
-        for (j, y) in b.bytes().enumerate() {
-            let kept = corner + usize::from(x != y);
-            corner = row[j + 1];
-            row[j + 1] = kept.min(row[j] + 1).min(corner + 1);
-        }
-    }
-    row[b.len()]
 }
 
 #[cfg(test)]
@@ -464,9 +449,5 @@ mod tests {
         assert_eq!(closest("hartbeat", &names), Some("heartbeat"));
         assert_eq!(closest("election_timeout_max", &names), Some("electionTimeoutMax"));
         assert_eq!(closest("colour", &names), None);
-        assert_eq!(
-            (edit_distance("", "abc"), edit_distance("kitten", "sitting"), edit_distance("same", "same")),
-            (3, 3, 0)
-        );
     }
 }

@@ -1,7 +1,9 @@
 //! Parses and formats durations, sizes, addresses and URLs.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv6Addr};
 use std::time::Duration;
+
+use crate::base::HttpUrl;
 
 /// Parses durations like `500ms`, `3s`, `5m`, `2h` or `30d`. Longer durations than can be represented become the
 /// maximum.
@@ -72,19 +74,20 @@ pub(super) struct HostPort {
 impl HostPort {
     /// Parses an address. The port must be from 1 to 65535.
     pub fn parse(text: &str) -> Option<HostPort> {
-        let (host, port) = text.rsplit_once(':')?;
-        let port: u16 = port.parse().ok().filter(|port| *port > 0)?;
-        let bare = match host.strip_prefix('[') {
-            Some(rest) => {
-                let inner = rest.strip_suffix(']')?;
-                inner.parse::<std::net::Ipv6Addr>().ok()?;
-                inner
-            }
-            None => host,
-        };
-        let plain = |c: char| c.is_ascii_alphanumeric() || c == '.' || c == '-' || c == '_';
-        let sane = !bare.is_empty() && (host.starts_with('[') || bare.chars().all(plain));
-        sane.then(|| HostPort { host: bare.to_owned(), port })
+        let url = HttpUrl::parse(&format!("http://{text}"))?;
+        if url.authority().as_str() != text || url.authority().port().is_none() {
+            return None;
+        }
+        HostPort::of(&url)
+    }
+
+    /// The address of a URL. `None` if its host is neither a name nor an IP address, or if its port is 0.
+    pub fn of(url: &HttpUrl) -> Option<HostPort> {
+        let written = url.authority().host();
+        let host = written.trim_matches(['[', ']']);
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
+        let is_valid = written.chars().all(is_plain) || host.parse::<Ipv6Addr>().is_ok();
+        (is_valid && url.port() > 0).then(|| HostPort { host: host.to_owned(), port: url.port() })
     }
 
     /// Whether it is reachable only from this machine.
@@ -110,8 +113,7 @@ pub fn is_loopback(address: &str) -> bool {
 
 /// Whether `text` is a base URL: `http://host[:port]` or `https://host[:port]`, without a path.
 pub fn is_base_url(text: &str) -> bool {
-    let Some(rest) = text.strip_prefix("http://").or_else(|| text.strip_prefix("https://")) else { return false };
-    HostPort::parse(rest).is_some() || HostPort::parse(&format!("{rest}:1")).is_some()
+    HttpUrl::parse(text).is_some_and(|url| url.base() == text && HostPort::of(&url).is_some())
 }
 
 #[cfg(test)]

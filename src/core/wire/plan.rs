@@ -56,7 +56,7 @@ pub struct PlanFile {
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["timeout: 30"])))]
     pub text: Option<String>,
-    /// Its bytes, instead of `text`. The node detects their encoding.
+    /// Its bytes, instead of `text`: UTF-8, or UTF-16 with a byte order mark.
     #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "some")]
     pub base64: Option<String>,
     /// A format of `confman import --format`. Absent: it is detected.
@@ -88,7 +88,6 @@ pub struct PlanEdit {
     pub key: String,
     /// Absent: the entry is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
-    #[cfg_attr(feature = "node", schemars(with = "Option<super::FullNewValue>"))]
     pub set: Option<NewValue>,
 }
 

@@ -24,6 +24,9 @@ pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
         if !is_section || !is_ini_name(name) || name.contains(':') || is_unusual(name) {
             return Err(format!("the key {key:?} is not a valid name in an INI file"));
         }
+        if value.contains('\0') {
+            return Err(format!("the value of {key:?} contains a zero byte"));
+        }
         let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));
         if value.contains(['\n', '\r'])
             || value.trim() != value

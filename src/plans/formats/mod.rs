@@ -72,8 +72,6 @@ pub use self::detect::detect;
 pub use self::dialect::Dialect;
 use self::document::Notation;
 pub use self::encoding::decode;
-#[cfg(feature = "program")]
-pub use self::encoding::unicode;
 pub use self::entries::Line;
 use self::fingerprint::Fingerprint;
 pub use self::problems::{Problems, Remedy, Unreadable};
@@ -195,6 +193,10 @@ pub fn read(
     source: Option<Source>,
     destination: &Destination<'_>,
 ) -> Result<Parsed, Unreadable> {
+    // No format allows it, and some would take it as a part of a name or a value.
+    if text.contains('\0') {
+        return Err(encoding::not_text("it has a zero byte"));
+    }
     // Old Macintosh editors end lines with a carriage return.
     let text = &if text.contains('\n') { text.to_owned() } else { text.replace('\r', "\n") };
     if let Some(source) = source.filter(|source| *source != Source::Pulled) {

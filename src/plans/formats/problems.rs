@@ -26,6 +26,8 @@ pub enum Remedy {
     Namespace,
     /// Select the format.
     Format,
+    /// Name the encoding.
+    Encoding,
     /// Select Spring profiles.
     SpringProfile,
     /// Select no Spring profile.

@@ -8,6 +8,7 @@ use super::state::State;
 use super::types::{Overridden, Typing, is_null};
 use super::way_back::Check;
 use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
+use crate::base::Encoding;
 use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
@@ -19,6 +20,8 @@ pub struct FileOptions {
     /// Helps to detect the format.
     pub name: Option<PathBuf>,
     pub format: Option<Source>,
+    /// It does not apply to a file as `confman pull` writes it, or with `whole_key`.
+    pub encoding: Encoding,
     /// The format if none can be detected, or if the namespace has the entries of that reading.
     pub fallback: Option<Source>,
     pub namespace: Option<String>,
@@ -82,8 +85,14 @@ impl File {
             let parsed = formats::whole::read(name, key, bytes, options.format, &options.destination(&[]))?;
             return Ok(File { text: None, options, encoding: Problems::default(), unstored_parts: Vec::new(), parsed });
         }
-        let (text, encoding) = formats::decode(options.name.as_deref(), bytes, options.format)
-            .map_err(|error| Unreadable::new(format!("cannot read the file: {error}")))?;
+        // `confman pull` writes UTF-8, also beside files in another encoding.
+        if options.encoding != Encoding::UTF_8
+            && let Ok(file) = File::read(bytes, FileOptions { encoding: Encoding::UTF_8, ..options.clone() })
+            && file.parsed.settings.is_some()
+        {
+            return Ok(file);
+        }
+        let (text, encoding) = formats::decode(options.name.as_deref(), bytes, options.format, options.encoding)?;
         let parsed = match options.parse(&text, options.format, &[]) {
             Err(_) if options.fallback.is_some() => options.parse(&text, options.fallback, &[])?,
             parsed => parsed?,

@@ -121,22 +121,8 @@ fn suggest(kind: Kind, message: String, similar: Option<&str>) -> (Kind, String)
 fn nearest(word: &str, list: &'static str) -> Option<&'static str> {
     let edits_max = if word.len() < 7 { 1 } else { 2 };
     let candidates = list.split(' ').filter(|it| it.len().abs_diff(word.len()) <= edits_max);
-    let (edits, best) = candidates.map(|it| (distance(word.as_bytes(), it.as_bytes()), it)).min_by_key(|it| it.0)?;
+    // Swapping two neighbours is one edit.
+    let distance = |name: &str| strsim::osa_distance(&word.to_ascii_lowercase(), &name.to_ascii_lowercase());
+    let (edits, best) = candidates.map(|name| (distance(name), name)).min_by_key(|it| it.0)?;
     (edits <= edits_max).then_some(best)
-}
-
-/// The edit distance, ignoring case. Swapping two neighbours is one edit.
-fn distance(left: &[u8], right: &[u8]) -> usize {
-    let is_same = |i: usize, j: usize| left[i - 1].eq_ignore_ascii_case(&right[j - 1]);
-    let mut table: Vec<Vec<usize>> = (0..=left.len()).map(|i| (i..=i + right.len()).collect()).collect();
-    for i in 1..=left.len() {
-        for j in 1..=right.len() {
-            let replaced = table[i - 1][j - 1] + usize::from(!is_same(i, j));
-            table[i][j] = replaced.min(table[i - 1][j] + 1).min(table[i][j - 1] + 1);
-            if i > 1 && j > 1 && is_same(i, j - 1) && is_same(i - 1, j) {
-                table[i][j] = table[i][j].min(table[i - 2][j - 2] + 1);
-            }
-        }
-    }
-    table[left.len()][right.len()]
 }

@@ -30,7 +30,7 @@ use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-use crate::base::NotText;
+use crate::base::Encoding;
 
 #[cfg(feature = "node")]
 pub use check::{Finding, check_system_authorities};
@@ -69,12 +69,11 @@ fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
     let bytes = std::fs::read(file).map_err(|error| TlsError(format!("cannot read {}: {error}", file.display())))?;
     let binary =
         "it is binary, like DER or PKCS #12: convert it with `openssl x509`, `openssl pkey` or `openssl pkcs12`";
-    match crate::base::text(&bytes) {
+    match Encoding::UTF_8.decode(&bytes) {
         Ok(text) => Ok(text.into()),
         // Comments around the sections may have any encoding.
         Err(_) if has(&bytes, "-----BEGIN") => Ok(bytes),
-        Err(NotText::Utf16) => Err(not_pem(file, &NotText::Utf16.to_string())),
-        Err(NotText::OtherEncoding { .. }) => Err(not_pem(file, binary)),
+        Err(_) => Err(not_pem(file, binary)),
     }
 }
 

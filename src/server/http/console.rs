@@ -15,7 +15,7 @@ use super::request::conditional;
 use super::response::problem::{LOCATION, Problem};
 use super::response::{gzip, shape};
 use super::swagger::{NO_SNIFFING, POLICY, file};
-use crate::base::sha256;
+use crate::base::{HttpUrl, sha256};
 use crate::wire::Slug;
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
@@ -108,7 +108,7 @@ pub(super) async fn redirect(location: &'static str) -> Result<Response, Problem
 }
 
 async fn page(state: HttpState) -> Result<Response, Problem> {
-    let provider = state.identity_provider().filter(|_| state.interfaces().sign_in.is_some());
+    let provider = state.identity_provider().filter(|_| state.sign_in().is_some());
     let urls = provider.map_or(Vec::new(), |provider| provider.urls_for_browsers());
     let mut response = file("text/html; charset=utf-8", include_str!("console/index.html").into());
     response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, policy(&urls));
@@ -122,15 +122,14 @@ pub(super) fn policy(urls: &[String]) -> HeaderValue {
     let policy = format!(
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src {}; \
          base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
-        [&["'self'"], &origins[..]].concat().join(" ")
+        [&["'self'".to_owned()], &origins[..]].concat().join(" ")
     );
     HeaderValue::from_str(&policy).expect("origins are ASCII")
 }
 
 /// `None` if it has a character with a meaning in a policy.
-fn origin(url: &str) -> Option<&str> {
-    let start = url.find("://")? + 3;
-    let origin = url[start..].find(['/', '?', '#']).map_or(url, |end| &url[..start + end]);
+fn origin(url: &str) -> Option<String> {
+    let origin = HttpUrl::parse(url)?.base();
     origin.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:/[]".contains(&byte)).then_some(origin)
 }
 

@@ -14,7 +14,7 @@ use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
 use super::token::{self, Header};
 use super::{TokenError, key_file};
-use crate::base::{Monotonic, sha256};
+use crate::base::{HttpUrl, Monotonic, sha256};
 use crate::config::{IssuerConfig, is_safe_url};
 use crate::host::{Host, Transport};
 use crate::metrics::{Metrics, Trouble};
@@ -237,12 +237,11 @@ impl SigningKeys {
     }
 
     async fn get<T: DeserializeOwned>(&self, url: &str) -> Result<T, String> {
-        let path = url.find("://").and_then(|at| url[at + 3..].find('/').map(|slash| at + 3 + slash));
-        let (base, path) = path.map_or((url, "/"), |at| url.split_at(at));
-        let request = Request::get(path).header(header::ACCEPT, ACCEPT).body(Bytes::new());
+        let parsed = HttpUrl::parse(url).ok_or_else(|| format!("{url}: invalid URL"))?;
+        let request = Request::get(parsed.path_and_query()).header(header::ACCEPT, ACCEPT).body(Bytes::new());
         let request = request.map_err(|error| format!("{url}: {error}"))?;
         let exchange = async {
-            let mut connection = self.0.transport.connect(base).await?;
+            let mut connection = self.0.transport.connect(&parsed.base()).await?;
             connection.send(request).await.map_err(|error| error.to_string())
         };
         let deadline = self.0.host.clock.now().after(FETCH_TIMEOUT);

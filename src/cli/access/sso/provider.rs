@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{ACCEPT, CONTENT_TYPE};
-use http::{Request, StatusCode, Uri};
+use http::{Request, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{PROVIDER_ADVICE, PROVIDER_IS_DOWN};
+use crate::base::HttpUrl;
 use crate::cli::{Failure, output};
 use crate::config::is_safe_url;
 use crate::host::Transport;
@@ -97,10 +98,8 @@ impl Provider {
     /// Returns the body of a successful response. Redirects are not followed.
     async fn send(&self, url: &str, form: Option<&Parameters<'_>>) -> Result<Bytes, ProviderError> {
         let exchange = async {
-            let uri = url.parse::<Uri>().map_err(|error| error.to_string())?;
-            let (scheme, authority) = uri.scheme().zip(uri.authority()).ok_or("invalid URL")?;
-            let target = uri.path_and_query().map_or("/", |target| target.as_str());
-            let request = Request::builder().uri(target).header(ACCEPT, "application/json");
+            let url = HttpUrl::parse(url).ok_or("invalid URL")?;
+            let request = Request::builder().uri(url.path_and_query()).header(ACCEPT, "application/json");
             let request = match form {
                 Some(form) => request
                     .method("POST")
@@ -109,7 +108,7 @@ impl Provider {
                 None => request.body(Bytes::new()),
             };
             let request = request.map_err(|error| error.to_string())?;
-            let mut connection = self.transport.connect(&format!("{scheme}://{authority}")).await?;
+            let mut connection = self.transport.connect(&url.base()).await?;
             connection.send(request).await.map_err(|error| error.to_string())
         };
         let response = tokio::time::timeout(self.timeout, exchange).await;
@@ -154,7 +153,7 @@ impl Metadata {
 /// A URL of the provider needs HTTPS, unless both it and the issuer are on this machine.
 pub(super) fn check_url(url: &str, issuer: &str) -> Result<(), Failure> {
     let is_downgrade = issuer.starts_with("https:") && !url.starts_with("https:");
-    if is_safe_url(url) && !is_downgrade && url.parse::<Uri>().is_ok() {
+    if is_safe_url(url) && !is_downgrade {
         return Ok(());
     }
     Err(Failure::refused(format!("the identity provider has a URL that is invalid, or lacks HTTPS: {}", shown(url))))

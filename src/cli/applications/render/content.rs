@@ -31,7 +31,7 @@ impl Recipe {
         let form = if let Some(key) = &arguments.entry {
             Form::Entry(key.clone())
         } else if let Some(path) = &arguments.template {
-            Form::Template(Template::read(path)?)
+            Form::Template(Template::read(path, &arguments.input)?)
         } else {
             let format = arguments.format.as_deref().expect("the command line has one of the three");
             Form::Layout(arguments.layout.of(format)?)

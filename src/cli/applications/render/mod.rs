@@ -29,6 +29,7 @@ use super::feed::FeedOptions;
 use super::health::{Health, HealthOptions};
 use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
+use crate::cli::input::InputOptions;
 use crate::cli::{Failure, detached, output, signals};
 use crate::formats::layout::Layout;
 
@@ -38,7 +39,7 @@ pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     source: FeedOptions,
     /// The format of the file.
-    #[arg(long, value_name = "FORMAT", required_unless_present_any = ["template", "entry"], conflicts_with = "template")]
+    #[arg(long, value_name = "FORMAT", required_unless_present_any = ["template", "entry"], conflicts_with_all = ["template", "encoding"])]
     #[arg(value_parser = PossibleValuesParser::new(Layout::format_names()))]
     format: Option<String>,
     #[command(flatten)]
@@ -46,9 +47,11 @@ pub(in crate::cli) struct Arguments {
     /// A MiniJinja template for the file, with the names `entries`, `values` and `namespace`. - is standard input.
     #[arg(long, value_name = "FILE")]
     template: Option<PathBuf>,
+    #[command(flatten)]
+    input: InputOptions,
     /// Write the value of this one entry, byte for byte. `confman import --whole` stores a file as an entry.
     #[arg(long, value_name = "KEY", value_parser = NonEmptyStringValueParser::new())]
-    #[arg(conflicts_with_all = ["format", "template", "prefix", "nested", "separator", "indexed"])]
+    #[arg(conflicts_with_all = ["format", "template", "encoding", "prefix", "nested", "separator", "indexed"])]
     entry: Option<String>,
     /// The file to write, or - for standard output.
     #[arg(long, value_name = "FILE")]

@@ -38,7 +38,8 @@ use minijinja::{
 
 use self::missing::Missing;
 use self::translation::Translation;
-use crate::cli::{Failure, input};
+use crate::cli::Failure;
+use crate::cli::input::InputOptions;
 use crate::wire::{Entry, ValueType};
 
 /// The instructions that one rendering may execute: enough for a loop over 100,000 entries.
@@ -58,10 +59,9 @@ pub(super) struct Template {
 
 impl Template {
     /// Reads a file, or standard input for `-`.
-    pub fn read(path: &Path) -> Result<Template, Failure> {
+    pub fn read(path: &Path, input: &InputOptions) -> Result<Template, Failure> {
         let invalid = |why: String| Failure::invalid(format!("cannot use the template {}: {why}", path.display()));
-        let text = if path == Path::new("-") { input::stdin() } else { input::file(path) };
-        let text = text.map_err(|error| invalid(error.to_string()))?;
+        let text = input.file_or_stdin(path).map_err(|error| invalid(error.to_string()))?;
         Template::new(&text).map_err(invalid)
     }
 

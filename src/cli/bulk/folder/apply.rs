@@ -11,11 +11,13 @@ use super::report::Report;
 use crate::cli::bulk::plan::notes::{self, Files, WarningOptions};
 use crate::cli::bulk::plan::{self, show, write};
 use crate::cli::connection::ConnectionOptions;
+use crate::cli::input::InputOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged::Purpose;
 use crate::cli::{Failure, output};
 use crate::client::Client;
 use crate::client::plans::Review;
+use crate::formats::{Remedy, Unreadable};
 use crate::plan::{Drafts, File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
 
 /// Exit code of `--check`: the cluster differs from the files.
@@ -41,6 +43,8 @@ pub(in crate::cli) struct Apply {
     /// Set only descriptions and parents.
     #[arg(long, conflicts_with_all = ["prune", "change", "propose"])]
     settings_only: bool,
+    #[command(flatten)]
+    input: InputOptions,
     /// Do not ask on a terminal.
     #[arg(long, short)]
     yes: bool,
@@ -127,6 +131,7 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
         let bytes = std::fs::read(&path).map_err(|error| error.to_string());
         let options = FileOptions {
             name: Some(path),
+            encoding: arguments.input.encoding,
             fallback: Some(source),
             namespace: Some(namespace.clone()),
             prune: arguments.prune,
@@ -135,7 +140,7 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
             settings_only: arguments.settings_only,
             ..FileOptions::default()
         };
-        let file = match bytes.and_then(|bytes| File::read(&bytes, options).map_err(|unreadable| unreadable.what)) {
+        let file = match bytes.and_then(|bytes| File::read(&bytes, options).map_err(explain)) {
             Ok(file) => file,
             Err(what) => {
                 problems.extend(what.lines().map(|line| format!("{name}: {line}")));
@@ -150,6 +155,14 @@ fn read_files(arguments: &Apply) -> Result<(Files, Vec<File>), Failure> {
         files.push(file);
     }
     notes::refuse_any(problems, Failure::invalid).map(|()| (names, files))
+}
+
+/// The other remedies are options that only `confman import` has.
+fn explain(Unreadable { what, option, .. }: Unreadable) -> String {
+    match option {
+        Some(Remedy::Encoding) => format!("{what}: save it as UTF-8, or name its encoding with --encoding"),
+        _ => what,
+    }
 }
 
 /// The selected namespaces that have no file, perhaps because it was removed. Those beside others that have one are first.

@@ -8,6 +8,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 
 use super::layout::{self, Found};
+use crate::base::Encoding;
 use crate::cli::bulk::plan::notes::refuse_any;
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::output::{self, ProgressLines, count};
@@ -153,7 +154,7 @@ fn needs_writing(old: &Found, text: &str, force: bool) -> bool {
         }
         _ if force => return true,
         Some(_) => "it was written by hand",
-        None => "it has errors",
+        None => "it has errors, or is not UTF-8",
     };
     output::note(&format!("kept {}: {why}. Add --force to replace it", old.path.display()));
     false
@@ -161,7 +162,7 @@ fn needs_writing(old: &Found, text: &str, force: bool) -> bool {
 
 /// The content of a file, with its entries in order. `None` if it has errors.
 fn read(old: &Found) -> Option<Parsed> {
-    parse(&formats::unicode(&fs::read(&old.path).ok()?).ok()?, old.source, &old.namespace)
+    parse(&Encoding::UTF_8.decode(&fs::read(&old.path).ok()?).ok()?, old.source, &old.namespace)
 }
 
 fn parse(text: &str, source: Source, namespace: &str) -> Option<Parsed> {

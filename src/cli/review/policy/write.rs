@@ -8,9 +8,8 @@ use super::{HEADING, not_found, row, warn};
 use crate::base::limits::JSON_NODES_MAX;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
-use crate::cli::review::if_supported;
 use crate::cli::review::stages::RolloutOptions;
-use crate::cli::terminal::input;
+use crate::cli::terminal::input::InputOptions;
 use crate::cli::terminal::output::{self, Screen};
 use crate::formats::json::count_nodes;
 use crate::wire::{Policy, Rollout, SetPolicyRequest};
@@ -28,11 +27,13 @@ pub(super) struct Set {
     /// Check the keys of this pattern with the JSON Schema in this file. * matches any characters. Can be repeated.
     #[arg(long = "schema", value_name = "PATTERN=FILE")]
     schemas: Vec<String>,
+    #[command(flatten)]
+    input: InputOptions,
     /// Let the keyword format of the schemas refuse values.
     #[arg(long)]
     check_formats: bool,
     /// A key that no namespace may lose. Can be repeated.
-    #[arg(long = "require", alias = "required", value_name = "KEY")]
+    #[arg(long = "require", value_name = "KEY")]
     required: Vec<String>,
     /// Set the policy even if a schema refuses current values.
     #[arg(long)]
@@ -133,14 +134,15 @@ impl Rules {
 
 pub(super) fn set(named: &Set) -> Result<(), Failure> {
     let mut rules = Rules::default();
-    rules.add(named, read_schemas(&named.schemas)?);
+    rules.add(named, read_schemas(&named.schemas, &named.input)?);
     write(named, current(named)?.as_ref(), rules, ". `confman policy update` keeps all that you do not name")
 }
 
 pub(super) fn update(
     Update { no_self_approval, no_check_formats, remove_schema, remove_required, no_rollout_required, added }: &Update,
 ) -> Result<(), Failure> {
-    let (schemas, old) = (read_schemas(&added.schemas)?, current(added)?.ok_or_else(|| not_found(&added.prefix))?);
+    let schemas = read_schemas(&added.schemas, &added.input)?;
+    let old = current(added)?.ok_or_else(|| not_found(&added.prefix))?;
     let mut rules = Rules::of(&old);
     rules.self_approval &= !no_self_approval;
     rules.checks_formats &= !no_check_formats;
@@ -180,7 +182,7 @@ fn write(
             output::confirm(&format!("Weaken the policy of {prefix}?"))?;
         }
     }
-    // Older nodes refuse these members.
+    // The policy keeps the value of an absent member.
     let check_formats = Some(new.checks_formats).filter(|checks| *checks != before.checks_formats);
     let required = Some(new.required).filter(|keys| *keys != before.required).map(Vec::from_iter);
     let rollout = (new.rollout != before.rollout).then_some(Some(new.rollout));
@@ -196,7 +198,7 @@ fn write(
     };
     let policy = connection.run_change(async |client| {
         let revision = old.map(|old| old.revision.as_str());
-        let policy = if_supported(revision, |revision| client.put_policy(prefix, &request, revision, *force)).await?;
+        let policy = client.put_policy(prefix, &request, revision, *force).await?;
         // The body has all of them.
         client.take_warnings();
         Ok(policy)
@@ -205,14 +207,14 @@ fn write(
     output::print_painted_result(format, &policy, &Screen::stdout().table(HEADING, &[row(policy.clone())]))
 }
 
-fn read_schemas(options: &[String]) -> Result<BTreeMap<String, Value>, Failure> {
+fn read_schemas(options: &[String], input: &InputOptions) -> Result<BTreeMap<String, Value>, Failure> {
     let mut schemas = BTreeMap::new();
     let mut nodes = 0;
     for option in options {
         let (pattern, file) = option.split_once('=').ok_or_else(|| {
             Failure::invalid(format!("invalid --schema {option:?}: use PATTERN=FILE, like limits=limits.json"))
         })?;
-        let text = if file == "-" { input::stdin() } else { input::file(file.as_ref()) };
+        let text = input.file_or_stdin(file.as_ref());
         let text = text.map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?;
         nodes += count_nodes(text.as_bytes());
         if nodes > JSON_NODES_MAX {

@@ -1,6 +1,7 @@
 //! The readers of `confman import`. A short input is repeated to a long file, which shows work that grows faster than it.
 
 use confman_cli::cli::probe_file;
+use confman_core::base::Encoding;
 
 use super::memory::{bounded, in_proportion};
 
@@ -34,9 +35,9 @@ pub fn run(data: &[u8]) {
     let file: Vec<u8> = pieces.flat_map(|(n, it)| it.repeat(1 + n % 2 * PIECE_BYTES / it.len().max(1))).collect();
     // Patterns are compiled at their first use.
     for first in ["a: [0644, 1.2.3, .5]", "@"] {
-        let _ = probe_file("a.yaml", first.as_bytes(), None);
+        let _ = probe_file("a.yaml", first.as_bytes(), None, Encoding::UTF_8);
     }
-    let read = || probe_file(name, &file, format);
+    let read = || probe_file(name, &file, format, Encoding::UTF_8);
     let has_aliases = file.contains(&b'&') && file.contains(&b'*');
     // An item of two bytes can have a key of 512, which a message repeats.
     let read = if has_aliases { bounded(ALIASES_BYTES_MAX, read) } else { in_proportion(2 * file.len() + 256, read) };
