@@ -43,7 +43,7 @@ def parse() -> argparse.Namespace:
     add("--time", type=duration, default="5m", help="no round begins after this time (default: 5m)")
     only = "only these kinds of fault; `networks` are those down to cut-restart, and `machines` the others"
     add("--kinds", nargs="+", choices=[*KINDS, *FAMILIES], default=list(KINDS), metavar="KIND", help=only)
-    add("--upgrade-from", type=Path, metavar="PROGRAM", help="begin with this version, and upgrade between rounds")
+    add("--upgrade-from", type=Path, metavar="PROGRAM", help="begin with the previous release, and upgrade it")
     add("--soak", action="store_true", help="one cluster with TLS and groups for the whole time; checks its memory")
     add("--keep-going", action="store_true", help="continue after a broken law, and list all at the end")
     add("--measure", action="store_true", help="measure latency and failover at several round trips instead")

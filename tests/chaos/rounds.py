@@ -44,7 +44,7 @@ class Options:
 
 
 class Upgrade:
-    """Replaces the old version node by node, and then enables the new formats."""
+    """Replaces the previous release node by node, and then enables the new formats."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.is_finished = cluster, not cluster.old
@@ -70,18 +70,11 @@ class Dealer:
         for _ in range(2):
             for _ in range(DRAWS_MAX):
                 plan = faults.draw(self.random, shape, self.options.kinds, leaders)
-                if plan.kind not in self.dealt and not plan.ended() & witnesses and self.fits_versions(plan):
+                if plan.kind not in self.dealt and not plan.ended() & witnesses:
                     self.dealt.update([plan.kind] if self.options.soaks else [])
                     return plan
             self.dealt.clear()
         return faults.Plan(shape.voters, mesh(shape.nodes), words=["no fault of these kinds is possible now"])
-
-    def fits_versions(self, plan: faults.Plan) -> bool:
-        """An old version makes no promise about a sick machine, or about a slow majority. It passes on no new alarm."""
-        old = set(self.cluster.old)
-        if not old or not plan.sick:
-            return True
-        return plan.kind != faults.SLOW_MAJORITY and not old & set(plan.sick) and not old >= set(plan.majority)
 
 
 async def run_clusters(options: Options, network: Network, folder: Path) -> bool:
