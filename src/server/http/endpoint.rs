@@ -249,6 +249,13 @@ impl Access {
 }
 
 impl Endpoint {
+    /// Whether operators need it to finish an upgrade, or it shows nothing of the state.
+    pub fn is_served_at_any_level(&self) -> bool {
+        const FOR_OPERATORS: [&str; 5] =
+            ["/api/v1/cluster", "/api/v1/groups", "/api/v1/debug", "/api/v1/me", "/metrics"];
+        self.access == Access::Open || FOR_OPERATORS.iter().any(|start| self.path.starts_with(start))
+    }
+
     /// The parameters of the endpoint and of its effect.
     pub fn parameters_with_effect(&self) -> impl Iterator<Item = &'static Parameter> + use<> {
         let of_effect = match self.effect {

@@ -16,7 +16,6 @@
 mod console;
 mod consul;
 mod endpoint;
-#[doc(hidden)]
 pub mod manual;
 mod openapi;
 mod protocol;
@@ -31,7 +30,7 @@ mod swagger;
 mod tests;
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -49,7 +48,7 @@ use self::response::cache::Cache;
 use self::rest::metrics;
 use crate::api::{ApiHandle, Caller, Client, Journal, Locator, Reader, Services};
 use crate::base::RequestId;
-use crate::config::{ApiKey, FollowerWrites, Interfaces, IssuerConfig, MonitoringConfig, OidcConfig};
+use crate::config::{ApiKey, FollowerWrites, IssuerConfig, MonitoringConfig, ProtocolsConfig, SignInConfig};
 use crate::host::{BoxFuture, Host, Rng};
 use crate::metrics::Metrics;
 use crate::oidc::IdentityProvider;
@@ -72,7 +71,11 @@ pub struct Options {
     pub per_second_max: u32,
     pub monitoring: MonitoringConfig,
     /// Whose tokens clients can use instead of API keys.
-    pub identity_provider: Option<IdentityProvider>,
+    pub issuers: Vec<IdentityProvider>,
+    pub sign_in: Option<SignInConfig>,
+    pub protocols: ProtocolsConfig,
+    /// The source of bug reports.
+    pub journal: Journal,
 }
 
 impl Default for Options {
@@ -81,7 +84,10 @@ impl Default for Options {
             follower_writes: FollowerWrites::Auto,
             per_second_max: 0,
             monitoring: MonitoringConfig::default(),
-            identity_provider: None,
+            issuers: Vec::new(),
+            sign_in: None,
+            protocols: ProtocolsConfig::default(),
+            journal: Journal::default(),
         }
     }
 }
@@ -91,10 +97,6 @@ struct Inner {
     host: Host,
     keys: KeyRing,
     options: Options,
-    interfaces: OnceLock<Interfaces>,
-    journal: OnceLock<Journal>,
-    /// The identity providers besides that of `options`.
-    issuers: OnceLock<Vec<IdentityProvider>>,
     rates: Rates,
     cache: Cache,
     spring_watches: consul::SpringWatches,
@@ -109,7 +111,7 @@ struct Inner {
 
 impl HttpState {
     /// Serves `metrics`, and adds those of HTTP to them.
-    pub(crate) fn serving(
+    pub fn serving(
         host: &Host,
         services: Arc<Services>,
         keys: Vec<ApiKey>,
@@ -131,9 +133,6 @@ impl HttpState {
                 cache: Cache::new(host),
                 spring_watches: consul::SpringWatches::default(),
                 options,
-                interfaces: OnceLock::new(),
-                journal: OnceLock::new(),
-                issuers: OnceLock::new(),
                 metrics,
                 requests,
                 request_ids,
@@ -148,23 +147,16 @@ impl HttpState {
         state
     }
 
-    /// Has an effect only before the first request.
-    pub fn set_interfaces(&self, interfaces: Interfaces) {
-        let interfaces = self.0.interfaces.get_or_init(|| interfaces);
-        self.reload_backup_keys(interfaces.backup_keys.clone());
+    fn protocols(&self) -> &ProtocolsConfig {
+        &self.0.options.protocols
     }
 
-    fn interfaces(&self) -> &Interfaces {
-        self.0.interfaces.get_or_init(Interfaces::default)
-    }
-
-    /// Has an effect only before the first request.
-    pub(crate) fn set_journal(&self, journal: Journal) {
-        self.0.journal.get_or_init(|| journal);
+    fn sign_in(&self) -> Option<&SignInConfig> {
+        self.0.options.sign_in.as_ref()
     }
 
     fn journal(&self) -> &Journal {
-        self.0.journal.get_or_init(Journal::default)
+        &self.0.options.journal
     }
 
     /// Replaces the API keys of the configuration file.
@@ -179,23 +171,9 @@ impl HttpState {
         self.publish_key_set();
     }
 
-    /// Replaces the grants of tokens.
-    pub fn reload_token_grants(&self, config: &OidcConfig) {
-        if let Some(provider) = self.identity_provider() {
-            provider.reload(config);
-            self.publish_key_set();
-        }
-    }
-
-    /// Has an effect only once.
-    pub(crate) fn set_issuers(&self, issuers: Vec<IdentityProvider>) {
-        self.0.issuers.get_or_init(|| issuers);
-        self.publish_key_set();
-    }
-
     /// Replaces the grants of the tokens of all issuers.
     pub(crate) fn reload_issuers(&self, issuers: &[IssuerConfig]) {
-        self.issuers().for_each(|provider| provider.reload_from(issuers));
+        self.issuers().for_each(|provider| provider.reload(issuers));
         self.publish_key_set();
     }
 
@@ -205,7 +183,7 @@ impl HttpState {
     }
 
     fn issuers(&self) -> impl Iterator<Item = &IdentityProvider> {
-        self.0.options.identity_provider.iter().chain(self.0.issuers.get().into_iter().flatten())
+        self.0.options.issuers.iter()
     }
 
     /// The provider of `[auth.oidc]`.

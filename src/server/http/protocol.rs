@@ -15,7 +15,7 @@ use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
 use super::{HttpState, consul, spring};
 use crate::api::{Caller, Hidden, Reader, Refusal};
-use crate::config::Interfaces;
+use crate::config::ProtocolsConfig;
 use crate::host::{AnyVisitor, BoxFuture};
 use crate::http::request::auth::Authorize;
 use crate::model::Entry;
@@ -25,7 +25,7 @@ use crate::wire::Slug;
 pub(super) struct Protocol {
     /// Its setting in `[protocols]`.
     pub name: &'static str,
-    pub is_on: fn(&Interfaces) -> bool,
+    pub is_on: fn(&ProtocolsConfig) -> bool,
     pub routes: &'static [Route],
     /// Removes a credential of its own form from the headers, and returns the API key or token in it.
     pub take_secret: fn(&mut HeaderMap) -> Option<HeaderValue>,
@@ -76,10 +76,11 @@ pub(super) async fn serve(
     context.matches(matched);
     let outcome = async {
         // For a client of another protocol, 404 would mean that its entries were deleted.
-        if !(protocol.is_on)(state.interfaces()) {
+        if !(protocol.is_on)(state.protocols()) {
             let detail = format!("this protocol is switched off by the setting protocols.{}", protocol.name);
             return Err(Problem::new(Slug::NotImplemented, detail));
         }
+        super::rest::health::refuse_if_outdated(state)?;
         if let Some(secret) = (protocol.take_secret)(&mut parts.headers) {
             parts.headers.append(X_API_KEY, secret);
         }

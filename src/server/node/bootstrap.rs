@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 
-use crate::api::{ApiHandle, Upgrade, Waits};
+use crate::api::{ApiHandle, raise_level};
 use crate::apply::ApplyHandle;
 use crate::base::limits::limits;
 use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};
@@ -99,9 +99,14 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
             return;
         }
         if status.borrow_and_update().role == RaftRole::Leader {
-            let upgrade = api.upgrade().await;
-            let write = match next_step(&upgrade, |node| peers.common_level(node)) {
-                Step::RaiseLevel => upgrade.raise_level().into(),
+            let step = if api.upgrade_of(&[]).waits.is_none() {
+                Step::CreateSecrets
+            } else {
+                let members = newest_levels(&api, &peers).await;
+                next_step(api.level(), &members)
+            };
+            let write = match step {
+                Step::RaiseLevel(level) => raise_level(level).into(),
                 Step::CreateSecrets => Op::Bootstrap { cursor_key: CursorKey(rng.random()) }.into(),
                 Step::WaitFor(nodes) => {
                     let now = host.clock.now();
@@ -141,28 +146,33 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
 /// What the leader of a cluster without secrets does next.
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
-    RaiseLevel,
+    RaiseLevel(Level),
     /// The level is settled.
     CreateSecrets,
-    /// The formats that these members read are unknown. A guess would either lock them out, or leave the cluster at the
-    /// first level for `upgrade.finishAfter`.
+    /// The formats that these members read are unknown. A guess would either lock them out, or leave the cluster at an
+    /// old level for `upgrade.finishAfter`.
     WaitFor(Vec<NodeId>),
 }
 
-/// A member that does not respond counts with the level of its last handshake, `last_seen`. The node that has formed
-/// the cluster had a handshake with each member, so as a leader it never waits.
-fn next_step(upgrade: &Upgrade, last_seen: impl Fn(NodeId) -> Option<Level>) -> Step {
-    let missing = match &upgrade.waits {
-        None => return Step::CreateSecrets,
-        Some(Waits::Still(_)) => return Step::RaiseLevel,
-        Some(Waits::For(missing)) => missing.iter().map(|(node, _)| *node),
-    };
-    if missing.clone().filter_map(&last_seen).any(|level| level < upgrade.newest) {
-        return Step::CreateSecrets;
+/// The newest level that each member reads. One that does not respond counts with the level of its last handshake. The
+/// node that has formed the cluster had a handshake with each member, so as a leader it never waits.
+async fn newest_levels(api: &ApiHandle, peers: &PeerHandle) -> BTreeMap<NodeId, Option<Level>> {
+    let mut levels = BTreeMap::new();
+    for member in api.ask_members().await {
+        let reported = member.report.ok().map(|report| report.reads.newest);
+        levels.insert(member.node, reported.or_else(|| peers.common_level(member.node)));
     }
-    let unknown = Vec::from_iter(missing.clone().filter(|node| last_seen(*node).is_none()));
-    // The list is empty while the membership is unknown.
-    if unknown.is_empty() && missing.len() > 0 { Step::RaiseLevel } else { Step::WaitFor(unknown) }
+    levels
+}
+
+fn next_step(level: Level, members: &BTreeMap<NodeId, Option<Level>>) -> Step {
+    let unknown: Vec<NodeId> = members.iter().filter(|(_, newest)| newest.is_none()).map(|(node, _)| *node).collect();
+    match members.values().flatten().min() {
+        Some(common) if *common <= level => Step::CreateSecrets,
+        Some(common) if unknown.is_empty() => Step::RaiseLevel(*common),
+        // There are no members while the membership is unknown.
+        _ => Step::WaitFor(unknown),
+    }
 }
 
 /// The storage id of an empty member, or `None` if the member has data.
@@ -208,17 +218,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_silent_member_counts_with_the_level_of_its_last_handshake() {
-        // Node 1 runs this version, node 2 the first one, and node 3 has never connected.
-        let last_seen = |node: NodeId| [Some(Level::NEWEST), Some(Level::FIRST), None][node.0 as usize - 1];
-        let step = |waits| next_step(&Upgrade { level: Level::FIRST, newest: Level::NEWEST, waits }, last_seen);
-        let silent = |nodes: &[u64]| Some(Waits::For(nodes.iter().map(|id| (NodeId(*id), String::new())).collect()));
-        assert_eq!(step(None), Step::CreateSecrets);
-        assert_eq!(step(Some(Waits::Still(Duration::from_secs(86_400)))), Step::RaiseLevel);
-        assert_eq!(step(silent(&[1])), Step::RaiseLevel);
-        assert_eq!(step(silent(&[1, 2])), Step::CreateSecrets);
-        assert_eq!(step(silent(&[2, 3])), Step::CreateSecrets);
-        assert_eq!(step(silent(&[1, 3])), Step::WaitFor(vec![NodeId(3)]));
-        assert_eq!(step(silent(&[])), Step::WaitFor(Vec::new()));
+    fn a_new_cluster_takes_the_newest_level_that_all_members_read() {
+        let step = |level, members: &[Option<u16>]| {
+            let members = (1..).map(NodeId).zip(members.iter().map(|newest| newest.map(Level))).collect();
+            next_step(Level(level), &members)
+        };
+        assert_eq!(step(1, &[Some(7), Some(8), Some(7)]), Step::RaiseLevel(Level(7)));
+        assert_eq!(step(1, &[Some(7), Some(6), Some(7)]), Step::RaiseLevel(Level(6)));
+        assert_eq!(step(6, &[Some(7), Some(6), None]), Step::CreateSecrets);
+        assert_eq!(step(1, &[Some(7), Some(6), None]), Step::WaitFor(vec![NodeId(3)]));
+        assert_eq!(step(1, &[]), Step::WaitFor(Vec::new()));
     }
 }

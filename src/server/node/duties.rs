@@ -57,7 +57,12 @@ impl Duties {
         host.spawn("hooks", deliveries::run(self.clone()));
     }
 
+    /// Whether this replica has the duties now. They wait while its level is too old to serve clients.
     pub fn leads(&self) -> bool {
+        self.is_leader() && self.api.level() >= Level::OLDEST_SERVED
+    }
+
+    pub fn is_leader(&self) -> bool {
         let status = self.raft.status();
         status.role == RaftRole::Leader && status.caught_up
     }
@@ -65,9 +70,6 @@ impl Duties {
     /// The first resources of a kind. `None` if the store cannot be read, which Apply reports.
     pub async fn records<R: Resource>(&self, of: &ApplyHandle, limit: usize) -> Option<Vec<Record>> {
         let (view, kind) = (of.view(), R::KIND.byte);
-        if view.level() < Level::REVIEWS {
-            return Some(Vec::new());
-        }
         let read = move |view: &StateView| model_view(view).resources(kind, limit).ok();
         match view.read_in_memory(read) {
             Some(found) => found,

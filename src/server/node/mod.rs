@@ -32,20 +32,16 @@ mod bootstrap;
 mod checks;
 mod deliveries;
 mod duties;
-#[doc(hidden)]
 pub mod event_file;
 mod groups;
 mod guard;
-#[doc(hidden)]
 pub mod identity;
 mod reclaimer;
 mod replica;
-#[doc(hidden)]
 pub mod restore;
 #[cfg(test)]
 mod restore_tests;
 mod retention;
-#[doc(hidden)]
 pub mod salvage;
 mod served;
 mod service;
@@ -69,43 +65,29 @@ use tokio::sync::OnceCell;
 use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
+use self::restore::RestoreError;
 use self::served::Stopped;
 use crate::api::Services;
-use crate::apply::ApplyHandle;
+use crate::apply::{ApplyError, ApplyHandle};
 use crate::audit::AuditHandle;
 use crate::base::limits::limits;
-use crate::base::{GroupId, StorageId};
-use crate::config::{ApiKey, IssuerConfig, NodeConfig, OidcConfig};
+use crate::base::{GroupId, Level, StorageId};
+use crate::config::NodeConfig;
 use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
+use crate::log::LogError;
 use crate::oidc::IdentityProvider;
 use crate::peer::{self, PeerHandle};
 use crate::raft::{Member, RaftHandle};
 
-#[doc(hidden)]
 pub use groups::ReplicaRecord;
 pub use identity::IdentityError;
 pub(crate) use served::Served;
 
-#[doc(hidden)]
 pub use crate::api::Journal;
-pub use crate::metrics::Trouble;
+pub use crate::metrics::{Metrics, Trouble};
+pub use crate::secrets::MasterKeys;
 pub use startup::Startup;
-
-/// The type of the released field [`Node::api`]. The node itself does not read that field.
-#[doc(hidden)]
-pub use crate::released::ApiHandle;
-
-// The types of hidden modules that a program needs to embed a node.
-#[doc(inline)]
-pub use crate::{
-    apply::ApplyError,
-    http::Entrance,
-    log::LogError,
-    metrics::{Metrics, Report},
-    node::restore::RestoreError,
-    secrets::{InvalidKeyFile, MasterKey, MasterKeys},
-};
 
 limits! {
     /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
@@ -121,15 +103,9 @@ limits! {
 #[derive(Clone)]
 pub struct Node {
     pub storage: StorageId,
-    #[doc(hidden)]
-    pub api: ApiHandle,
-    #[doc(hidden)]
     pub raft: RaftHandle,
-    #[doc(hidden)]
     pub apply: ApplyHandle,
-    #[doc(hidden)]
     pub audit: AuditHandle,
-    #[doc(hidden)]
     pub peers: PeerHandle,
     /// The REST API.
     pub router: axum::Router,
@@ -159,18 +135,8 @@ pub enum StartError {
 
 impl Node {
     /// Starts a node from the data of its host: recovers the store, the log and the snapshot, checks that they match,
-    /// replays the committed entries, and then connects to its peers.
-    pub async fn start<R: AsyncRuntime>(host: Host, config: NodeConfig) -> Result<Node, StartError> {
-        let startup = Startup::new(&host, config.storage.reserve_bytes);
-        Node::start_with::<R>(host, config, &startup).await
-    }
-
-    /// Like [`Node::start`], and reports the progress to `startup`.
-    pub async fn start_with<R: AsyncRuntime>(
-        host: Host,
-        config: NodeConfig,
-        startup: &Startup,
-    ) -> Result<Node, StartError> {
+    /// replays the committed entries, and then connects to its peers. It reports the progress to `startup`.
+    pub async fn start<R: AsyncRuntime>(host: Host, config: NodeConfig, startup: &Startup) -> Result<Node, StartError> {
         let group = GroupId::MAIN;
         let span = crate::info_span!("node", node = config.node.0, group = group.0);
         let plain = host.clone();
@@ -200,7 +166,9 @@ impl Node {
         let service = service::Service::new(member, stores.wal.clone(), address_book.clone());
         let (wal, configured) = (stores.wal.clone(), config.members.clone());
         let (state, newest) = (stores.apply.views(), config.storage.newest);
-        let versions = Box::new(move || peer::Versions::new(state().level(), newest));
+        // The handshake refuses the versions before the previous release, at any level of the cluster.
+        let oldest = Level::OLDEST_SERVED.min(newest);
+        let versions = Box::new(move || peer::Versions::new(state().level().max(oldest), newest));
         let guard = Arc::new(guard::Guard::new(&host, config.node, wal, configured, address_book.clone(), versions));
         let identity = peer::Identity { cluster: config.cluster.clone(), node: config.node, storage };
         let peers = PeerHandle::start(&host, identity, config.peer.secret.clone(), guard.clone(), service.clone());
@@ -220,11 +188,11 @@ impl Node {
             Replica::start::<R>(&host, stores.clone(), surroundings).await?;
         served.resume(&host, &raft, &stores.apply);
         if let Some(receivers) = &startup.receivers {
-            services.hooks.set_console_page(startup.interfaces.console_page(&config.http.url));
+            services.hooks.set_console_page(config.console_page());
             services.hooks.set_receivers(receivers.clone());
         }
         services.main().vault().set_master_keys(startup.master_keys.clone());
-        services.rollouts.start(startup.interfaces.rollouts);
+        services.rollouts.start(config.rollouts);
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);
@@ -279,50 +247,30 @@ impl Node {
         let initializing =
             bootstrap::initialize(host.clone(), raft.clone(), stores.apply.clone(), api.clone(), peers.clone());
         host.spawn("initialization", initializing);
+        let connect = |(issuer, transport)| IdentityProvider::new(&host, transport, issuer).reporting_to(metrics);
         let options = HttpOptions {
             follower_writes: config.requests.follower_writes,
             per_second_max: config.requests.per_second_max,
             monitoring: config.monitoring,
-            identity_provider: startup
-                .to_identity_provider()
-                .zip(config.oidc)
-                .map(|(to, config)| IdentityProvider::new(&host, to, config)),
+            issuers: startup.issuers.iter().cloned().map(connect).collect(),
+            sign_in: config.sign_in,
+            protocols: config.protocols,
+            journal: journal.clone(),
         };
         let http = HttpState::serving(&host, services.clone(), config.api_keys, options, metrics.clone());
-        http.set_journal(journal.clone());
-        http.set_interfaces(startup.interfaces.clone());
-        let issuers = startup.issuers();
-        if !issuers.is_empty() {
-            let providers = issuers.into_iter().map(|(issuer, to)| IdentityProvider::of_issuer(&host, to, issuer));
-            http.set_issuers(providers.map(|provider| provider.reporting_to(metrics)).collect());
-        }
+        http.reload_backup_keys(config.backup_keys);
         let router = http::router(http.clone());
         startup.done(RestApi::new(http.clone()).with_relay());
         let stopped = Arc::default();
-        Ok(Node {
-            storage,
-            api: ApiHandle::of(services.clone()),
-            services,
-            raft,
-            apply: stores.apply,
-            audit,
-            peers,
-            router,
-            http,
-            host,
-            replicas,
-            stopped,
-        })
+        Ok(Node { storage, services, raft, apply: stores.apply, audit, peers, router, http, host, replicas, stopped })
     }
 
     /// All features of the node, for the simulator.
-    #[doc(hidden)]
     pub fn services(&self) -> &Services {
         &self.services
     }
 
     /// The Apply actor of a group, if this node has a replica of it.
-    #[doc(hidden)]
     pub fn apply_of(&self, group: GroupId) -> Option<ApplyHandle> {
         match group {
             GroupId::MAIN => Some(self.apply.clone()),
@@ -330,31 +278,16 @@ impl Node {
         }
     }
 
-    /// Replaces the API keys.
-    pub fn reload_keys(&self, keys: Vec<ApiKey>) {
-        self.http.reload_keys(keys);
-    }
-
-    /// Replaces the API keys for backups.
-    #[doc(hidden)]
-    pub fn reload_backup_keys(&self, keys: Vec<ApiKey>) {
-        self.http.reload_backup_keys(keys);
+    /// Replaces the API keys, and the grants of tokens.
+    pub fn reload_access(&self, config: &NodeConfig) {
+        self.http.reload_keys(config.api_keys.clone());
+        self.http.reload_backup_keys(config.backup_keys.clone());
+        self.http.reload_issuers(&config.issuers);
     }
 
     /// Replaces the master keys.
     pub fn reload_master_keys(&self, keys: MasterKeys) {
         self.services.main().vault().set_master_keys(keys);
-    }
-
-    /// Replaces the grants of tokens.
-    pub fn reload_token_grants(&self, config: &OidcConfig) {
-        self.http.reload_token_grants(config);
-    }
-
-    /// Replaces the grants of the tokens of all issuers.
-    #[doc(hidden)]
-    pub fn reload_issuers(&self, issuers: &[IssuerConfig]) {
-        self.http.reload_issuers(issuers);
     }
 
     /// Ends all watches. They would never end by themselves.

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex};
 use crate::api::Journal;
 use crate::apply::ApplyHandle;
 use crate::base::LogIndex;
-use crate::config::Interfaces;
 use crate::config::{IssuerConfig, NodeConfig};
 use crate::host::{Host, Receivers, Traces, Transport};
 use crate::http::{Entrance, RestApi};
@@ -14,8 +13,7 @@ use crate::secrets::MasterKeys;
 
 /// A node that is starting. It accepts requests from the beginning, and responds with its progress.
 ///
-/// It also carries all that a node gets besides its [`Host`] and its [`NodeConfig`]. Each new trait of the host gets a
-/// `with_` method here, and new settings arrive in [`Interfaces`].
+/// It also carries all that a node gets besides its [`Host`] and its [`NodeConfig`].
 #[derive(Clone)]
 pub struct Startup {
     stage: Arc<Mutex<Stage>>,
@@ -23,11 +21,9 @@ pub struct Startup {
     metrics: Metrics,
     is_done: Arc<AtomicBool>,
     traces: Option<Arc<dyn Traces>>,
-    to_identity_provider: Option<Arc<dyn Transport>>,
-    issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
+    pub(super) issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
     pub(super) receivers: Option<Arc<dyn Receivers>>,
     pub(super) master_keys: MasterKeys,
-    pub(super) interfaces: Interfaces,
     pub(super) journal: Journal,
 }
 
@@ -82,11 +78,9 @@ impl Startup {
             metrics,
             is_done,
             traces: None,
-            to_identity_provider: None,
             issuers: Vec::new(),
             receivers: None,
             master_keys: MasterKeys::default(),
-            interfaces: Interfaces::default(),
             journal: Journal::default(),
         }
     }
@@ -105,31 +99,9 @@ impl Startup {
         self.traces.clone()
     }
 
-    /// The node connects to the identity providers of its configuration and of its interfaces with this.
-    pub fn with_identity_provider(self, transport: Arc<dyn Transport>) -> Startup {
-        Startup { to_identity_provider: Some(transport), ..self }
-    }
-
-    /// All identity providers, each with its connection. Use it instead of [`Startup::with_identity_provider`].
-    #[doc(hidden)]
+    /// All identity providers, each with its connection.
     pub fn with_issuers(self, issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>) -> Startup {
         Startup { issuers, ..self }
-    }
-
-    /// Without this call, these settings have their defaults.
-    pub fn with_interfaces(self, interfaces: Interfaces) -> Startup {
-        Startup { interfaces, ..self }
-    }
-
-    pub(super) fn to_identity_provider(&self) -> Option<Arc<dyn Transport>> {
-        self.to_identity_provider.clone()
-    }
-
-    /// The identity providers with their connections, except one that the node takes from its configuration.
-    pub(super) fn issuers(&self) -> Vec<(IssuerConfig, Arc<dyn Transport>)> {
-        let Some(transport) = &self.to_identity_provider else { return self.issuers.clone() };
-        let others = self.interfaces.issuers.iter().filter(|issuer| !issuer.is_main());
-        others.map(|issuer| (issuer.clone(), transport.clone())).collect()
     }
 
     /// The node calls the receivers of hooks with this. Without it, hooks are off.
@@ -143,7 +115,6 @@ impl Startup {
     }
 
     /// Without this call, a bug report has no settings, no warnings, and only the events since the start.
-    #[doc(hidden)]
     pub fn with_journal(self, journal: Journal) -> Startup {
         Startup { journal, ..self }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use openraft_rt_tokio::TokioRuntime;
 
-use super::{Node, StartError, finish_and_transfer};
+use super::{Node, StartError, Startup, finish_and_transfer};
 use crate::api::{LeaderRequest, OnFollower, Readiness};
 use crate::base::{RequestId, WallTime};
 use crate::config;
@@ -42,7 +42,8 @@ async fn try_start_with(fake: &FakeHost, settings: &str) -> Result<Node, StartEr
     let text = format!("{CONFIG}{settings}");
     let config = config::parse(Path::new("node.toml"), &text, &|path: &Path| std::fs::read_to_string(path))
         .expect("a configuration");
-    Node::start::<TokioRuntime>(fake.host.clone(), config).await
+    let startup = Startup::new(&fake.host, config.storage.reserve_bytes);
+    Node::start::<TokioRuntime>(fake.host.clone(), config, &startup).await
 }
 
 pub(crate) async fn start(fake: &FakeHost) -> Node {

@@ -5,9 +5,9 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::duties::Duties;
-use crate::api::{ApiHandle, Upgrade};
+use crate::api::{ApiHandle, Readiness, outdated_advice, raise_level};
 use crate::base::limits::limits;
-use crate::base::{RequestId, WallTime};
+use crate::base::{Level, RequestId, WallTime};
 use crate::host::Host;
 use crate::model::Command;
 use crate::raft::{RaftHandle, RaftRole};
@@ -17,15 +17,26 @@ limits! {
     CHECK_INTERVAL_MAX: Duration = Duration::from_secs(10);
     CHECK_INTERVAL_MIN: Duration = Duration::from_millis(100);
     PROPOSAL_TIMEOUT: Duration = Duration::from_secs(5);
+    /// How often the log says that the level is too old. With all members up, it is raised sooner.
+    OUTDATED_WARNING_INTERVAL: Duration = Duration::from_secs(10);
 }
 
 /// Finishes upgrades while this node is the leader. Runs until the node ends.
 pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_after: Duration) {
     let mut rng = host.entropy.fork("upgrade");
     let pause = (finish_after / 10).clamp(CHECK_INTERVAL_MIN.get(), CHECK_INTERVAL_MAX.get());
+    let mut next_warning = host.clock.now().after(OUTDATED_WARNING_INTERVAL.get());
     loop {
-        host.sleep(pause).await;
-        if raft.status().role != RaftRole::Leader {
+        // Below that level, clients wait.
+        host.sleep(if api.level() < Level::OLDEST_SERVED { CHECK_INTERVAL_MIN.get() } else { pause }).await;
+        if let Readiness::Outdated(level) = api.ready()
+            && host.clock.now() >= next_warning
+        {
+            crate::warn!("{}", outdated_advice(level));
+            next_warning = host.clock.now().after(OUTDATED_WARNING_INTERVAL.get());
+        }
+        // `bootstrap` chooses the level of a new cluster.
+        if raft.status().role != RaftRole::Leader || !api.is_initialized() {
             continue;
         }
         let upgrade = api.upgrade().await;
@@ -38,10 +49,10 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 stamp: WallTime(0),
                 actor: "confman".to_owned(),
                 request_id: RequestId::from_random(rng.random()),
-                write: upgrade.raise_level().into(),
+                write: raise_level(upgrade.next).into(),
             };
             match raft.propose_command(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
-                Ok(_) => crate::info!(level = %upgrade.newest, "the upgrade is finished: new formats are in use"),
+                Ok(_) => crate::info!(level = %upgrade.next, "the upgrade is finished: new formats are in use"),
                 Err(error) => crate::debug!(%error, "cannot finish the upgrade yet"),
             }
         }
@@ -51,13 +62,12 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
 /// Gives another group the level of group 0, while this node leads it.
 pub(super) async fn follow(duties: Duties) {
     loop {
-        let own = duties.api.upgrade_of(&[]);
-        if own.waits.is_none() {
+        if duties.api.upgrade_of(&[]).waits.is_none() {
             return;
         }
-        let next = Upgrade { newest: duties.services.main().level(), ..own };
-        if duties.leads() && next.newest > next.level {
-            drop(duties.write(&duties.api, next.raise_level()).await);
+        let level = duties.services.main().level();
+        if duties.is_leader() && level > duties.api.level() {
+            drop(duties.write(&duties.api, raise_level(level)).await);
         }
         duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
     }

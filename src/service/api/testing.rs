@@ -21,7 +21,7 @@ use crate::audit::AuditHandle;
 use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
 use crate::config::{FollowerWrites, RequestConfig};
 use crate::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
-use crate::model::{Applied, Command};
+use crate::model::{Applied, Command, Requester};
 use crate::peer::{FrameKind, PeerError, PeerTarget};
 use crate::raft::{
     Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
@@ -302,7 +302,12 @@ impl Consensus for FakeConsensus {
         }
     }
 
-    fn change_members(&self, request: ChangeRequest, _: Monotonic) -> BoxFuture<'static, Result<Changed, ChangeError>> {
+    fn change_members(
+        &self,
+        _: Requester,
+        request: ChangeRequest,
+        _: Monotonic,
+    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         self.changes.lock().unwrap().push(request);
         let scripted = self.change_script.lock().unwrap().pop_front();
         Box::pin(ready(scripted.unwrap_or_else(|| Ok(Changed { at: self.state.applied(), pending: false }))))

@@ -26,7 +26,7 @@ const FLAGS: &str = "consul.flags";
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     name: "consul",
-    is_on: |interfaces| interfaces.consul,
+    is_on: |protocols| protocols.consul,
     routes: &[
         Route { method: "GET", path: KEY, is_open: false, handler: |s, v| Box::pin(read::get(s, v)) },
         Route { method: "PUT", path: KEY, is_open: false, handler: |s, v| Box::pin(write::put(s, v)) },

@@ -25,7 +25,7 @@ use crate::http::request::auth::Authorize;
 use crate::http::response::answer::{Context, Matched};
 use crate::http::response::problem::Problem;
 use crate::http::rest::secrets::REVEAL;
-use crate::http::rest::tickets;
+use crate::http::rest::{health, tickets};
 use crate::model::{InvalidName, Key, Namespace, Role};
 
 /// An admitted request.
@@ -136,6 +136,9 @@ pub(crate) async fn serve(
 ) -> Result<Response, Problem> {
     let (mut parts, body) = request.into_parts();
     context.matches(matched);
+    if !endpoint.is_served_at_any_level() {
+        health::refuse_if_outdated(state)?;
+    }
     // A ticket can be used only once, so it is redeemed after all checks of the request's form.
     let takes_ticket = endpoint.access == Access::ReaderOrTicket;
     let ticket = if takes_ticket { tickets::given(&parts.headers, parts.uri.query()) } else { None };

@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::api::{ReadError, Readiness};
+use crate::api::{ReadError, Readiness, outdated_advice};
 use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
@@ -41,10 +41,23 @@ pub(crate) async fn health(_: HttpState, _: Call) -> Result<Response, Problem> {
 
 /// Reports whether clients can use this node.
 pub(crate) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem> {
+    let leader = leader_if_ready(&state)?;
+    Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader }))
+}
+
+/// Refuses a client while the state is below [`Level::OLDEST_SERVED`](crate::base::Level::OLDEST_SERVED).
+pub(crate) fn refuse_if_outdated(state: &HttpState) -> Result<(), Problem> {
+    match state.main().outdated_level() {
+        Some(_) => leader_if_ready(state).map(drop),
+        None => Ok(()),
+    }
+}
+
+/// The URL of the leader, or the reason why this node is not ready.
+fn leader_if_ready(state: &HttpState) -> Result<String, Problem> {
     match state.services().status.ready() {
-        Readiness::Ready { leader_url } => {
-            Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader: leader_url }))
-        }
+        Readiness::Ready { leader_url } => Ok(leader_url),
+        Readiness::Outdated(level) => Err(Problem::new(Slug::VersionNotReached, outdated_advice(level)).retry_later()),
         Readiness::Damaged => Err(ReadError::Damaged("the state is damaged".to_owned()).into()),
         Readiness::NotCaughtUp => {
             let detail = if state.api().is_initialized() {

@@ -44,7 +44,7 @@ limits! {
 
 pub(super) static PROTOCOL: Protocol = Protocol {
     name: "spring",
-    is_on: |interfaces| interfaces.spring,
+    is_on: |protocols| protocols.spring,
     routes: &[Route { method: "GET", path: "/spring/{*path}", is_open: false, handler: |s, v| Box::pin(get(s, v)) }],
     take_secret: take_password,
     secret_parameter: None,
@@ -83,7 +83,7 @@ async fn get(state: HttpState, visit: Visit) -> Result<Response, Problem> {
         Some(_) => return Err(Problem::invalid("resolvePlaceholders is true or false")),
     };
     let (reader, format) = (state.reader(visit.caller(), &visit.context), address.format);
-    if state.interfaces().spring_needs_reviews {
+    if state.protocols().spring_needs_reviews {
         reviews::keep_reviewed(&reader, &mut address).await?;
     }
     let mut environment = sources::read(state.groups(), &reader, &address).await?;

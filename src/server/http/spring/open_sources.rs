@@ -46,14 +46,14 @@ struct Search<'a> {
 impl Search<'_> {
     async fn warnings(&self, state: &HttpState) -> Result<Vec<String>, Refusal> {
         let Search { prefix, needed, .. } = self;
-        let interfaces = state.interfaces();
+        let protocols = state.protocols();
         let lack =
             if needed.requires_stages { "with fewer approvals or without stages" } else { "with fewer approvals" };
         let mut warnings = Vec::new();
-        if interfaces.spring
+        if protocols.spring
             && let Some(open) = self.open(self.config_sources().await?).await?
         {
-            warnings.push(match interfaces.spring_needs_reviews {
+            warnings.push(match protocols.spring_needs_reviews {
                 true => format!(
                     "Spring applications that read {prefix} do not get {open}, {lack}. That also holds if they run \
                      without a profile. Set a policy there if they need those values"
@@ -64,7 +64,7 @@ impl Search<'_> {
                 ),
             });
         }
-        if interfaces.spring
+        if protocols.spring
             && let Some(open) = self.open(self.applications_of_shared_profile().await?).await?
         {
             warnings.push(format!(
@@ -72,7 +72,7 @@ impl Search<'_> {
                  protocols.springSources does not prevent that: set a policy on this profile of each application"
             ));
         }
-        if interfaces.consul
+        if protocols.consul
             && let Some(open) = self.open(self.consul_sources()).await?
         {
             warnings.push(format!(

@@ -6,6 +6,7 @@ use std::time::Duration;
 use expect_test::expect;
 
 use super::{JSON, Rest, World};
+use crate::config::IssuerConfig;
 use crate::http::Options;
 use crate::oidc::IdentityProvider;
 use crate::oidc::fake::{FakeProvider, claims, config};
@@ -17,8 +18,8 @@ fn start() -> (Rest, FakeProvider) {
     let (world, provider) = (World::new(), FakeProvider::default());
     let node = world.node(1);
     let transport = Arc::new(provider.clone());
-    let identity_provider = world.run(async { Some(IdentityProvider::new(&node.host, transport, config())) });
-    (Rest::with_options(node, world, Options { identity_provider, ..Options::default() }), provider)
+    let issuers = world.run(async { vec![IdentityProvider::new(&node.host, transport, IssuerConfig::main(config()))] });
+    (Rest::with_options(node, world, Options { issuers, ..Options::default() }), provider)
 }
 
 #[test]

@@ -82,7 +82,9 @@ impl GroupStatus {
                 let replica = self.groups.replica(group);
                 replica.is_some_and(|replica| replica.shared.backend.status.borrow().is_stranded)
             };
-            let has_started = |it: ApiHandle| it.members().caught_up && it.age().staleness != Staleness::Unconfirmed;
+            let has_started = |it: ApiHandle| {
+                it.members().caught_up && it.age().staleness != Staleness::Unconfirmed && it.outdated_level().is_none()
+            };
             let lags = |group| {
                 self.groups.is_staying_voter(group)
                     && !self.groups.readable(group).is_some_and(has_started)

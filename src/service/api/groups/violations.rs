@@ -29,7 +29,7 @@ limits! {
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) struct Check {
     prefix: Namespace,
-    #[serde(with = "super::codec::schema_set")]
+    #[serde(with = "super::codec")]
     schemas: SchemaSet,
     /// One namespace. By default, the prefix and all below it.
     ancestor: Option<Namespace>,
@@ -41,7 +41,7 @@ pub(in crate::api) struct Check {
 #[derive(Clone, Serialize, Deserialize)]
 pub(in crate::api) enum Heirs {
     /// For these schemas on the namespaces below a prefix.
-    Below(Namespace, #[serde(with = "super::codec::schema_set")] SchemaSet),
+    Below(Namespace, #[serde(with = "super::codec")] SchemaSet),
     /// For a namespace that gets these parents.
     With(Namespace, Vec<Namespace>),
 }

@@ -50,17 +50,10 @@ pub trait Consensus: Send + Sync {
     fn propose(&self, command: Command, deadline: Monotonic) -> BoxFuture<'static, Result<Applied, ProposeError>>;
     fn change_members(
         &self,
+        requester: Requester,
         request: ChangeRequest,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>>;
-    fn change_members_for(
-        &self,
-        _requester: Requester,
-        request: ChangeRequest,
-        deadline: Monotonic,
-    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
-        self.change_members(request, deadline)
-    }
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
     fn committed(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
     fn steps(&self, _index: LogIndex) -> Option<Steps> {
@@ -92,14 +85,6 @@ impl Consensus for RaftHandle {
     }
 
     fn change_members(
-        &self,
-        request: ChangeRequest,
-        deadline: Monotonic,
-    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
-        self.change_members_for(Requester::cluster(), request, deadline)
-    }
-
-    fn change_members_for(
         &self,
         requester: Requester,
         request: ChangeRequest,

@@ -1,7 +1,8 @@
 //! The formats that the cluster uses, and when it switches to those of a new version.
 //!
 //! All members must support the new formats, and must have run the new version for some time. Until then, the cluster
-//! can return to the old version.
+//! can return to the old version. A cluster below [`Level::OLDEST_SERVED`] serves no client, so it takes that level as
+//! soon as all members support it.
 
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ use crate::base::{Level, NodeId};
 use crate::model::Op;
 
 /// The first version that reads each level. Older versions name it when they refuse the data.
-const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
+const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] =
+    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
 /// The formats that this node supports, and its upgrade settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +32,7 @@ impl Default for Formats {
     }
 }
 
-/// The formats that a node reports. Version 0.1.0 reports none, and supports [`Level::FIRST`].
+/// The formats that a node reports.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reads {
     /// The newest level that the node reads.
@@ -43,8 +45,8 @@ pub struct Reads {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Upgrade {
     pub level: Level,
-    /// The newest level that this node supports.
-    pub newest: Level,
+    /// The level that the cluster takes next, if `waits` is set.
+    pub next: Level,
     pub waits: Option<Waits>,
 }
 
@@ -59,15 +61,19 @@ pub enum Waits {
 
 impl Upgrade {
     fn of(level: Level, own: Formats, members: &[MemberView]) -> Upgrade {
-        let newest = own.newest;
-        if level >= newest {
-            return Upgrade { level, newest, waits: None };
+        let (next, finish_after) = if level < Level::OLDEST_SERVED {
+            (Level::OLDEST_SERVED.min(own.newest), Duration::ZERO)
+        } else {
+            (own.newest, own.finish_after)
+        };
+        if level >= next {
+            return Upgrade { level, next, waits: None };
         }
         let mut missing = Vec::new();
         let mut running = Duration::MAX;
         for member in members {
             match &member.report {
-                Ok(report) if report.reads.newest >= newest => {
+                Ok(report) if report.reads.newest >= next => {
                     running = running.min(Duration::from_millis(report.reads.running_ms));
                 }
                 Ok(report) => missing.push((member.node, format!("runs version {}", report.version))),
@@ -75,25 +81,43 @@ impl Upgrade {
             }
         }
         let waits = if missing.is_empty() && !members.is_empty() {
-            Waits::Still(own.finish_after.saturating_sub(running))
+            Waits::Still(finish_after.saturating_sub(running))
         } else {
             Waits::For(missing)
         };
-        Upgrade { level, newest, waits: Some(waits) }
+        Upgrade { level, next, waits: Some(waits) }
     }
 
     /// Whether the next level can be enabled now.
     pub fn is_due(&self) -> bool {
         self.waits == Some(Waits::Still(Duration::ZERO))
     }
+}
 
-    /// The operation that enables the next level.
-    #[doc(hidden)]
-    pub fn raise_level(&self) -> Op {
-        let first = (1..).map(Level).zip(FIRST_VERSIONS).find(|(level, _)| *level == self.newest);
-        let by = first.map_or(env!("CARGO_PKG_VERSION"), |(_, version)| version);
-        Op::RaiseLevel { level: self.newest, by: by.to_owned() }
-    }
+/// The operation that enables a level.
+pub fn raise_level(level: Level) -> Op {
+    Op::RaiseLevel { level, by: first_version(level).to_owned() }
+}
+
+fn first_version(level: Level) -> &'static str {
+    FIRST_VERSIONS[usize::from(level.0 - Level::FIRST.0)]
+}
+
+/// What an operator does about a cluster below [`Level::OLDEST_SERVED`].
+pub fn outdated_advice(level: Level) -> String {
+    let served = Level::OLDEST_SERVED;
+    let previous = first_version(served);
+    format!(
+        "the cluster has format level {level}, and this version serves only from level {served} on. If the other nodes \
+         run {previous}, run `confman cluster finish-upgrade`. If they run an older version, stop all nodes, and start \
+         all with this one. `confman status` shows the members that the upgrade waits for"
+    )
+}
+
+/// Whether a leader takes an operation below [`Level::OLDEST_SERVED`]. A split or a move must be able to end, because
+/// the level cannot be raised while it copies, or while a lost member remains.
+pub(in crate::api) fn is_allowed_at_any_level(op: &Op) -> bool {
+    matches!(op, Op::RaiseLevel { .. } | Op::Group(_) | Op::Tick)
 }
 
 impl ApiHandle {
@@ -109,6 +133,12 @@ impl ApiHandle {
     pub(in crate::api) fn reads(&self) -> Reads {
         let running = self.shared.host.clock.now().since(self.shared.started);
         Reads { newest: self.formats().newest, running_ms: u64::try_from(running.as_millis()).unwrap_or(u64::MAX) }
+    }
+
+    /// The level of this replica, if it is too old to serve clients. A cluster that is still forming has none yet.
+    pub fn outdated_level(&self) -> Option<Level> {
+        let view = self.shared.backend.state.view();
+        (view.level() < Level::OLDEST_SERVED && view.cursor_key().is_some()).then(|| view.level())
     }
 
     /// The state of the upgrade according to these reports.
@@ -135,28 +165,40 @@ mod tests {
     use super::*;
     use crate::api::testing::World;
 
+    const OWN: Formats = Formats { newest: Level(7), finish_after: Duration::from_secs(60) };
+
+    fn member(id: u64, newest: u16, running_ms: u64) -> MemberView {
+        let mut report = World::new().node(id).api.report();
+        report.version = format!("0.{newest}.0");
+        report.reads = Reads { newest: Level(newest), running_ms };
+        MemberView { node: NodeId(id), member: crate::raft::Member::default(), voter: true, report: Ok(report) }
+    }
+
     #[test]
     fn a_level_waits_for_the_slowest_member() {
-        let world = World::new();
-        let node = world.node(1);
-        let own = Formats { newest: Level(2), finish_after: Duration::from_secs(60) };
-        let member = |id: u64, newest: u16, running_ms: u64| {
-            let mut report = node.api.report();
-            report.reads = Reads { newest: Level(newest), running_ms };
-            let (node, member) = (NodeId(id), crate::raft::Member::default());
-            MemberView { node, member, voter: true, report: Ok(report) }
-        };
-        let waits = |members: &[MemberView]| Upgrade::of(Level(1), own, members).waits;
-        let mut members = vec![member(1, 2, 90_000), member(2, 3, 20_000), member(3, 1, 90_000)];
-        assert_eq!(waits(&members), Some(Waits::For(vec![(NodeId(3), "runs version 0.1.0".to_owned())])));
-        members[2] = member(3, 2, 59_000);
+        let waits = |members: &[MemberView]| Upgrade::of(Level(6), OWN, members).waits;
+        let mut members = vec![member(1, 7, 90_000), member(2, 8, 20_000), member(3, 6, 90_000)];
+        assert_eq!(waits(&members), Some(Waits::For(vec![(NodeId(3), "runs version 0.6.0".to_owned())])));
+        members[2] = member(3, 7, 59_000);
         assert_eq!(waits(&members), Some(Waits::Still(Duration::from_secs(40))));
-        members[1] = member(2, 3, 60_000);
-        members[2] = member(3, 2, 60_000);
-        assert!(Upgrade::of(Level(1), own, &members).is_due());
-        members[0].report = Err("no answer within 500 ms".to_owned());
+        members[1] = member(2, 8, 60_000);
+        members[2] = member(3, 7, 60_000);
+        assert!(Upgrade::of(Level(6), OWN, &members).is_due());
+        members[0].report = Err("no answer within 500 ms".to_owned().into());
         assert!(matches!(waits(&members), Some(Waits::For(missing)) if missing.len() == 1));
-        assert_eq!(Upgrade::of(Level(2), own, &members).waits, None);
-        assert!(!Upgrade::of(Level(1), own, &[]).is_due(), "a node that knows no members decides nothing");
+        assert_eq!(Upgrade::of(Level(7), OWN, &members).waits, None);
+        assert!(!Upgrade::of(Level(6), OWN, &[]).is_due(), "a node that knows no members decides nothing");
+    }
+
+    #[test]
+    fn the_oldest_served_level_is_due_once_all_members_respond() {
+        let mut members = vec![member(1, 7, 0), member(2, 6, 0), member(3, 7, 0)];
+        for level in (1..6).map(Level) {
+            let upgrade = Upgrade::of(level, OWN, &members);
+            assert!(upgrade.is_due());
+            assert_eq!(upgrade.next, Level(6));
+        }
+        members[2].report = Err("no answer within 500 ms".to_owned().into());
+        assert!(!Upgrade::of(Level(5), OWN, &members).is_due());
     }
 }

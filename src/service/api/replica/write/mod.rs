@@ -21,8 +21,8 @@ use super::prepare::quotas::{Erasures, count_ahead};
 use super::prepare::schemas::SchemaChecks;
 use super::prepare::sealing::Unsealed;
 use super::vault::Vault;
-use crate::apply::model_view;
 use crate::api::replica::cluster::upgrade::is_allowed_at_any_level;
+use crate::apply::model_view;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
@@ -436,7 +436,7 @@ impl Routing {
         let ChangeRequest { change: what, force } = change;
         crate::info!(%request_id, actor, force, "membership: {what} was asked for");
         let requester = Requester { actor: actor.clone(), request_id: request_id.clone() };
-        let changed = self.backend.consensus.change_members_for(requester, change.clone(), deadline);
+        let changed = self.backend.consensus.change_members(requester, change.clone(), deadline);
         Attempt::Ended(match self.host.until(deadline, changed).await {
             Some(Ok(changed)) => Ok(Done::MembersChanged(changed)),
             Some(Err(ChangeError::NotLeader)) => return Attempt::HandedOver,
