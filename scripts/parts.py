@@ -61,7 +61,7 @@ REST = [
     ),
     Part("host", "the contract of the host's traits", "scripts/tests run host_contract", "build"),
     Part("fuzz-seeds", "the fuzz targets on their seeds", "scripts/tests run fuzz_seeds", "build"),
-    Part("rust-api", "examples, links, and the API of the releases", "scripts/public-api", "build", exit_3=SKIPPED),
+    Part("rust-docs", "the examples and links of rustdoc", "scripts/tests docs", "build"),
     Part(
         "chaos",
         "a minute of network faults and kills",
@@ -151,11 +151,6 @@ REST = [
 NIGHT = [
     Part("platforms", "the client for Windows, the program for macOS", "scripts/platforms", exit_3=SKIPPED),
     Part(
-        "node-alone",
-        "the feature node, without the others",
-        "cargo check -q --locked --no-default-features --features node --target-dir target/platforms",
-    ),
-    Part(
         "properties",
         "property tests with fresh cases",
         'export PROPTEST_RNG_SEED=$RANDOM; echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED"; PROPTEST_CASES=512 scripts/tests unit',
@@ -171,6 +166,13 @@ NIGHT = [
     ),
     Part(
         "sdk-all", "also the slow scenarios", f"{WITH_RELEASE} scripts/sdk test --all", "build-release", exit_3=SKIPPED
+    ),
+    Part(
+        "sdk-released",
+        "the Python and Go SDKs of the last release",
+        f"{WITH_RELEASE} scripts/sdk released",
+        "build-release",
+        exit_3=SKIPPED,
     ),
     Part(
         "spring-boot-4",

@@ -5,6 +5,8 @@ mod manual;
 use std::alloc::{GlobalAlloc, Layout};
 use std::process::ExitCode;
 
+use confman_real::real::Runtime;
+use confman_server::node::Node;
 use libmimalloc_sys as mi;
 
 /// With many threads, the allocator of glibc takes a quarter of the CPU time of a leader, and keeps freed memory.
@@ -43,6 +45,10 @@ unsafe impl GlobalAlloc for MiMalloc {
 
 fn main() -> ExitCode {
     confman_server::http::manual::provide(manual::FILES);
-    // `scripts/dist` sets the variable. It is read here, so that a new commit rebuilds only this small crate.
-    confman::cli::main(option_env!("CONFMAN_COMMIT"))
+    // `scripts/dist` sets the variable. It is read here, so that a new commit rebuilds only this crate.
+    let commit = option_env!("CONFMAN_COMMIT");
+    // The generic code of Raft is compiled here, with the optimisation of this package.
+    confman_cli::cli::main(commit, |host, config, startup| {
+        Box::pin(async move { Node::start::<Runtime>(host, config, &startup).await })
+    })
 }

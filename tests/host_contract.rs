@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::host::{Batch, Direction, Host, KeyRange, Lifeline, Store, Work, contract};
-use confman::real::{FATAL_EXIT_CODE, OpenError, ProcessLifeline, RealHost};
+use confman_core::host::{Batch, Direction, Host, KeyRange, Lifeline, Store, Work, contract};
+use confman_real::real::{FATAL_EXIT_CODE, OpenError, ProcessLifeline, RealHost};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman::base::limits;
+use confman_core::base::limits;
 
 #[test]
 fn a_lowered_limit_takes_effect_in_its_crate() {
@@ -13,7 +13,7 @@ fn a_lowered_limit_takes_effect_in_its_crate() {
     ];
     limits::replace(names.map(|name| (name.to_owned(), 7)).into());
     assert_eq!(limits::BATCH_ENTRIES.get(), 7);
-    assert_eq!(confman::keys::TREE_BYTES_MAX.get(), 7);
+    assert_eq!(confman_storage::keys::TREE_BYTES_MAX.get(), 7);
     assert_eq!(confman_service::api::OVERDUE_AFTER.get(), Duration::from_millis(7));
 }
 

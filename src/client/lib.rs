@@ -2,7 +2,6 @@
 
 #[path = "mod.rs"]
 pub mod client;
-pub mod released;
 
 use confman_core::{base, host, wire};
 use confman_plans::plan;

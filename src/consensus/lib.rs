@@ -2,7 +2,6 @@
 
 pub mod peer;
 pub mod raft;
-pub mod released;
 
 use confman_core::{base, config, host, metrics, model};
 use confman_core::{debug, error, info, warn};

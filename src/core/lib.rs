@@ -7,7 +7,6 @@ pub mod host;
 #[cfg(feature = "node")]
 pub mod metrics;
 pub mod model;
-pub mod released;
 pub mod syntax;
 pub mod wire;
 

@@ -5,7 +5,6 @@
 pub mod formats;
 pub mod plan;
 #[cfg(feature = "node")]
-mod released;
 #[cfg(feature = "node")]
 pub mod schema;
 

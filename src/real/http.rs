@@ -62,21 +62,8 @@ const REFUSALS_MAX: usize = 64;
 
 /// Serves `service`, like a router of axum, on `listener` until `shutdown` completes. Then accepts no more connections,
 /// waits up to 10 s for running requests, and returns. `service` is always ready. `tls` is opened from `config.tls`.
+/// `watchdog` is told what it accepts.
 pub async fn serve_http<S>(
-    listener: TcpListener,
-    service: S,
-    config: &HttpConfig,
-    tls: Option<PortTls>,
-    shutdown: impl Future<Output = ()>,
-) where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future: Send>,
-    S: Clone + Send + Sync + 'static,
-{
-    serve_watched_http(listener, service, config, tls, &Watchdog::default(), shutdown).await;
-}
-
-/// Like [`serve_http`], and tells `watchdog` what it accepts.
-pub async fn serve_watched_http<S>(
     listener: TcpListener,
     service: S,
     config: &HttpConfig,

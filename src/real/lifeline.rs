@@ -36,7 +36,7 @@ impl ProcessLifeline {
         ProcessLifeline { exits: true, ..exiting }
     }
 
-    /// Logs the reason, and calls `hook` with it, once. For tests, and for programs that embed a node.
+    /// Logs the reason, and calls `hook` with it, once.
     pub fn with_hook(hook: impl Fn(&str) + Send + Sync + 'static) -> ProcessLifeline {
         ProcessLifeline { hook: Box::new(hook), exits: false, is_stopping: AtomicBool::new(false) }
     }

@@ -31,7 +31,6 @@ mod open;
 #[cfg(feature = "node")]
 mod open_files;
 #[cfg(feature = "node")]
-#[doc(hidden)]
 pub mod output;
 #[cfg(feature = "node")]
 mod peer_names;
@@ -82,7 +81,7 @@ pub use client::{begin_response, client_host_with_tls};
 #[cfg(feature = "node")]
 pub use detached::{Detached, STUCK_AFTER};
 #[cfg(feature = "node")]
-pub use http::{Watchdog, serve_http, serve_watched_http};
+pub use http::{Watchdog, serve_http};
 #[cfg(feature = "node")]
 pub use lifeline::{FATAL_EXIT_CODE, ProcessLifeline};
 #[cfg(feature = "node")]
@@ -112,7 +111,7 @@ pub use replace::{Readers, replace_file};
 #[cfg(feature = "node")]
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]
-pub use temporary::{TemporaryFolder, copy_folder};
+pub use temporary::{copy_folder, temporary_folder};
 #[cfg(feature = "tls")]
 pub use tls::{ClientTls, TlsError, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]

@@ -3,32 +3,14 @@
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-/// A folder that only its owner can read. It is deleted when this is dropped.
-pub struct TemporaryFolder(PathBuf);
+use tempfile::TempDir;
 
-impl TemporaryFolder {
-    pub fn new(within: &Path) -> io::Result<TemporaryFolder> {
-        // By default, others could read it.
-        let folder = tempfile::Builder::new()
-            .prefix("confman-")
-            .permissions(Permissions::from_mode(0o700))
-            .tempdir_in(within)?;
-        // This type deletes it: its `Drop` is a part of the released API.
-        Ok(TemporaryFolder(folder.keep()))
-    }
-
-    pub fn path(&self) -> &Path {
-        &self.0
-    }
-}
-
-impl Drop for TemporaryFolder {
-    fn drop(&mut self) {
-        // If this fails, the system cleans up its folder for temporary files.
-        let _ = fs::remove_dir_all(&self.0);
-    }
+/// A folder that only its owner can read. It is deleted when the result is dropped.
+pub fn temporary_folder(within: &Path) -> io::Result<TempDir> {
+    // By default, others could read it.
+    tempfile::Builder::new().prefix("confman-").permissions(Permissions::from_mode(0o700)).tempdir_in(within)
 }
 
 /// Copies the content of a folder, except the names in `without`. Returns the total size of the files.

@@ -3,7 +3,6 @@
 pub mod http;
 pub mod inspect;
 pub mod node;
-mod released;
 
 use confman_consensus::{peer, raft};
 use confman_core::{base, config, host, metrics, model, syntax, wire};

@@ -3,7 +3,6 @@
 pub mod api;
 pub mod hooks;
 pub mod oidc;
-pub mod released;
 pub mod secrets;
 
 use confman_consensus::{peer, raft};

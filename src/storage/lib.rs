@@ -4,7 +4,6 @@ pub mod apply;
 pub mod audit;
 pub mod keys;
 pub mod log;
-pub mod released;
 pub mod watch;
 
 use confman_core::{base, host, metrics, model, wire};

@@ -11,6 +11,7 @@ mod catch_up;
 mod certificates;
 mod cli;
 mod client;
+mod client_manual;
 mod clients;
 mod configuration;
 mod confined;

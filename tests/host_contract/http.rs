@@ -9,9 +9,9 @@ use axum::body::Body;
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use bytes::Bytes;
-use confman::config::HttpConfig;
-use confman::host::CertificateNames;
-use confman::real::{PortTls, listen, serve_http};
+use confman_core::config::HttpConfig;
+use confman_core::host::CertificateNames;
+use confman_real::real::{PortTls, Watchdog, listen, serve_http};
 use http_body_util::BodyExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -69,7 +69,7 @@ impl Server {
         change(&mut config);
         let (end, ended) = oneshot::channel();
         let served = tokio::spawn(async move {
-            serve_http(listener, router, &config, tls, async {
+            serve_http(listener, router, &config, tls, &Watchdog::default(), async {
                 let _ = ended.await;
             })
             .await;

@@ -56,8 +56,7 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
     let table: BTreeMap<&str, &[&str]> = IMPORTS.iter().copied().collect();
     let mut findings = Vec::new();
     for source in sources {
-        // `released` adapts all layers, and `tidy/released.rs` says who may import it.
-        let Some(module) = source.module().filter(|module| *module != "released") else { continue };
+        let Some(module) = source.module() else { continue };
         for (at, line) in source.lines.iter().enumerate() {
             if after_each(&line.code, "confman_").iter().any(|rest| rest.trim_start_matches(is_word).starts_with("::"))
             {
@@ -74,7 +73,7 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
             continue;
         };
         let mut check = |at: usize, imported: &str| {
-            let fine = imported == module || matches!(imported, "base" | "released") || allowed.contains(&imported);
+            let fine = imported == module || imported == "base" || allowed.contains(&imported);
             if !fine {
                 let what = format!(
                     "`{module}` may not import `{imported}`: it may import {}. Move the code down, or hand it in as a \

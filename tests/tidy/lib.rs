@@ -14,7 +14,6 @@ mod layers;
 mod limits;
 mod project;
 mod reads;
-mod released;
 mod simulator;
 mod source;
 mod workspace;
@@ -108,11 +107,6 @@ fn protocols_read_with_a_reader() {
 }
 
 #[test]
-fn only_codecs_import_the_past() {
-    assert_none(released::check(sources()));
-}
-
-#[test]
 fn the_modules_of_the_simulator_import_downward() {
     assert_none(simulator::check_layers(sources()));
 }
@@ -158,7 +152,7 @@ fn only_one_package_has_a_program() {
 fn each_rule_sees_its_files() {
     let has_module = |module: &str| sources().iter().any(|source| source.module() == Some(module));
     let modules = IMPORTS.iter().map(|(module, _)| module).chain(SINGLE_MODULES).chain(limits::MODULES);
-    modules.chain(&["released"]).for_each(|module| assert!(has_module(module), "no file is in `{module}`"));
+    modules.for_each(|module| assert!(has_module(module), "no file is in `{module}`"));
 }
 
 #[test]

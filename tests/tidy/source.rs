@@ -42,7 +42,7 @@ impl Source {
         let (folder, in_crate) = below_src.split_once('/')?;
         match in_crate {
             "lib.rs" => None,
-            _ if SINGLE_MODULES.contains(&folder) && !in_crate.starts_with("released/") => Some(below_src),
+            _ if SINGLE_MODULES.contains(&folder) => Some(below_src),
             _ => Some(in_crate),
         }
     }

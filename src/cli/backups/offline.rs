@@ -6,12 +6,14 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use tempfile::TempDir;
+
 use crate::cli::Failure;
 use crate::cli::connection::Format;
 use crate::cli::progress::Progress;
 use crate::host::Files;
 use crate::inspect::{self, Damage, Report, SnapshotReport};
-use crate::real::{self, OpenError, TemporaryFolder};
+use crate::real::{self, OpenError};
 
 pub(in crate::cli) use crate::cli::output::print;
 
@@ -27,7 +29,7 @@ pub(in crate::cli) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Fa
 /// A file that can be read several times.
 pub(in crate::cli) struct Seekable {
     pub path: PathBuf,
-    _folder: Option<TemporaryFolder>,
+    _folder: Option<TempDir>,
 }
 
 impl Seekable {
@@ -55,8 +57,8 @@ impl Seekable {
     }
 }
 
-pub(in crate::cli) fn temporary_folder() -> Result<TemporaryFolder, Failure> {
-    TemporaryFolder::new(&std::env::temp_dir()).map_err(|error| {
+pub(in crate::cli) fn temporary_folder() -> Result<TempDir, Failure> {
+    real::temporary_folder(&std::env::temp_dir()).map_err(|error| {
         Failure::failed(format!("cannot create a temporary folder: {error}"))
             .advise("Set TMPDIR to a folder with enough space")
     })

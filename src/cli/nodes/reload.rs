@@ -90,9 +90,7 @@ impl<'a> Reloader<'a> {
                 return self.report(Some(format!("{file} is invalid, and `confman config check` says why")));
             }
         };
-        node.reload_keys(loaded.node.api_keys.clone());
-        node.reload_backup_keys(loaded.interfaces.backup_keys.clone());
-        node.reload_issuers(&loaded.interfaces.issuers);
+        node.reload_access(&loaded.node);
         let master_keys = self.wait_for("secrets.keyFile", read_master_keys(loaded.clone())).await;
         self.report(master_keys.as_ref().err().cloned());
         match master_keys {
@@ -101,7 +99,7 @@ impl<'a> Reloader<'a> {
         }
         let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
         journal::reloaded(&self.logging.journal, &loaded, &need_restart);
-        let keys = loaded.node.api_keys.len() + loaded.interfaces.backup_keys.len();
+        let keys = loaded.node.api_keys.len() + loaded.node.backup_keys.len();
         crate::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
         if !need_restart.is_empty() {
             crate::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");

@@ -81,7 +81,7 @@ pub(in crate::cli) struct Tls {
 
 impl Tls {
     /// Reads the certificates that the configuration names.
-    pub fn open(Loaded { node: config, interfaces, .. }: &Loaded) -> Result<Tls, Failure> {
+    pub fn open(Loaded { node: config, .. }: &Loaded) -> Result<Tls, Failure> {
         let open = |port: Port, config: &Option<TlsConfig>| {
             config.as_ref().map(|config| PortTls::open(port, config)).transpose()
         };
@@ -90,7 +90,7 @@ impl Tls {
         let peer = open(Port::Peers, &config.peer.tls).map_err(invalid)?;
         let peer = peer.map(|port| PeerTls { port, connects: config.peer.connects_with_tls });
         let mut issuers = Vec::new();
-        for issuer in &interfaces.issuers {
+        for issuer in &config.issuers {
             let options = TlsOptions { authority: issuer.oidc.authority.clone(), ..TlsOptions::default() };
             let mut transport =
                 real::transport_by_proxy(&options).map_err(|error| Failure::invalid(error.to_string()))?;
@@ -223,7 +223,6 @@ async fn run_node(
     let targets = reloader.loaded.hooks.clone();
     let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
     let startup = startup.with_master_keys(master_keys);
-    let startup = startup.with_interfaces(reloader.loaded.interfaces.clone());
     reloader.register(startup.metrics());
     reloader.tls.register(startup.metrics(), &config);
     real::watch_resolver(startup.metrics());
@@ -231,7 +230,7 @@ async fn run_node(
     let address = http.local_addr().map_err(|error| failed(&error))?;
     actors.spawn(watchdog.clone().run(address, startup.metrics().clone()));
     let mut outcome = Ok(None);
-    real::serve_watched_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
+    real::serve_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
         // clients, and a signal can stop the node.
         let starting = actors.spawn(start_node(on_runtime, host, config, startup.clone()));

@@ -210,29 +210,24 @@ impl PeerHandle {
     }
 
     /// The steady round trips to the nodes that respond.
-    #[doc(hidden)]
     pub fn round_trips(&self) -> BTreeMap<NodeId, Duration> {
         self.0.context.qualities.round_trips(self.0.context.host.clock.now())
     }
 
     /// Whether a node answers the pings.
-    #[doc(hidden)]
     pub fn is_in_contact(&self, node: NodeId) -> bool {
         self.0.context.qualities.is_in_contact(node, self.0.context.host.clock.now())
     }
 
-    #[doc(hidden)]
     pub fn unstable_links(&self) -> Vec<NodeId> {
         self.0.context.qualities.unstable(self.0.context.host.clock.now())
     }
 
-    #[doc(hidden)]
     pub fn transfers(&self, node: NodeId) -> Transfers {
         self.0.context.qualities.transfers(node)
     }
 
     /// The clock of this node, corrected by those of the voters.
-    #[doc(hidden)]
     pub fn clock(&self) -> &Arc<MajorityClock> {
         &self.0.context.clock
     }

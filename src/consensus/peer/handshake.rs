@@ -45,8 +45,8 @@ pub struct Versions {
     pub max: u16,
 }
 
-/// The versions of a node whose cluster is at the first level.
-pub const VERSIONS: Versions = Versions::new(Level::FIRST, Level::NEWEST);
+/// The versions of a node whose cluster does not use the newest level yet.
+pub const VERSIONS: Versions = Versions::new(Level::OLDEST_SERVED, Level::NEWEST);
 
 impl Versions {
     /// The versions of a node that can read formats up to `newest`, in a cluster at level `used`.

@@ -90,7 +90,6 @@ pub(super) enum Msg {
 impl RaftHandle {
     /// Proposes a command, stamped with the time of a majority. Only the leader can. Waits until the command is
     /// committed and applied here, or until `deadline`.
-    #[doc(hidden)]
     pub fn propose_command(
         &self,
         command: Command,
@@ -148,13 +147,11 @@ impl RaftHandle {
 
     /// Changes the members or the leader, see [`MemberChange`]. Only the leader can, one change at a time. Returns when
     /// the change is committed, or at `deadline`.
-    #[doc(hidden)]
     pub async fn change_membership(&self, request: ChangeRequest, deadline: Monotonic) -> Result<Changed, ChangeError> {
         self.change_membership_for(Requester::cluster(), request, deadline).await
     }
 
     /// Like [`RaftHandle::change_membership`], for an operator whom the audit log names.
-    #[doc(hidden)]
     pub async fn change_membership_for(
         &self,
         requester: Requester,
@@ -211,7 +208,6 @@ impl RaftHandle {
     }
 
     /// Takes the next step towards a log without the entries up to an applied index: a snapshot, or the purge.
-    #[doc(hidden)]
     pub async fn purge(&self, upto: LogIndex) {
         self.inbox.send(Msg::Purge(upto)).await.ok();
     }
@@ -236,32 +232,27 @@ impl RaftHandle {
 
     /// Whether the state has all that this replica has served before its start. That is so once it has caught up. After
     /// a clean stop, it also serves its old state if it cannot catch up.
-    #[doc(hidden)]
     pub fn may_serve(&self, is_caught_up: bool) -> bool {
         self.ageing.may_serve(is_caught_up)
     }
 
     /// The replica has all that it served before a clean stop, and was last sure to be current this long ago.
-    #[doc(hidden)]
     pub fn resume(&self, age: Duration) {
         self.ageing.resume(age);
     }
 
     /// From now on, the replica serves no reads and accepts no entries. Returns whether its state has all that it has
     /// ever served.
-    #[doc(hidden)]
     pub fn close(&self) -> bool {
         self.ageing.close();
         self.status.borrow().caught_up || self.ageing.has_resumed()
     }
 
     /// The last log entry, durable or not.
-    #[doc(hidden)]
     pub fn last_log(&self) -> Option<LogId> {
         self.wal.last()
     }
 
-    #[doc(hidden)]
     pub fn config(&self) -> &RaftConfig {
         &self.config
     }

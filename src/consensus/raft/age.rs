@@ -32,7 +32,6 @@ limits! {
 
 /// How current a replica is. The order is from better to worse.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Staleness {
     /// Its age is within the limit.
     #[default]
@@ -47,7 +46,6 @@ pub enum Staleness {
 
 /// The age of a state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Age {
     pub staleness: Staleness,
     /// The state has all writes that were acknowledged earlier than this long ago.
@@ -55,13 +53,11 @@ pub struct Age {
 }
 
 impl Age {
-    #[doc(hidden)]
     pub fn new(staleness: Staleness, time: Duration) -> Age {
         Age { staleness, time }
     }
 
     /// The age of what was read from several states.
-    #[doc(hidden)]
     pub fn oldest(ages: impl IntoIterator<Item = Age>) -> Age {
         let worse = |one: Age, other: Age| Age {
             staleness: one.staleness.max(other.staleness),

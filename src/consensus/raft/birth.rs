@@ -29,7 +29,6 @@ limits! {
 }
 
 /// The cause of an error of [`derive_replica`]. It does not wait for space, because its log would grow meanwhile.
-#[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 #[error("the disk has no space for {bytes} bytes")]
 pub struct CopyDoesNotFit {

@@ -89,7 +89,6 @@ mod voter;
 pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
 pub use birth::{CopyDoesNotFit, derive_replica};
-#[doc(hidden)]
 pub use members::Forceable;
 pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};
 pub use ping::{is_ping, large_frames_pass};

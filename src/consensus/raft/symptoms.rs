@@ -14,31 +14,26 @@ pub struct CallTimes {
 }
 
 impl RaftHandle {
-    #[doc(hidden)]
     pub fn log_times(&self) -> CallTimes {
         let now = self.host.clock.now();
         CallTimes { waiting: now.since(self.wal.busy_since().unwrap_or(now)), usual: self.wal.syncs().usual(now) }
     }
 
-    #[doc(hidden)]
     pub fn store_times(&self) -> CallTimes {
         let now = self.host.clock.now();
         CallTimes { waiting: self.network.store.wait(now), usual: self.network.store.usual(now) }
     }
 
-    #[doc(hidden)]
     pub fn store_hangs(&self) -> bool {
         self.network.store.hangs(self.host.clock.now())
     }
 
     /// Tells a leader why it should hand over. It must be repeated each second.
-    #[doc(hidden)]
     pub fn report_handicaps(&self, handicaps: Handicaps) {
         self.network.succession.lock().handicaps = Some((self.host.clock.now(), handicaps));
     }
 
     /// The alarm of a leader that keeps its role in spite of a handicap, because earlier handovers have not helped.
-    #[doc(hidden)]
     pub fn postponed_handover(&self) -> Option<Trouble> {
         let (until, handicap, node) = self.network.succession.lock().postponed?;
         let detail = format!(
@@ -49,7 +44,6 @@ impl RaftHandle {
     }
 
     /// The followers that have lost entries which they had acknowledged.
-    #[doc(hidden)]
     pub fn rolled_back(&self) -> Vec<NodeId> {
         self.network.rollbacks.nodes(self.host.clock.now())
     }

@@ -36,10 +36,11 @@ impl Level {
     /// return by their revisions, and reports say since when a process fails.
     pub const REPAIRS: Level = Level(6);
     /// The cluster has grants for tokens and the names of people, and API keys can be for backups only.
-    #[doc(hidden)]
     pub const CLUSTER_GRANTS: Level = Level(6);
+    /// The level of the previous release. Below it, a node votes, replicates and applies, but serves no client.
+    pub const OLDEST_SERVED: Level = Level(6);
     /// The highest level that this version supports.
-    pub const NEWEST: Level = Level::REPAIRS;
+    pub const NEWEST: Level = Level(7);
 
     /// The version byte of a format whose version byte was `first` at [`Level::FIRST`].
     pub const fn version(self, first: u8) -> u8 {

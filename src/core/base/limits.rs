@@ -70,7 +70,6 @@ pub fn replace(limits: BTreeMap<String, usize>) {
 }
 
 impl<T> Limit<T> {
-    #[doc(hidden)]
     pub const fn new(name: &'static str, default: T) -> Limit<T> {
         Limit { name, default, value: AtomicU64::new(UNUSED) }
     }

@@ -1,7 +1,7 @@
 //! The macros of `tracing`, with targets that do not depend on the crate.
 //!
-//! Users filter their logs by names like `confman::raft`, also in a program that embeds a node. The macros of `tracing`
-//! would name that module `confman_consensus::raft`.
+//! Users filter their logs by names like `confman::raft`. The macros of `tracing` would name that module
+//! `confman_consensus::raft`.
 
 const ROOT: &[u8] = b"confman";
 

@@ -31,7 +31,7 @@ enum Purpose {
 #[derive(Default)]
 pub(super) struct Keys {
     pub with_roles: Vec<ApiKey>,
-    /// See [`Interfaces::backup_keys`](super::Interfaces::backup_keys).
+    /// See [`NodeConfig::backup_keys`](super::NodeConfig::backup_keys).
     pub for_backups: Vec<ApiKey>,
 }
 

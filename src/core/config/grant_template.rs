@@ -7,7 +7,6 @@ use crate::model::{Grant, Namespace, Role};
 
 /// One section of grants: a role, and its rights to secrets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub struct GrantTemplate {
     /// A claim, and the value that it must have.
     pub condition: Option<(String, String)>,

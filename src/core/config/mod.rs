@@ -14,6 +14,7 @@
 //! | `hooks.rs` | the receivers that hooks may call |
 //! | `oidc.rs` | the identity providers |
 //! | `grant_template.rs` | grants that take a namespace from a claim |
+//! | `protocols.rs` | Consul and Spring |
 //! | `tls.rs` | TLS |
 //!
 //! Nothing here opens a file: the caller reads `node.toml`, and passes a function that reads a `secretFile`.
@@ -21,9 +22,9 @@
 mod auth;
 mod grant_template;
 mod hooks;
-mod interfaces;
 mod oidc;
 mod parse;
+mod protocols;
 mod reference;
 mod section;
 mod settings;
@@ -43,9 +44,9 @@ use crate::base::{Level, NodeId};
 pub use auth::certificate_digest;
 pub use grant_template::GrantTemplate;
 pub use hooks::HookTargets;
-pub use interfaces::{Interfaces, RolloutWaits, SignInConfig};
-pub use oidc::{ClaimGrant, IssuerConfig, OidcConfig, is_safe_url};
+pub use oidc::{ClaimGrant, IssuerConfig, OidcConfig, SignInConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
+pub use protocols::ProtocolsConfig;
 pub use reference::reference;
 pub use settings::{Fallback, Form, LOG_DEFAULT, SETTINGS, Setting};
 pub use sources::{Effective, Origin, Sources};
@@ -74,8 +75,31 @@ pub struct NodeConfig {
     pub requests: RequestConfig,
     pub monitoring: MonitoringConfig,
     pub api_keys: Vec<ApiKey>,
-    /// `None` if no identity provider is used.
-    pub oidc: Option<OidcConfig>,
+    /// The API keys and client certificates with the role `backups`. Their field `role` has no meaning.
+    pub backup_keys: Vec<ApiKey>,
+    /// All identity providers, including that of `[auth.oidc]`.
+    pub issuers: Vec<IssuerConfig>,
+    /// `None` if the console offers only API keys.
+    pub sign_in: Option<SignInConfig>,
+    pub protocols: ProtocolsConfig,
+    pub rollouts: RolloutWaits,
+    /// The setting `hooks.consoleUrl`.
+    pub console_url: Option<String>,
+}
+
+/// How long rollouts wait for instances to reconnect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RolloutWaits {
+    /// After an election.
+    pub leader: Duration,
+    /// After a node has failed or started.
+    pub node: Duration,
+}
+
+impl Default for RolloutWaits {
+    fn default() -> RolloutWaits {
+        RolloutWaits { leader: Duration::from_secs(30), node: Duration::from_secs(30) }
+    }
 }
 
 /// Address and limits of the REST server.
@@ -109,6 +133,14 @@ pub struct PeerConfig {
 }
 
 impl NodeConfig {
+    /// The URL of the console's page, for links.
+    pub fn console_page(&self) -> String {
+        let url = self.console_url.as_deref().unwrap_or(&self.http.url).trim_end_matches('/');
+        // A host may have the name `ui`.
+        let is_page = url.ends_with("/ui") && !is_base_url(url);
+        if is_page { url.to_owned() } else { format!("{url}/ui") }
+    }
+
     /// The ports on which this node accepts connections from other machines without TLS.
     pub fn unencrypted(&self) -> Unencrypted {
         let is_open = |listen: &str, tls: &Option<TlsConfig>| {

@@ -10,7 +10,6 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
 use super::auth;
-use super::interfaces::Access;
 use super::oidc;
 use super::section::{LoadContext, Section};
 use super::settings;
@@ -33,7 +32,6 @@ pub struct ConfigError(pub Vec<String>);
 pub struct Loaded {
     pub node: NodeConfig,
     pub hooks: super::HookTargets,
-    pub interfaces: super::Interfaces,
     pub master_key_file: Option<PathBuf>,
     /// The log level, or levels by module.
     pub log: String,
@@ -77,7 +75,7 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         }
     };
     let top = Section::top(&context, document.get_ref());
-    let (node, access) = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read).unzip();
+    let node = read_node(&top, file.parent().unwrap_or(Path::new("")), sources.read);
     let log = top.checked_string("log", LOG_RULE, is_log_filter);
     let log = log.or_else(|| {
         let fallback = top.fallback("log")?;
@@ -85,13 +83,12 @@ pub fn load(sources: &Sources<'_>) -> Result<Loaded, ConfigError> {
         Some(fallback.to_owned())
     });
     let hooks = super::hooks::read(&top);
-    let interfaces = super::interfaces::read(&top, access.unwrap_or_default());
     let master_key_file = read_key_file(&top, file.parent().unwrap_or(Path::new("")), node.as_ref());
     let errors = context.errors();
     match (node, log) {
         (Some(node), Some(log)) if errors.is_empty() => {
             let (effective, ignored) = context.into_effective();
-            Ok(Loaded { node, hooks, interfaces, master_key_file, log, effective, ignored })
+            Ok(Loaded { node, hooks, master_key_file, log, effective, ignored })
         }
         _ => Err(ConfigError(errors)),
     }
@@ -134,11 +131,7 @@ fn read_key_file(top: &Section<'_, '_>, folder: &Path, node: Option<&NodeConfig>
     Some(file)
 }
 
-fn read_node(
-    top: &Section<'_, '_>,
-    folder: &Path,
-    read: &dyn Fn(&Path) -> io::Result<String>,
-) -> Option<(NodeConfig, Access)> {
+fn read_node(top: &Section<'_, '_>, folder: &Path, read: &dyn Fn(&Path) -> io::Result<String>) -> Option<NodeConfig> {
     let cluster_rule = "it must be 1 to 64 characters of A-Z, a-z, 0-9, `.`, `_` and `-`, the same on all nodes";
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-_".contains(c);
     let is_valid = |text: &str| (1..=64).contains(&text.len()) && text.chars().all(plain);
@@ -164,7 +157,11 @@ fn read_node(
     let monitoring = read_monitoring(top);
     let access = top.section("auth");
     let (keys, issuers) = (auth::read(&access), oidc::read(&access, folder));
-    let node = NodeConfig {
+    let sign_in = oidc::read_sign_in(top);
+    let protocols = super::protocols::read(top);
+    let rollouts = read_rollouts(top);
+    let console_url = super::hooks::read_console_url(top);
+    Some(NodeConfig {
         cluster: cluster?,
         node,
         data_dir: resolve_path(folder, top, "dataDir", &data_dir?),
@@ -178,9 +175,18 @@ fn read_node(
         requests,
         monitoring,
         api_keys: keys.with_roles,
-        oidc: issuers.iter().find(|issuer| issuer.is_main()).map(|issuer| issuer.oidc.clone()),
-    };
-    Some((node, Access { issuers, backup_keys: keys.for_backups }))
+        backup_keys: keys.for_backups,
+        issuers,
+        sign_in,
+        protocols,
+        rollouts,
+        console_url,
+    })
+}
+
+fn read_rollouts(top: &Section<'_, '_>) -> super::RolloutWaits {
+    let section = top.section("rollouts");
+    super::RolloutWaits { leader: section.duration("leaderWait"), node: section.duration("nodeWait") }
 }
 
 fn read_members(top: &Section<'_, '_>) -> Vec<MemberConfig> {

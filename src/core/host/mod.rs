@@ -59,13 +59,11 @@ pub trait Clock: Send + Sync {
     /// The time of the wall clock. It may jump, and may differ from that of other nodes.
     fn wall(&self) -> WallTime;
     /// The time of this machine alone. Within a node, [`Clock::wall`] is corrected by the clocks of the other nodes.
-    #[doc(hidden)]
     fn uncorrected_wall(&self) -> WallTime {
         self.wall()
     }
 
     /// Whether `wall` is so early only because the clocks of some voters are unknown: no majority is within the margin.
-    #[doc(hidden)]
     fn is_held_back(&self, _margin: Duration) -> bool {
         false
     }

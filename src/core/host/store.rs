@@ -90,17 +90,14 @@ pub trait Store: Send + Sync {
 
     /// Like [`Store::shred`], as far as that leaves `spare_bytes` of the disk free. `state_bytes` is the size of all rows.
     /// Returns false if another call may free more.
-    #[doc(hidden)]
     fn reclaim(&self, _state_bytes: u64, _spare_bytes: u64) -> Result<bool, StoreError> {
         Ok(true)
     }
 
     /// Sets `storage.reserveBytes` for the work that the store does by itself. This call never waits.
-    #[doc(hidden)]
     fn set_reserve(&self, _reserve_bytes: u64) {}
 
     /// The free disk space for which a merge waits, if one does. This call never waits.
-    #[doc(hidden)]
     fn merge_needs_bytes(&self) -> Option<u64> {
         None
     }
@@ -112,7 +109,6 @@ pub trait StoreView: Send + Sync {
     /// At most `limit` rows of `range`, starting at the end that `direction` names.
     fn scan(&self, range: &KeyRange, limit: usize, direction: Direction) -> Result<Vec<Row>, StoreError>;
     /// A forward scan that may end early, once its values exceed `bytes_max`. Only an empty result ends the range.
-    #[doc(hidden)]
     fn scan_bytes(&self, range: &KeyRange, limit: usize, _bytes_max: usize) -> Result<Vec<Row>, StoreError> {
         self.scan(range, limit, Direction::Forward)
     }

@@ -26,7 +26,6 @@ pub trait Transport: Send + Sync {
 
 /// The name and the labels of an instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct InstanceName {
     /// Without it, each process is an instance of its own.
     pub name: Option<String>,

@@ -13,13 +13,11 @@ pub(super) struct Checks(Arc<Mutex<Vec<Check>>>);
 
 impl Metrics {
     /// Adds a check that returns the current troubles of a part of the node. It runs for each report, and must not wait.
-    #[doc(hidden)]
     pub fn register_check<T: IntoIterator<Item = Trouble>>(&self, check: impl Fn() -> T + Send + Sync + 'static) {
         let check = Arc::new(move || Vec::from_iter(check()));
         self.checks.0.lock().expect("no holder of this lock panics").push(check);
     }
 
-    #[doc(hidden)]
     pub fn checks(&self) -> WeakChecks {
         WeakChecks(Arc::downgrade(&self.checks.0))
     }

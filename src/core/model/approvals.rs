@@ -19,7 +19,6 @@ pub(crate) struct Terms {
 }
 
 /// An API key of the cluster. A later one may have the same name.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApprovingKey {
     pub name: ApiKeyName,

@@ -219,13 +219,11 @@ impl Digest {
 impl AuditEvent {
     /// Whether it is about an entry, or changes parents.
     #[cfg(feature = "node")]
-    #[doc(hidden)]
     pub fn is_inheritable(&self) -> bool {
         self.action.as_str().starts_with("config.") || self.is_of_parents()
     }
 
     #[cfg(feature = "node")]
-    #[doc(hidden)]
     pub fn is_of_parents(&self) -> bool {
         let has_detail = self.notes.as_ref().is_some_and(|notes| notes.detail.is_some());
         has_detail && matches!(self.action, Action::NamespaceSet | Action::NamespaceDelete)

@@ -170,7 +170,6 @@ pub struct ContentFilter {
 }
 
 impl ContentFilter {
-    #[doc(hidden)]
     pub fn selects(&self, content: &Content) -> bool {
         let has = |filter: &LabelFilter| content.labels.as_ref().is_some_and(|labels| filter.matches(labels));
         self.value_type.is_none_or(|it| it == content.value_type) && self.labels.iter().all(has)

@@ -125,7 +125,6 @@ impl TryFrom<EncodedGrants> for Grants {
 
 impl Grants {
     /// Any number of grants. The caller keeps to the limits.
-    #[doc(hidden)]
     pub fn union(grants: impl IntoIterator<Item = Grant>) -> Grants {
         let mut kept: Vec<Grant> = Vec::new();
         // A grant comes after all that can include it: after those above it, and after the higher roles.
@@ -149,12 +148,10 @@ impl Grants {
     }
 
     /// No role on any namespace. An API key without grants is one for backups.
-    #[doc(hidden)]
     pub fn none() -> Grants {
         Grants(Vec::new())
     }
 
-    #[doc(hidden)]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -217,7 +214,6 @@ impl Grants {
 
     /// Fails if they do not allow all that the operation reads and changes. [`Op::RotateApiKey`] and
     /// [`Op::RevokeApiKey`] also depend on the grants of the key that they name.
-    #[doc(hidden)]
     pub fn require_for(&self, op: &Op) -> Result<(), Missing> {
         let everything = |role| self.require(role, None);
         match op {

@@ -44,7 +44,6 @@ pub struct Hook {
 }
 
 /// Stored: the order is fixed.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SigningSecret {
     Plain(HookSecret),
@@ -214,7 +213,6 @@ impl EventFilter {
         self.namespace.as_ref().is_none_or(concerns) && self.has_action(event.action.as_str())
     }
 
-    #[doc(hidden)]
     pub fn has_action(&self, action: &str) -> bool {
         self.actions.is_empty() || self.actions.iter().any(|pattern| key_matches(pattern, action))
     }

@@ -70,7 +70,6 @@ impl Inheritance {
     }
 
     /// The name of a row.
-    #[doc(hidden)]
     pub fn name(parent: &Namespace, child: &Namespace) -> String {
         format!("{parent} to {child}")
     }
@@ -85,13 +84,7 @@ impl Inheritance {
         Ok(by_name.into_values().map(|record| record.body()).collect())
     }
 
-    /// All of this group.
-    pub(crate) fn all_in<V: View>(view: &V) -> Result<Vec<Inheritance>, V::Error> {
-        Ok(view.resources(Inheritance::KIND.byte, usize::MAX)?.iter().map(|record| record.body()).collect())
-    }
-
     /// The first children of a namespace.
-    #[doc(hidden)]
     pub fn children_of<V: View>(view: &V, parent: &Namespace, limit: usize) -> Result<Vec<Namespace>, V::Error> {
         let records = view.resources_named(Inheritance::KIND.byte, &format!("{parent} to "), limit)?;
         Ok(records.iter().map(|record| record.body::<Inheritance>().child).collect())

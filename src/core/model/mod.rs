@@ -12,7 +12,7 @@ mod change_edits;
 mod change_request;
 mod change_view;
 mod cluster_event;
-mod codec;
+pub mod codec;
 mod command;
 mod condition;
 mod connections;

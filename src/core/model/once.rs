@@ -59,7 +59,6 @@ impl From<IdempotencyKey> for String {
 pub struct Fingerprint(pub [u8; 32]);
 
 impl Fingerprint {
-    #[doc(hidden)]
     pub fn of_request(op: &Op, condition: &Condition) -> Fingerprint {
         let request = postcard::to_stdvec(&(op, condition)).expect("a request always becomes postcard");
         Fingerprint(sha256(&[&request]))

@@ -19,7 +19,6 @@ pub struct ClusterGrant {
 
 /// One value of a claim in the tokens of an issuer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct ClaimValue {
     /// The name that the issuer has in the configuration files.
     pub issuer: String,

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::base::WallTime;
 use crate::base::pins::Pins;
-use crate::released::encoding::ExtraOp;
+use crate::model::codec::ExtraOp;
 
 #[test]
 fn commands() {

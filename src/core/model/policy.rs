@@ -309,12 +309,9 @@ pub struct Violation {
 }
 
 impl Violation {
-    #[doc(hidden)]
     pub const REQUIRED: &'static str = "the key is required";
-    #[doc(hidden)]
     pub const TOO_COSTLY: &'static str = "the value is too costly to check against its schema";
 
-    #[doc(hidden)]
     pub fn required(namespace: Namespace, key: Key, policy: Namespace) -> Violation {
         Violation { namespace, key, policy, pointer: String::new(), message: Violation::REQUIRED.to_owned() }
     }

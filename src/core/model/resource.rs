@@ -16,7 +16,7 @@ use super::{
 };
 use crate::base::{GroupId, Level, LogId, WallTime};
 
-/// The byte 9 is taken too, by `released/encoding/operations.rs`.
+/// The byte 9 is taken too, by `codec/operations.rs`.
 static KINDS: &[Declared] = &[
     declared::<Policy>(),
     declared::<ChangeRequest>(),
@@ -61,24 +61,20 @@ pub trait Resource: Serialize + DeserializeOwned {
     }
 
     /// What is stored when it replaces none.
-    #[doc(hidden)]
     fn replacing_none(self) -> Self {
         self
     }
 
     /// The lowest format level whose nodes can read it. `annexes!` implements this function and the next two.
-    #[doc(hidden)]
     fn body_level(&self) -> Level {
         Self::KIND.level
     }
 
-    #[doc(hidden)]
     fn write_body(&self, body: &mut Vec<u8>) {
         codec::append(self, body);
     }
 
     /// Decodes the start of `body`, and leaves the rest there.
-    #[doc(hidden)]
     fn read_body(body: &mut &[u8]) -> Option<Self> {
         codec::take(body)
     }

@@ -332,7 +332,6 @@ impl Progress {
 }
 
 impl Timer {
-    #[doc(hidden)]
     pub fn is_of_rollout(self) -> bool {
         self.due == NEVER
     }

@@ -97,7 +97,6 @@ impl Routes {
     }
 
     /// The groups whose namespaces an operation reads or changes.
-    #[doc(hidden)]
     pub fn groups_for(&self, op: &Op) -> BTreeSet<GroupId> {
         match op.tree() {
             Some(prefix) => self.groups_under(prefix),

@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use fjall::{Database, Keyspace, Readable};
+use tempfile::TempDir;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::folder::{ENGINE_DIR, MARKER_FILE, missing_file, open_engine};
 use super::{STORES_DIR, collect, failed, into_bytes, journal};
 use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
-use crate::real::temporary::{TemporaryFolder, copy_folder};
+use crate::real::temporary::{copy_folder, temporary_folder};
 
 /// A damaged file of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +70,7 @@ impl Checker {
         }
         self.check_journals(&folder.join(ENGINE_DIR))?;
         self.check_trees(&folder.join(ENGINE_DIR))?;
-        let copy = TemporaryFolder::new(copies)?;
+        let copy = temporary_folder(copies)?;
         let to = copy.path().join(name);
         self.bytes = copy_folder(folder, &to, &[])?;
         if !self.damage.is_empty() {
@@ -192,7 +193,7 @@ struct OfflineStore {
     // Dropped in this order: the keyspace, the database, the files.
     rows: Keyspace,
     database: Database,
-    _copy: TemporaryFolder,
+    _copy: TempDir,
 }
 
 impl OfflineStore {

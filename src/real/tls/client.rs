@@ -89,7 +89,6 @@ impl ClientTls {
     }
 
     /// Performs the handshake, and verifies that the certificate of the other side is valid for `host`.
-    #[doc(hidden)]
     pub async fn connect(&self, host: &str, stream: TcpStream) -> Result<TlsStream<TcpStream>, String> {
         connect(&self.0, host, stream).await.map_err(|error| error.to_string())
     }

@@ -200,7 +200,6 @@ impl PortTls {
     }
 
     /// Like [`PortTls::reload`], without blocking. A read that an operator has asked for never joins an earlier one.
-    #[doc(hidden)]
     pub async fn read_again(&self, is_requested: bool) {
         let Shared { config, reads, requests, .. } = &*self.0;
         if is_requested {
@@ -224,7 +223,6 @@ impl PortTls {
     }
 
     /// Why the files that were read last are not in use.
-    #[doc(hidden)]
     pub fn file_error(&self) -> Option<String> {
         let current = self.0.current.read().expect("no code that holds this lock can panic");
         current.error.as_ref().map(|error| format!("{}: {error}", self.0.port.setting()))

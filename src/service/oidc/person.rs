@@ -17,7 +17,6 @@ const NAME_CHARS_MAX: usize = 64;
 
 /// It is sent between nodes in tickets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct Person {
     /// The name of the issuer in the configuration file.
     pub issuer: String,
@@ -32,7 +31,6 @@ pub struct Person {
 
 /// Grants of the configuration file, and the claims that give them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[doc(hidden)]
 pub struct FileGrant {
     /// Each is `CLAIM=VALUE`.
     pub claims: Vec<String>,

@@ -17,7 +17,7 @@ const NOW: u64 = 1_700_000_000;
 
 fn start() -> (FakeHost, FakeProvider, IdentityProvider) {
     let (fake, provider) = (host(), FakeProvider::default());
-    let node = IdentityProvider::new(&fake.host, Arc::new(provider.clone()), config());
+    let node = IdentityProvider::new(&fake.host, Arc::new(provider.clone()), IssuerConfig::main(config()));
     (fake, provider, node)
 }
 
@@ -168,12 +168,12 @@ async fn new_rules_end_sessions() {
     let (session, digest) = (verify(&node, &token).await.expect("a valid token"), node.digest());
     let mut changed = config();
     changed.grants.reverse();
-    node.reload(&changed);
+    node.reload(&[IssuerConfig::main(changed.clone())]);
     assert!(node.is_valid(&session) && node.digest() == digest, "the order means nothing");
     changed.grants.retain(|rule| rule.value != "ops");
-    node.reload(&OidcConfig { issuer: "https://other.test".to_owned(), ..changed.clone() });
+    node.reload(&[IssuerConfig::main(OidcConfig { issuer: "https://other.test".to_owned(), ..changed.clone() })]);
     assert!(node.is_valid(&session), "another provider needs a restart");
-    node.reload(&changed);
+    node.reload(&[IssuerConfig::main(changed.clone())]);
     assert!(!node.is_valid(&session) && node.digest() != digest);
     assert_eq!(verify(&node, &token).await, Err(TokenError::NoGrants("oidc:a".to_owned())));
 }
@@ -260,7 +260,7 @@ async fn the_keys_outlast_a_restart_but_not_a_change_of_the_issuer() {
     assert!(verify(&node, &token).await.is_ok());
     tokio::time::sleep(Duration::from_secs(1)).await;
     provider.set_down(true);
-    let restarted = |config| IdentityProvider::new(&fake.host, Arc::new(provider.clone()), config);
+    let restarted = |config| IdentityProvider::new(&fake.host, Arc::new(provider.clone()), IssuerConfig::main(config));
     assert!(verify(&restarted(config()), &token).await.is_ok());
     let other = OidcConfig { issuer: "https://login.test/other".to_owned(), ..config() };
     assert_eq!(verify(&restarted(other), &token).await, Err(TokenError::NoKeys));
@@ -272,7 +272,7 @@ async fn a_claim_gives_a_namespace_only_if_it_is_one_segment() {
     let condition = Some(("groups".to_owned(), "pods".to_owned()));
     let templates = vec![GrantTemplate { condition, roles: vec![(Role::Reader, Some("prod/{team}".to_owned()))] }];
     let issuer = IssuerConfig { name: "pods".to_owned(), templates, ..IssuerConfig::main(config()) };
-    let node = IdentityProvider::of_issuer(&fake.host, Arc::new(provider.clone()), issuer);
+    let node = IdentityProvider::new(&fake.host, Arc::new(provider.clone()), issuer);
     let token = |group, team| provider.token(&with(claims("a", &[group], NOW + 600), "team", team));
     let session = verify(&node, &token("pods", json!("shop"))).await.expect("a valid token");
     assert_eq!(session.grants.to_string(), "reader on prod/shop");
@@ -282,7 +282,7 @@ async fn a_claim_gives_a_namespace_only_if_it_is_one_segment() {
     for bad in json!(["", "a/b", "..", "*", "{sub}", "a b", "x".repeat(65), ["shop"], 7, null]).as_array().unwrap() {
         assert_eq!(verify(&node, &token("pods", bad.clone())).await, refused, "{bad}");
     }
-    node.reload_from(&[]);
+    node.reload(&[]);
     assert!(!node.is_valid(&session), "its issuer was removed");
 }
 
@@ -295,7 +295,7 @@ async fn each_issuer_saves_its_own_keys() {
         for (name, provider) in &providers {
             provider.set_down(is_down);
             let issuer = IssuerConfig { name: (*name).to_owned(), ..IssuerConfig::main(config()) };
-            let node = IdentityProvider::of_issuer(&fake.host, Arc::new(provider.clone()), issuer);
+            let node = IdentityProvider::new(&fake.host, Arc::new(provider.clone()), issuer);
             assert!(verify(&node, &provider.token(&claims("a", &["ops"], NOW + 600))).await.is_ok(), "{name}");
         }
     }

@@ -130,7 +130,6 @@ impl ApplyHandle {
     ///
     /// # Panics
     /// If the first entry does not directly follow the last applied one, the actor panics, which stops the node.
-    #[doc(hidden)]
     pub async fn apply_batch(&self, batch: Vec<ApplyEntry>) -> Result<Vec<Applied>, ApplyError> {
         self.ask(|reply| Msg::Apply { batch, reply }).await?
     }

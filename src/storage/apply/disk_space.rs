@@ -55,7 +55,6 @@ impl Retries {
     }
 
     /// Waits after work has run out of space, although it seemed to fit. Each wait is longer, unless space is freed.
-    #[doc(hidden)]
     pub async fn wait_after_shortage(&mut self, work: DiskWork) {
         let DiskSpace { host, reserve_bytes, troubles } = &self.space;
         let end = host.clock.now().after(self.pauses.after_failure());
@@ -107,13 +106,11 @@ impl DiskSpace {
     }
 
     /// Its waits become alarms of this replica.
-    #[doc(hidden)]
     pub fn reporting_to(self, apply: &ApplyHandle) -> DiskSpace {
         DiskSpace { troubles: apply.raised_troubles(), ..self }
     }
 
     /// An unknown free space stops no work.
-    #[doc(hidden)]
     pub async fn free_bytes(&self) -> u64 {
         self.host.files.free_bytes().await.unwrap_or(u64::MAX / 2)
     }
@@ -135,7 +132,6 @@ impl DiskSpace {
     }
 
     /// Waits until work fits that writes `bytes`.
-    #[doc(hidden)]
     pub async fn wait_until_fits(&self, work: DiskWork, bytes: u64) {
         let mut wait = self.begin_wait(&work, Some(work));
         while !wait.finds(work.needed_bytes(bytes, self.reserve_bytes)).await {}
@@ -143,7 +139,6 @@ impl DiskSpace {
 
     /// Waits until work fits that writes the state once, and `more_bytes`. Returns their sum. The state shrinks meanwhile
     /// if history is removed.
-    #[doc(hidden)]
     pub async fn wait_until_state_fits(&self, work: DiskWork, apply: &ApplyHandle, more_bytes: u64) -> u64 {
         let clock = &self.host.clock;
         let mut wait = self.begin_wait(&work, Some(work));
@@ -163,7 +158,6 @@ impl DiskSpace {
     }
 
     /// Whether work fits now that writes `bytes`.
-    #[doc(hidden)]
     pub async fn fits(&self, work: DiskWork, bytes: u64) -> bool {
         self.free_bytes().await >= work.needed_bytes(bytes, self.reserve_bytes)
     }

@@ -68,7 +68,6 @@ pub struct ApplySettings {
 }
 
 #[cfg(any(test, feature = "testing"))]
-#[doc(hidden)]
 impl ApplySettings {
     pub const OF_TESTS: ApplySettings =
         ApplySettings { memory_bytes_max: 1 << 20, reserve_bytes: 0, newest: Level::NEWEST };

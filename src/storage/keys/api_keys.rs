@@ -108,7 +108,6 @@ impl ApiKeys {
     }
 
     /// What the holders of tokens may do, and their names.
-    #[doc(hidden)]
     pub fn people(&self) -> &People {
         &self.people
     }

@@ -60,7 +60,6 @@ pub fn ranges_with_below(group: GroupId, prefix: &Namespace) -> [KeyRange; 2] {
 }
 
 /// The row's value.
-#[doc(hidden)]
 pub fn encode_state(state: &KeyState) -> Bytes {
     let record = match state {
         KeyState::Live(entry) => Record::Live(LiveRecord {
@@ -102,7 +101,6 @@ pub fn decode_key_in(group: GroupId, namespace: &Namespace, row_key: &[u8]) -> R
 }
 
 /// Decodes the state of a key with these names.
-#[doc(hidden)]
 pub fn decode_state(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     decode_in(Space::Config, namespace, key, value)
 }

@@ -19,7 +19,6 @@ pub fn key(group: GroupId, principal: &str, key: &IdempotencyKey) -> Bytes {
 }
 
 /// The row's value.
-#[doc(hidden)]
 pub fn encode_receipt(receipt: &Receipt) -> Bytes {
     record::encode(FORMAT, receipt)
 }
@@ -35,7 +34,6 @@ pub fn decode_key(group: GroupId, row_key: &[u8]) -> Result<(String, Idempotency
 }
 
 /// The receipt.
-#[doc(hidden)]
 pub fn decode_receipt(value: &[u8]) -> Result<Receipt, RowError> {
     record::decode(Space::Dedup, FORMAT, value)
 }

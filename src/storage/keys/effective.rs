@@ -111,7 +111,6 @@ impl StateView {
     }
 
     /// The entry that wins. It has the namespace that stores it.
-    #[doc(hidden)]
     pub fn read_effective_entry(&self, lineage: &Lineage, key: &Key) -> Result<Option<Entry>, StoreError> {
         let found = |namespace| Ok(self.read_key_state_at(namespace, key, lineage.at)?.and_then(KeyState::live));
         lineage.namespaces.iter().find_map(|namespace| found(namespace).transpose()).transpose()
@@ -129,7 +128,6 @@ impl StateView {
     }
 
     /// Like [`StateView::read_list`], of the entries that win. The filter applies to those.
-    #[doc(hidden)]
     pub fn read_effective_list(
         &self,
         lineage: &Lineage,
@@ -161,7 +159,6 @@ impl StateView {
     }
 
     /// Like [`StateView::read_diff`], of the entries that win. `differ` compares two of them.
-    #[doc(hidden)]
     pub fn read_effective_diff(
         &self,
         (from, to): (&Lineage, &Lineage),
@@ -193,7 +190,6 @@ impl StateView {
 
     /// Like [`StateView::read_changed_since`], with a [marker](KeyChange::is_of_parents) for each change of the parents of a
     /// wanted namespace.
-    #[doc(hidden)]
     pub fn read_changed_with_parents(
         &self,
         after: LogIndex,

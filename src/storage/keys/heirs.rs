@@ -16,7 +16,6 @@ pub type ParentsByNamespace = BTreeMap<Namespace, Vec<Namespace>>;
 
 impl StateView {
     /// A namespace, and all that may have been its ancestors within the history.
-    #[doc(hidden)]
     pub fn ancestors_ever(&self, heir: &Namespace) -> Result<Vec<Namespace>, StoreError> {
         lineage(from_ref(heir), |namespace| self.parents_ever(namespace))
     }
@@ -34,7 +33,6 @@ impl StateView {
     }
 
     /// A namespace and those below it, including deleted ones that the history has.
-    #[doc(hidden)]
     pub fn namespaces_within(&self, top: &Namespace) -> Result<Vec<Namespace>, StoreError> {
         let (mut steps, mut all) =
             (Steps::new(namespaces::range(self.group, &format!("{top}/"), None)), vec![top.clone()]);
@@ -48,7 +46,6 @@ impl StateView {
 
     /// The namespaces of [`StateView::namespaces_within`] that this group has, each with all parents that it has had
     /// within the history. Two scans are much cheaper than a search for each namespace.
-    #[doc(hidden)]
     pub fn parents_ever_within(&self, top: &Namespace) -> Result<ParentsByNamespace, StoreError> {
         let below = format!("{top}/");
         let mut found = ParentsByNamespace::from([(top.clone(), self.parents_ever(top)?)]);
@@ -77,7 +74,6 @@ impl StateView {
     }
 
     /// `known` saves the searches for the parents that the caller has read already.
-    #[doc(hidden)]
     pub fn heirs_by_ancestor(
         &self,
         heirs: &[Namespace],
@@ -99,14 +95,12 @@ impl StateView {
     }
 
     /// For each event, whether one of the heirs has inherited it.
-    #[doc(hidden)]
     pub fn inherited_by(&self, heirs: &[Namespace], events: &[AuditEvent]) -> Result<Vec<bool>, StoreError> {
         let heirs_of = self.heirs_by_ancestor(heirs, ParentsByNamespace::new())?;
         events.iter().map(|event| self.is_inherited(&heirs_of, event)).collect()
     }
 
     /// Whether one of the heirs has inherited the event. Below the floor, the state at the floor decides.
-    #[doc(hidden)]
     pub fn is_inherited(&self, heirs_of: &HeirsByAncestor, event: &AuditEvent) -> Result<bool, StoreError> {
         let floor = self.floor().unwrap_or_default().index;
         let source = event.namespace.as_ref().filter(|_| event.is_inheritable());

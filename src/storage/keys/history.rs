@@ -35,7 +35,6 @@ pub fn decode_key(group: GroupId, row_key: &[u8]) -> Result<(Namespace, Key, Log
 }
 
 /// Decodes the superseded state.
-#[doc(hidden)]
 pub fn decode_state(namespace: Namespace, key: Key, value: &[u8]) -> Result<KeyState, RowError> {
     config::decode_in(Space::History, namespace, key, value)
 }

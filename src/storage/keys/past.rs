@@ -64,7 +64,6 @@ impl StateView {
     /// The states of a key before `before`, including the current one, newest first: at most `limit`, and fewer if they
     /// would exceed `bytes_max` of JSON, but at least one if there is one. The history ends with the state at the
     /// floor, however far trimming has progressed.
-    #[doc(hidden)]
     pub fn read_history(
         &self,
         namespace: &Namespace,
@@ -111,7 +110,6 @@ impl StateView {
 
     /// The keys of a namespace after `after` whose type or value differs between two revisions: at most `limit`, and
     /// fewer if they would exceed `bytes_max` of JSON, or if there are too many other keys between them.
-    #[doc(hidden)]
     pub fn read_diff(
         &self,
         namespace: &Namespace,

@@ -37,7 +37,6 @@ impl AuditedRevisions {
 
 impl StateView {
     /// The events of the last revision before an index, in their order. Empty at the start of the log.
-    #[doc(hidden)]
     pub fn revision_before(&self, index: LogIndex) -> Result<Vec<AuditEvent>, StoreError> {
         let end = EventId { revision: LogId { index, ..LogId::default() }, n: 0 };
         let mut events = self.audit_before(None, Some(end), 1)?;
@@ -49,21 +48,18 @@ impl StateView {
     }
 
     /// The index of the last event of a namespace before an index.
-    #[doc(hidden)]
     pub fn last_audited(&self, namespace: &Namespace, before: LogIndex) -> Result<Option<LogIndex>, StoreError> {
         let range = audit::namespace_range_before(self.group, namespace, Some((before, 0)));
         Ok(self.last_in_index(&range)?.map(|(_, index)| index))
     }
 
     /// The index of a namespace, from a revision backward.
-    #[doc(hidden)]
     pub fn audited_from(&self, namespace: &Namespace, at: LogIndex) -> AuditedRevisions {
         let range = audit::namespace_range_before(self.group, namespace, Some((at.next(), 0)));
         AuditedRevisions { steps: Steps::backward(range), ahead: VecDeque::new() }
     }
 
     /// The events at positions from the index, oldest first. Neighbours are read together.
-    #[doc(hidden)]
     pub fn events_at(&self, mut positions: Vec<Position>) -> Result<Vec<AuditEvent>, StoreError> {
         positions.sort_unstable();
         let mut events = Vec::new();
@@ -129,7 +125,6 @@ impl StateView {
 
     /// The namespaces with this prefix that have events, also deleted ones, each with the index of its last event. It
     /// reads one row for each, and stops after `limit`.
-    #[doc(hidden)]
     pub fn audited_namespaces(&self, prefix: &str, limit: usize) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
         let mut range = KeyWriter::new(Space::AuditByNamespace, self.group).name_prefix(prefix).range_under();
         let mut found = BTreeMap::new();

@@ -72,7 +72,6 @@ impl StateView {
     /// The changes after `after` of the keys that are `wanted`. The page ends early if the changes would exceed
     /// `bytes_max` of JSON (but contains at least one revision, if there is one), or if there are too many other rows
     /// between them. `after` must not be below the history floor.
-    #[doc(hidden)]
     pub fn read_changed_since(
         &self,
         after: LogIndex,

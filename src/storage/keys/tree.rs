@@ -88,7 +88,6 @@ impl Branch {
 
 impl StateView {
     /// Reads the current state.
-    #[doc(hidden)]
     pub fn read_branch(&self, scope: &Scope, detail: Detail) -> Result<Branch, StoreError> {
         let mut branch = Branch::default();
         match scope {

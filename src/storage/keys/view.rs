@@ -118,13 +118,11 @@ impl StateView {
     }
 
     /// False if the rows in memory show that there is no resource of this kind.
-    #[doc(hidden)]
     pub fn may_have<R: Resource>(&self) -> bool {
         self.state.current.as_ref().is_none_or(|rows| rows.has_any(&resources::range(self.group, R::KIND.byte)))
     }
 
     /// Two views that return the same pointer have the same open change requests. `None` without rows in memory.
-    #[doc(hidden)]
     pub fn open_changes_tag(&self) -> Option<&Arc<()>> {
         self.state.current.as_ref().map(|rows| &rows.open_changes_tag)
     }
@@ -203,13 +201,11 @@ impl StateView {
     }
 
     /// A key's current entry.
-    #[doc(hidden)]
     pub fn read_entry(&self, namespace: &Namespace, key: &Key) -> Result<Option<Entry>, StoreError> {
         Ok(self.read_key_state(namespace, key)?.and_then(KeyState::live))
     }
 
     /// A key's current entry or tombstone.
-    #[doc(hidden)]
     pub fn read_key_state(&self, namespace: &Namespace, key: &Key) -> Result<Option<KeyState>, StoreError> {
         let row = self.view.get(&config::key(self.group, namespace, key))?;
         row.map(|row| config::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| self.unreadable(e)))
@@ -218,7 +214,6 @@ impl StateView {
 
     /// A key's state at the revision with this index, if history still has it. If the entry is a secret now, its plain
     /// values count as sealed too.
-    #[doc(hidden)]
     pub fn read_key_state_at(
         &self,
         namespace: &Namespace,
@@ -233,7 +228,6 @@ impl StateView {
 
     /// The state of a key that a revision has written, if history still has it. That needs no search, so it costs less
     /// than [`StateView::read_key_state_at`].
-    #[doc(hidden)]
     pub fn read_key_state_of(
         &self,
         namespace: &Namespace,
@@ -250,7 +244,6 @@ impl StateView {
     }
 
     /// The revision of the last erasure in this group.
-    #[doc(hidden)]
     pub fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         let row = self.view.get(&resources::key(self.group, Erasure::KIND.byte, Erasure::NAME))?;
         row.map(|row| resources::decode(&row).map(|record| record.revision).map_err(|e| self.unreadable(e))).transpose()
@@ -259,7 +252,6 @@ impl StateView {
     /// The entries with keys greater than `after`, either the current ones or those at the revision with the index
     /// `at`: at most `limit`, and fewer if they would exceed `bytes_max` of JSON (but at least one, if there is one),
     /// or if there are too many other rows between them.
-    #[doc(hidden)]
     pub fn read_list(
         &self,
         of: Selection<'_>,

@@ -177,13 +177,11 @@ impl Wal {
     }
 
     /// Like [`Wal::purge`], but does not wait for the disk.
-    #[doc(hidden)]
     pub fn begin_purge(&self, upto: LogId) {
         self.submit(Op::Purge(upto), Box::new(drop), |state| state.index.purge(upto));
     }
 
     /// Begins a new segment. A purge up to the returned index removes all earlier ones.
-    #[doc(hidden)]
     pub async fn roll(&self) -> io::Result<LogIndex> {
         let highest = Arc::<std::sync::OnceLock<LogIndex>>::default();
         self.submit_and_wait(Op::Roll(highest.clone()), |_| {}).await?;
@@ -221,7 +219,6 @@ impl Wal {
     }
 
     /// How long the last complete sync took, with the write before it.
-    #[doc(hidden)]
     pub fn last_sync_time(&self) -> Duration {
         self.shared.syncs.last()
     }
@@ -280,7 +277,6 @@ impl Wal {
     }
 
     /// How long the last syncs took.
-    #[doc(hidden)]
     pub fn syncs(&self) -> &crate::host::Pace {
         &self.shared.syncs
     }

@@ -20,10 +20,12 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::{env, process};
 
+use tempfile::TempDir;
+
 use crate::cli::output;
-use crate::real::TemporaryFolder;
 use crate::real::replace::rights::Rights;
 use crate::real::replace::{Replacement, folder_of};
+use crate::real::temporary_folder;
 
 /// The links for each folder above that of the file. One like `/tmp` can have any number of unrelated files.
 const OUTER_LINKS_MAX: usize = 10_000;
@@ -31,7 +33,7 @@ const OUTER_LINKS_MAX: usize = 10_000;
 /// The copy is removed when this is dropped.
 pub(super) struct Preview {
     pub path: PathBuf,
-    _mirror: Option<TemporaryFolder>,
+    _mirror: Option<TempDir>,
     _unnamed: Option<Replacement>,
 }
 
@@ -48,7 +50,7 @@ impl Preview {
     }
 
     fn in_mirror(place: &Path, out: &Path, text: &str, rights: &Rights) -> io::Result<Preview> {
-        let mirror = TemporaryFolder::new(place)?;
+        let mirror = temporary_folder(place)?;
         let mirrored = |original: &Path| mirror.path().join(original.strip_prefix("/").unwrap_or(original));
         let path = mirrored(out);
         DirBuilder::new().recursive(true).mode(0o700).create(folder_of(&path))?;

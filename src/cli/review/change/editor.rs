@@ -11,10 +11,11 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use serde::Serialize;
+use tempfile::TempDir;
 
 use crate::cli::connection::variable;
 use crate::cli::{Failure, input, output};
-use crate::real::TemporaryFolder;
+use crate::real::temporary_folder;
 use crate::wire::{ChangeDiff, Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
 
 const FORMAT: &str = r#"# Each line is one entry: namespace, key, type, the value as a JSON string, and optional labels.
@@ -256,14 +257,14 @@ fn take_string<'a>(text: &'a str, what: &str) -> Result<(String, &'a str), Strin
 
 /// A file that only its user can read. It is removed when this is dropped.
 pub(super) struct Workspace {
-    folder: TemporaryFolder,
+    folder: TempDir,
     file: PathBuf,
 }
 
 impl Workspace {
     pub fn new(text: &str) -> Result<Workspace, Failure> {
         let create = || -> io::Result<Workspace> {
-            let folder = TemporaryFolder::new(&std::env::temp_dir())?;
+            let folder = temporary_folder(&std::env::temp_dir())?;
             let file = folder.path().join("change.txt");
             OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file)?.write_all(text.as_bytes())?;
             Ok(Workspace { folder, file })

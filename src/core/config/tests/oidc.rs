@@ -24,7 +24,7 @@ role = "admin"
 
 #[test]
 fn an_identity_provider_needs_no_api_keys() {
-    let config = good(&format!("{GOOD}{PROVIDER}")).oidc.expect("a provider");
+    let config = good(&format!("{GOOD}{PROVIDER}")).issuers.remove(0).oidc;
     assert_eq!(config.issuer, "https://login.example.com/realms/main/", "exactly as it was written");
     assert_eq!(config.authority.as_deref(), Some(Path::new("/etc/confman/ca.pem")));
     assert_eq!(config.principal_claim, "sub");
@@ -34,7 +34,7 @@ fn an_identity_provider_needs_no_api_keys() {
 
     let (without_keys, _) = GOOD.split_once("[[auth.apiKeys]]").expect("a key");
     assert!(good(&format!("{without_keys}{PROVIDER}")).api_keys.is_empty());
-    assert_eq!(good(GOOD).oidc, None);
+    assert_eq!(good(GOOD).issuers, []);
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn a_provider_can_be_in_the_environment() {
         ("CONFMAN_AUTH_OIDC_PRINCIPAL_CLAIM", "email"),
     ];
     let loaded = load_with(&format!("{GOOD}{grants}"), &environment, &[]).expect("a good configuration");
-    let config = loaded.node.oidc.expect("a provider");
+    let config = loaded.node.issuers[0].oidc.clone();
     assert_eq!((config.issuer.as_str(), config.principal_claim.as_str()), ("http://localhost:8080", "email"));
 }
 

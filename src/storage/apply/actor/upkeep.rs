@@ -31,25 +31,21 @@ impl ApplyHandle {
     }
 
     /// Where the tasks of this replica say that they wait, or keep failing.
-    #[doc(hidden)]
     pub fn raised_troubles(&self) -> RaisedTroubles {
         lock(&self.published).troubles.clone()
     }
 
     /// See [`Store::merge_needs_bytes`].
-    #[doc(hidden)]
     pub fn merge_needs_bytes(&self) -> Option<u64> {
         lock(&self.published).store.as_ref()?.store.merge_needs_bytes()
     }
 
     /// See [`Store::shred`]. It fails while the store is closed: the replica stops, or opens it again.
-    #[doc(hidden)]
     pub async fn shred(&self, host: &Host) -> Result<bool, StoreError> {
         self.compact(host, |store| store.shred()).await
     }
 
     /// See [`Store::reclaim`].
-    #[doc(hidden)]
     pub async fn reclaim(&self, host: &Host, state_bytes: u64, spare_bytes: u64) -> Result<bool, StoreError> {
         self.compact(host, move |store| store.reclaim(state_bytes, spare_bytes)).await
     }
@@ -72,7 +68,6 @@ impl ApplyHandle {
     }
 
     /// The approximate size of a snapshot of the state, in bytes. Reads all rows.
-    #[doc(hidden)]
     pub async fn measure(&self, host: &Host) -> Result<u64, StoreError> {
         let (mut rest, mut bytes) = (everything(), 0);
         loop {

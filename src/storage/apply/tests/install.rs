@@ -51,7 +51,7 @@ async fn a_snapshot_replaces_the_state_and_old_views_remain_valid() {
     assert_eq!(apply.status().applied, Some(LAST));
     assert_eq!(rows(&apply), snapshot().await);
     assert_eq!(apply.membership(), Some((LogId::new(0, 0), Bytes::from_static(b"first"))));
-    assert!(before.entry(&namespace("n"), &key("old")).unwrap().is_some());
+    assert!(before.read_entry(&namespace("n"), &key("old")).unwrap().is_some());
     tokio::time::sleep(Duration::from_secs(60)).await;
     assert_eq!(store_names(&host).await, ["state-0-1", "state-0-2"], "the old store is still in use");
     drop(before);

@@ -6,7 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use confman::host::{BoxFuture, File, Files};
+use confman_core::host::{BoxFuture, File, Files};
 use futures_util::FutureExt;
 
 /// The result of a future that never waits.

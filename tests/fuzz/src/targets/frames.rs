@@ -1,14 +1,14 @@
 //! Frames between nodes: single frames, handshakes with an attacker in the middle, and forwarded writes.
 
 use bytes::Bytes;
-use confman::base::limits::HELLO_BYTES_MAX;
-use confman::base::{GroupId, LogId, NodeId, StorageId, WallTime};
-use confman::config::Secret;
-use confman::model::{Key, Namespace, Op};
-use confman::peer::{
+use confman_consensus::peer::{
     Acceptor, Addresses, Claims, Credentials, FRAME_FORMAT, Frame, FrameKind, FrameRole, Identity, Initiator, Lane,
     PeerClaim, PeerGuard, Refusal, Remote, Step, VERSIONS,
 };
+use confman_core::base::limits::HELLO_BYTES_MAX;
+use confman_core::base::{GroupId, LogId, NodeId, StorageId, WallTime};
+use confman_core::config::Secret;
+use confman_core::model::{Key, Namespace, Op};
 
 use super::input::Input;
 use super::memory::bounded;
@@ -193,7 +193,7 @@ fn sealed(body: &[u8]) -> Bytes {
 /// A write that another node forwards. The proposed operations must only contain valid names.
 fn forwarded(body: &[u8]) {
     let node = FakeNode::new();
-    let answer = node.run(node.api.handle_forward(Bytes::copy_from_slice(body)));
+    let answer = node.run(node.services.main().handle_forward(Bytes::copy_from_slice(body)));
     assert!(!answer.is_empty());
     for op in node.seen.proposed() {
         has_names(&op);

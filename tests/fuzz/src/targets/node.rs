@@ -9,24 +9,27 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman::api::{ApiHandle, Backend, Consensus, Identity, Peers, State};
-use confman::apply::ApplyStatus;
-use confman::audit::AuditHandle;
-use confman::base::{GroupId, LogId, LogIndex, Monotonic, NodeId, StorageId, WallTime};
-use confman::config::{ApiKey, FollowerWrites, RequestConfig, Role};
-use confman::host::{
+use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
+use confman_consensus::raft::{
+    ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+};
+use confman_core::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId, StorageId, WallTime};
+use confman_core::config::{ApiKey, FollowerWrites, RequestConfig, Role};
+use confman_core::host::{
     BoxFuture, Clock, Direction, Entropy, Host, KeyRange, Lifeline, Link, PeerNet, Rng, Row, Spawn, Store, StoreError,
     StoreView, Stores, TaskHandle, Work, Workers,
 };
-use confman::http::HttpState;
-use confman::keys::meta::Summary;
-use confman::keys::{ApiKeys, Space, StateView, config, namespaces, space_of, terms};
-use confman::model::{
+use confman_core::metrics::Metrics;
+use confman_core::model::{
     Applied, Command, Content, CursorKey, Entry, Key, KeyState, Namespace, NamespaceRecord, NamespaceState, Op,
-    OpResult, Outcome, QuotaState, Usage, ValueType,
+    OpResult, Outcome, QuotaState, Requester, Usage, ValueType,
 };
-use confman::peer::{FrameKind, PeerError, PeerTarget};
-use confman::raft::{ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError};
+use confman_server::http::{HttpState, Options};
+use confman_service::api::{ApiHandle, Backend, Consensus, Identity, Peers, Services, State};
+use confman_storage::apply::ApplyStatus;
+use confman_storage::audit::AuditHandle;
+use confman_storage::keys::meta::Summary;
+use confman_storage::keys::{ApiKeys, Space, StateView, config, namespaces, space_of, terms};
 use futures_util::{StreamExt, stream};
 use rand::SeedableRng;
 use sha2::{Digest, Sha256};
@@ -228,7 +231,7 @@ impl Seen {
 /// The leader of a cluster of one node, with a record of its calls.
 pub struct FakeNode {
     outside: Outside,
-    pub api: ApiHandle,
+    pub services: Arc<Services>,
     pub seen: Seen,
 }
 
@@ -255,8 +258,8 @@ impl FakeNode {
         let (cluster, version) = ("test".to_owned(), "0.1.0".to_owned());
         let identity =
             Identity { cluster, node: NodeId(1), group: GroupId::MAIN, version, unencrypted: Default::default() };
-        let api = ApiHandle::start(&host, &config, identity, backend);
-        FakeNode { outside, api, seen }
+        let services = Services::new(ApiHandle::start(&host, &config, identity, backend));
+        FakeNode { outside, services, seen }
     }
 
     pub fn run<T>(&self, work: impl Future<Output = T>) -> T {
@@ -273,7 +276,9 @@ impl FakeNode {
             sha256: Sha256::digest(secret).into(),
         };
         let keys = vec![key("admin", ADMIN, Role::Admin), key("reader", READER, Role::Reader)];
-        confman::http::router(HttpState::new(&host(&self.outside), self.api.clone(), keys, FollowerWrites::Auto))
+        let host = host(&self.outside);
+        let state = HttpState::serving(&host, self.services.clone(), keys, Options::default(), Metrics::default());
+        confman_server::http::router(state)
     }
 }
 
@@ -357,14 +362,20 @@ impl Consensus for Layers {
                 updated_by: "boss".to_owned(),
                 revision: APPLIED,
             })),
-            Op::Resource(_) | Op::Review(_) | Op::Delivered(_) => Outcome::Absent,
             Op::Bootstrap { .. } | Op::Trim { .. } | Op::Tick | Op::RaiseLevel { .. } => Outcome::None,
+            // This node has no resources.
+            _ => Outcome::Absent,
         };
         lock(&self.0.0).proposed.push(op);
         Box::pin(ready(Ok(Applied { revision: APPLIED, outcome })))
     }
 
-    fn change_members(&self, _: ChangeRequest, _: Monotonic) -> BoxFuture<'static, Result<Changed, ChangeError>> {
+    fn change_members(
+        &self,
+        _: Requester,
+        _: ChangeRequest,
+        _: Monotonic,
+    ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         Box::pin(ready(Err(ChangeError::Conflict("it is a test".to_owned()))))
     }
 
@@ -384,7 +395,8 @@ impl State for Layers {
 
     fn view(&self) -> StateView {
         let (log_time, cursor_key) = (WallTime(1_700_000_000_000), Some(CursorKey([9; 32])));
-        let summary = Summary { applied: Some(APPLIED), log_time, cursor_key, ..Summary::default() };
+        let summary =
+            Summary { applied: Some(APPLIED), log_time, cursor_key, level: Level::NEWEST, ..Summary::default() };
         StateView::new(GroupId::MAIN, "fake", Arc::new(self.clone()), summary, None, ApiKeys::default())
     }
 
@@ -404,7 +416,7 @@ impl StoreView for Layers {
             Some(Space::Config) => {
                 let (namespace, key) = config::decode_key(GroupId::MAIN, row_key).expect("a key of ours");
                 self.0.name(&namespace, Some(&key));
-                Some(config::encode(&KeyState::Live(entry(namespace, key))))
+                Some(config::encode_state(&KeyState::Live(entry(namespace, key))))
             }
             Some(Space::Namespaces) => {
                 let namespace = namespaces::decode_key(GroupId::MAIN, row_key).expect("a key of ours");
@@ -430,7 +442,7 @@ impl StoreView for Layers {
                 let row = |key| {
                     let key = Key::parse(key).expect("a key");
                     let row_key = config::key(GroupId::MAIN, &namespace, &key);
-                    (row_key, config::encode(&KeyState::Live(entry(namespace.clone(), key))))
+                    (row_key, config::encode_state(&KeyState::Live(entry(namespace.clone(), key))))
                 };
                 vec![row("k"), row("l")]
             }

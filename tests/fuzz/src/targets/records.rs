@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use confman::base::{GroupId, LogId, NodeId, Term};
-use confman::host::Host;
-use confman::log::survey::{self, LogContent, SegmentContent};
-use confman::log::{LogError, Wal, WalSettings};
-use confman::raft;
+use confman_consensus::raft;
+use confman_core::base::{GroupId, LogId, NodeId, Term};
+use confman_core::host::Host;
+use confman_storage::log::survey::{self, LogContent, SegmentContent};
+use confman_storage::log::{LogError, Wal, WalSettings};
 use openraft_rt_tokio::TokioRuntime;
 
 use super::disk::{Disk, now};

@@ -3,10 +3,10 @@
 use axum::body::Body;
 use axum::http::{HeaderMap, Method, Request, StatusCode, Uri, header};
 use bytes::Bytes;
-use confman::base::RequestId;
-use confman::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
-use confman::model::{self, Content, Key, Namespace, Op, TxnOp};
 use confman::wire::ValueType;
+use confman_core::base::RequestId;
+use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
+use confman_core::model::{self, Content, Key, Namespace, Op, TxnOp};
 use http_body_util::BodyExt;
 use percent_encoding::percent_decode_str;
 use tower::ServiceExt;
@@ -256,17 +256,25 @@ fn is_within_the_limits(op: &Op) {
         | Op::RotateApiKey { .. }
         | Op::RevokeApiKey { .. }
         | Op::DeleteQuota { .. } => {}
-        Op::Resource(_) => {}
+        Op::Resource(_)
+        | Op::Erase { .. }
+        | Op::EraseCopies { .. }
+        | Op::Rollout { .. }
+        | Op::VoidApprovals { .. }
+        | Op::SkipMessage { .. }
+        | Op::RotateHook { .. } => {}
         Op::Settings(settings) => assert!(settings.parents.iter().flatten().count() <= model::PARENTS_MAX),
         Op::Review(review) => {
             if let model::Step::Create(draft) | model::Step::Edit(draft) = &review.step {
                 is_within_the_limits(&Op::Txn(draft.txn.clone()));
             }
         }
-        Op::Delivered(_) => panic!("no request records the progress of a hook"),
+        Op::Delivered(_) | Op::DeliveredMany(_) | Op::SealHook { .. } | Op::GiveUpTimer { .. } => {
+            panic!("only the leader proposes it")
+        }
         Op::SetQuota { limits, .. } => assert!(limits.entries.is_some() || limits.bytes.is_some()),
         Op::Group(op) => {
-            assert!(matches!(**op, confman::model::GroupOp::Prepare(_) | confman::model::GroupOp::Cancel { .. }))
+            assert!(matches!(**op, model::GroupOp::Prepare(_) | model::GroupOp::Cancel { .. }))
         }
         Op::Inherit { .. } | Op::Bootstrap { .. } | Op::Trim { .. } | Op::RaiseLevel { .. } => {
             panic!("no client can ask for it")

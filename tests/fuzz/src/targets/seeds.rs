@@ -1,9 +1,9 @@
 //! The seeds of the fuzz targets: an example of each kind of input.
 
 use bytes::Bytes;
-use confman::base::{GroupId, LogId, RequestId, WallTime};
-use confman::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType, Write};
-use confman::peer::{Frame, FrameKind, FrameRole};
+use confman_consensus::peer::{Frame, FrameKind, FrameRole};
+use confman_core::base::{GroupId, LogId, RequestId, WallTime};
+use confman_core::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType, Write};
 
 use super::input::Input;
 use super::node::{ADMIN, READER};

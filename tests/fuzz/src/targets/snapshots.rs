@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use confman::apply::row_hash;
-use confman::base::{GroupId, Level, LogId, LogIndex, NodeId, RequestId, SteadyTime, StorageId, Term, WallTime};
-use confman::host::{Direction, Host, KeyRange, Row, StoreError, StoreView};
-use confman::inspect::{self, Report};
-use confman::log::snapshot;
-use confman::log::{LogError, SnapshotMeta, SnapshotStream, Snapshots};
-use confman::model::{
+use confman_consensus::raft;
+use confman_core::base::{GroupId, Level, LogId, LogIndex, NodeId, RequestId, SteadyTime, StorageId, Term, WallTime};
+use confman_core::host::{Direction, Host, KeyRange, Row, StoreError, StoreView};
+use confman_core::model::{Content, Entry, KeyState, Receipt, StoredOutcome};
+use confman_core::model::{
     Fingerprint, IdempotencyKey, Key, Namespace, NamespaceRecord, NamespaceState, ReceiptPlace, Tombstone, ValueType,
 };
-use confman::raft;
-use confman_core::model::{Content, Entry, KeyState, Receipt, StoredOutcome};
+use confman_server::inspect::{self, Report};
+use confman_storage::apply::row_hash;
 use confman_storage::keys::{self, Space, Superseded};
+use confman_storage::log::snapshot;
+use confman_storage::log::{LogError, SnapshotMeta, SnapshotStream, Snapshots};
 use openraft_rt_tokio::TokioRuntime;
 
 use super::disk::{Disk, now};
@@ -440,8 +440,8 @@ fn row(input: &mut Input<'_>) -> Row {
     }
 }
 
-fn event(namespace: Namespace, key: Key, revision: LogId) -> confman::model::AuditEvent {
-    use confman::model::{Action, AuditEvent, CHAIN_START, EventId};
+fn event(namespace: Namespace, key: Key, revision: LogId) -> confman_core::model::AuditEvent {
+    use confman_core::model::{Action, AuditEvent, CHAIN_START, EventId};
     AuditEvent {
         notes: None,
         id: EventId { revision, n: 0 },

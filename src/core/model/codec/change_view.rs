@@ -1,11 +1,23 @@
 //! The encoding of a [`ChangeView`], in receipts and between nodes.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::{LogId, WallTime};
 use crate::model::{
     ChangeRequest, ChangeView, Comment, Edits, MissingApprovals, Moved, Namespace, Reach, RolloutSummary,
 };
+
+impl Serialize for ChangeView {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ChangeViewForm::from(self.clone()).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ChangeView {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ChangeView, D::Error> {
+        ChangeViewForm::deserialize(deserializer).map(ChangeView::from)
+    }
+}
 
 /// The fields of format level 3. Level 4 continues three of its lists:
 ///
@@ -14,14 +26,14 @@ use crate::model::{
 /// - A last comment without an author has an [`Appendix`] as JSON.
 #[derive(Serialize, Deserialize)]
 #[serde(rename = "ChangeView")]
-pub(crate) struct ChangeViewForm {
-    pub id: String,
-    pub revision: LogId,
-    pub updated_at: WallTime,
-    pub change: ChangeRequest,
-    pub approvals_needed: u32,
-    pub moved: Vec<Moved>,
-    pub reach: Vec<Reach>,
+struct ChangeViewForm {
+    id: String,
+    revision: LogId,
+    updated_at: WallTime,
+    change: ChangeRequest,
+    approvals_needed: u32,
+    moved: Vec<Moved>,
+    reach: Vec<Reach>,
 }
 
 #[derive(Default, PartialEq, Serialize, Deserialize)]

@@ -1,26 +1,22 @@
 //! The bytes of the types that are not encoded as serde would derive it.
 //!
-//! Format level 4 put new operations, refusals and fields into the forms of level 3. `released/encoding` knows how.
+//! Format level 4 put new operations, refusals and fields into the forms of level 3. Those bytes are frozen. Later levels
+//! append variants and fields instead.
 
+mod change_view;
+mod operations;
+mod refusals;
+mod sentinel;
+
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Applied, ChangeView, Denial, Op, Receipt};
-use crate::released::encoding::{ChangeViewForm, Sentinel, with_sentinels};
+#[cfg(test)]
+pub(super) use self::operations::ExtraOp;
+pub use self::sentinel::{Sentinel, with_sentinels};
+use super::{Applied, Denial, Op, Receipt};
 
 with_sentinels!(Op, Denial, Applied, Receipt);
-
-impl Serialize for ChangeView {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        ChangeViewForm::from(self.clone()).serialize(serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for ChangeView {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ChangeView, D::Error> {
-        ChangeViewForm::deserialize(deserializer).map(ChangeView::from)
-    }
-}
 
 /// Implements the encoding of a [`Resource`](super::Resource) that got more fields after its first release.
 ///
