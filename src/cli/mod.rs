@@ -21,7 +21,6 @@ mod nodes;
 mod review;
 mod terminal;
 
-#[doc(hidden)]
 pub use self::bulk::formats::{ProbedFile, probe_file};
 pub use self::nodes::serve::StartNode;
 
@@ -84,7 +83,6 @@ enum Command {
     /// Print the value of an entry.
     Get(entries::Get),
     /// Set an entry.
-    #[command(alias = "put")]
     Set(entries::set::Set),
     /// Delete an entry.
     #[command(visible_alias = "rm")]

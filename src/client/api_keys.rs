@@ -6,7 +6,7 @@ use http::Method;
 use super::call::Call;
 use super::{Client, Deleted, Error, path};
 use crate::wire::{
-    ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, NewBackupKey, RotateApiKeyRequest,
+    ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, NewBackupKey, RotateApiKeyRequest, SignIn,
 };
 
 const KEYS: &str = "/api/v1/keys";
@@ -39,10 +39,8 @@ impl Client {
         self.must_read("/api/v1/me").await
     }
 
-    /// How people sign in. It stays JSON, because the released type lacks `sendAudience`.
-    #[cfg(feature = "program")]
-    #[doc(hidden)]
-    pub async fn sign_in_settings(&self) -> Result<serde_json::Value, Error> {
+    /// How people sign in.
+    pub async fn sign_in_settings(&self) -> Result<SignIn, Error> {
         self.must_read("/api/v1/sign-in").await
     }
 
@@ -53,7 +51,7 @@ impl Client {
         self.inner.config.addresses.clone()
     }
 
-    /// What would stay in effect if this API key were revoked. It requires a node of version 0.5.0.
+    /// What would stay in effect if this API key were revoked.
     pub async fn key_leftovers(&self, name: &str) -> Result<KeyLeftovers, Error> {
         self.must_read_state(&format!("{}/leftovers", path::api_key(name)?)).await
     }

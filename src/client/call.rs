@@ -9,7 +9,7 @@ use http::header::{HeaderName, IF_MATCH, IF_NONE_MATCH};
 use super::verdict::Kind;
 
 /// Whether a majority has to confirm that the node of a read is current. A node reports its state as stale only some
-/// seconds after it was cut off, and versions before 0.4.0 never do.
+/// seconds after it was cut off.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Confirmation {
     /// Preferred for the first read of a session, and after a stale response.

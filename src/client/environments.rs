@@ -34,8 +34,7 @@ impl Client {
         Client { is_resolved: true, ..self.clone() }
     }
 
-    /// Executes a read with the options of this client. Nodes of version 0.2.0 do not know them, and have neither
-    /// parents nor secrets.
+    /// Executes a read with the options of this client.
     pub(super) async fn show(&self, call: Call, shows: Shows) -> Result<Response<Bytes>, Error> {
         let resolves = self.is_resolved && shows == Shows::Namespace && call.path.starts_with("/api/v1/config/");
         let options = [
@@ -44,14 +43,12 @@ impl Client {
             ("reveal=false", self.is_masked && shows != Shows::Neither),
         ];
         let query = Vec::from_iter(options.into_iter().filter_map(|(text, is_set)| is_set.then_some(text))).join("&");
-        if !query.is_empty() {
-            let separator = if call.path.contains('?') { '&' } else { '?' };
-            match self.exchange(&call.clone().with_path(format!("{}{separator}{query}", call.path))).await {
-                Err(error) if error.is_unknown_parameter() && !resolves => {}
-                outcome => return outcome,
-            }
+        if query.is_empty() {
+            return self.exchange(&call).await;
         }
-        self.exchange(&call).await
+        let separator = if call.path.contains('?') { '&' } else { '?' };
+        let path = format!("{}{separator}{query}", call.path);
+        self.exchange(&call.with_path(path)).await
     }
 
     /// Sets the parents of a namespace, and those of its other settings that are given. Creates it if it does not exist.

@@ -1,7 +1,9 @@
 use std::fmt;
 
-use super::problem::cause;
 use crate::wire::{Problem, Slug};
+
+/// What the client says about a node that it does not support.
+pub(super) const TOO_OLD: &str = "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade";
 
 /// Why an operation failed. Each error says whether a write may have been executed.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
@@ -59,12 +61,6 @@ impl Error {
         matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.is_rollout_required())
     }
 
-    /// Whether a node has refused a query parameter that it does not know.
-    #[doc(hidden)]
-    pub fn is_unknown_parameter(&self) -> bool {
-        matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.is_of_unknown_parameter())
-    }
-
     /// Whether the request needs a value that was erased.
     #[doc(hidden)]
     pub fn is_erased(&self) -> bool {
@@ -100,7 +96,8 @@ impl fmt::Display for Refusal {
         match &self.problem {
             Some(problem) => {
                 let slug = problem.slug().map_or(problem.type_uri.as_str(), |slug| slug.as_str());
-                write!(f, "{} {slug}: {}", self.status, cause(problem))
+                write!(f, "{} {slug}: {}", self.status, problem.cause())?;
+                if is_misunderstood(problem) { write!(f, " ({TOO_OLD})") } else { Ok(()) }
             }
             None => write!(f, "{}, not from a Confman node: check the address", self.status),
         }
@@ -108,3 +105,32 @@ impl fmt::Display for Refusal {
 }
 
 impl std::error::Error for Refusal {}
+
+/// Whether a node before version 0.6.0 may have refused what it does not know. Later nodes send `docs` with each problem.
+/// The problems that the client makes itself have no request id.
+fn is_misunderstood(problem: &Problem) -> bool {
+    matches!(problem.slug(), Some(Slug::InvalidRequest | Slug::NotFound | Slug::MethodNotAllowed))
+        && !problem.request_id.is_empty()
+        && !problem.members.contains_key("docs")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn only_a_node_without_a_manual_is_called_too_old() {
+        let text = |members: Value| {
+            let members = members.as_object().unwrap().clone();
+            let detail = "there is no such path. See the list".to_owned();
+            let problem = Problem::new(Slug::NotFound, detail, "/x".to_owned(), "r1".to_owned(), members);
+            Refusal { status: 404, problem: Some(Box::new(problem)) }.to_string()
+        };
+        let current =
+            json!({ "docs": "/docs/errors#not-found", "unknownPath": true, "cause": "there is no such path" });
+        assert_eq!(text(current), "404 not-found: there is no such path");
+        assert_eq!(text(json!({})), format!("404 not-found: there is no such path. See the list ({TOO_OLD})"));
+    }
+}

@@ -7,7 +7,6 @@
 //! Only the first entries can be old. A majority confirms each read after an error, so a feed never goes back in time.
 //! It leaves an overlay for the last published entries that have proved usable.
 
-mod evidence;
 mod poll;
 mod reporter;
 mod restart;
@@ -77,9 +76,9 @@ fn values_text(keys: &[String]) -> String {
 }
 
 /// What a list refuses, a poll leaves to its client: a withheld secret, or a broken reference of an overlay.
-fn refusal(slug: Slug, detail: String) -> LiveError {
+fn refusal(slug: Slug, detail: String) -> Error {
     let problem = Problem::new(slug, detail, String::new(), String::new(), Default::default());
-    Error::Refused(Refusal { status: slug.status(), problem: Some(Box::new(problem)) }).into()
+    Error::Refused(Refusal { status: slug.status(), problem: Some(Box::new(problem)) })
 }
 
 /// The entries to follow.
@@ -110,7 +109,7 @@ impl Selection {
 #[doc(hidden)]
 pub struct Update {
     pub entries: Vec<Entry>,
-    /// The order in which inherited entries win. Empty if there is one ancestor, or the node is older than 0.5.0.
+    /// The order in which inherited entries win. Empty if there is one ancestor.
     pub ancestors: Vec<String>,
     pub mark: Mark,
     /// Of an overlay: the same without it, if that is complete.
@@ -305,7 +304,7 @@ impl Feed {
             let mut watch = client.masked().watch(Some(namespace), prefix, from).await?;
             self.reported = None;
             while watch.step().await?.is_none() {
-                // The cluster may have been upgraded.
+                // The entries may fit into a poll again.
                 if let Some(listing) = self.poll_at_once(Confirmation::Required).await? {
                     return Ok(listing);
                 }
@@ -376,7 +375,7 @@ impl Feed {
             (Some(published), _) if is_unwanted => Ok(published),
             (_, Some(problem)) => Err(problem),
             (None, None) if is_unwanted => {
-                Err(refusal(Slug::InvalidValue, "the published entries cannot be read".to_owned()))
+                Err(refusal(Slug::InvalidValue, "the published entries cannot be read".to_owned()).into())
             }
             (published, None) => Ok(Update { published: published.map(Box::new), origin, ..update }),
         }

@@ -16,7 +16,7 @@
 //! | `watch.rs` | changes, revision by revision |
 //! | `feed.rs`, `cache.rs` | all entries of a namespace after each change; the last good ones in a file |
 //! | `feed/start.rs` | the choice between the nodes and that file |
-//! | `feed/poll.rs`, `feed/reporter.rs`, `feed/evidence.rs` | the polls of an instance, and what it reports |
+//! | `feed/poll.rs`, `feed/reporter.rs` | the polls of an instance, and what it reports |
 //! | `home.rs` | the node to which an instance returns |
 //! | `live.rs` | those entries as a value of the caller's type |
 //! | `plans/` | makes, rehearses and executes plans of many changes |
@@ -42,7 +42,6 @@ mod path;
 #[doc(hidden)]
 pub mod plans;
 mod pool;
-pub mod problem;
 mod quotas;
 mod read;
 mod recent;
@@ -52,7 +51,7 @@ mod settings;
 mod staleness;
 mod survey;
 #[cfg(test)]
-pub(crate) mod tests;
+mod tests;
 mod transfer;
 mod verdict;
 mod warnings;

@@ -8,8 +8,8 @@ use super::environments::Shows;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
 use crate::wire::{
-    AuditEvent, Cluster, DiffItem, Entry, Erasure, FullEntry, FullNewValue, Health, HistoryItem, Namespace, Ready,
-    RollbackRequest, SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnOp, TxnRequest, ValueType,
+    AuditEvent, Cluster, DiffItem, Entry, Erasure, FullEntry, Health, HistoryItem, Namespace, NewValue, Ready,
+    RollbackRequest, SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnRequest, ValueType,
 };
 
 /// The result of a write.
@@ -60,10 +60,6 @@ impl Client {
     /// The revisions of an entry, including deletions, newest first. If the key was never set, the request is refused
     /// with [`Slug::NotFound`].
     pub fn revisions(&self, namespace: &str, key: &str) -> Result<Pages<HistoryItem>, Error> {
-        self.history_as(namespace, key)
-    }
-
-    pub(crate) fn history_as<T: DeserializeOwned>(&self, namespace: &str, key: &str) -> Result<Pages<T>, Error> {
         Ok(Pages::new(self.clone(), path::of_entry(namespace, key, "history")?, &[]).showing(Shows::Secrets))
     }
 
@@ -105,7 +101,7 @@ impl Client {
     }
 
     /// Like [`Client::set`], with everything that an entry can have.
-    pub async fn put_entry(&self, namespace: &str, key: &str, new: &FullNewValue) -> Result<Written<FullEntry>, Error> {
+    pub async fn put_entry(&self, namespace: &str, key: &str, new: &NewValue) -> Result<Written<FullEntry>, Error> {
         self.put(put(path::entry(namespace, key)?, new)).await
     }
 
@@ -128,9 +124,7 @@ impl Client {
     /// Like [`Client::txn`], for exported entries. Unlike new values, old ones may have duplicate keys in their JSON or
     /// YAML.
     pub async fn restore(&self, txn: &TxnRequest) -> Result<TxnAnswer, Error> {
-        // The parameter is sent only if necessary, because older nodes do not know it.
-        let path = if txn.ops.iter().any(has_old_value) { "/api/v1/txn?duplicates=true" } else { "/api/v1/txn" };
-        self.txn_at(path, txn).await
+        self.txn_at("/api/v1/txn?duplicates=true", txn).await
     }
 
     /// Makes all checks of [`Client::restore`], and writes nothing.
@@ -293,11 +287,6 @@ impl Client {
 /// A 404 is [`Error::Refused`].
 pub(super) fn found(response: Response<Bytes>) -> Result<Response<Bytes>, Error> {
     if response.status() == StatusCode::NOT_FOUND { Err(refusal(&response)) } else { Ok(response) }
-}
-
-/// Whether the value is only valid as an old one.
-pub(super) fn has_old_value(op: &TxnOp) -> bool {
-    op.value().is_some_and(|(value, value_type)| value_type.check_new(value).is_err())
 }
 
 /// The body of a request.

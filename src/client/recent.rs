@@ -7,7 +7,6 @@ use crate::wire::RecentList;
 
 /// Selects a page of [`Client::recent`]. The default is the first page of all that the API key may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RecentRequest {
     /// Only this namespace, those below it, and what they inherit.
     pub namespace: Option<String>,
@@ -20,8 +19,7 @@ pub struct RecentRequest {
 }
 
 impl Client {
-    /// A page of revisions, newest first. The first page also has the current problems. Nodes before version 0.5.0
-    /// refuse it with [`Slug::NotFound`](crate::wire::Slug::NotFound).
+    /// A page of revisions, newest first. The first page also has the current problems.
     pub async fn recent(&self, request: &RecentRequest) -> Result<RecentList, Error> {
         let RecentRequest { namespace, since, limit, cursor } = request;
         let limit = limit.map(|limit| limit.to_string());

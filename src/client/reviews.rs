@@ -10,7 +10,7 @@ use super::{Client, Deleted, Error, Pages, path};
 use crate::wire::{
     AbortRequest, AdvanceRequest, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest,
     Hook, HookResponse, Policy, PolicyCheck, PublishRequest, RejectRequest, RotateHookRequest, SetHookRequest,
-    SetPolicyRequest, SkipMessageRequest, TxnOp,
+    SetPolicyRequest, SkipMessageRequest,
 };
 
 /// A kind of replicated resource, as the API shows it.
@@ -54,9 +54,9 @@ pub enum ChangeAction {
     Reject,
     /// Adds a comment.
     Comment { text: String },
-    /// Like `Reject`, with a reason for the author. It needs format level 5.
+    /// Like `Reject`, with a reason for the author.
     RejectWithReason { reason: String },
-    /// Removes the approval of this client's principal. It needs format level 5.
+    /// Removes the approval of this client's principal.
     Withdraw,
 }
 
@@ -120,10 +120,6 @@ impl Client {
 
     /// The change requests in a namespace and below it, newest first. An empty namespace means all.
     pub fn list_changes(&self, namespace: &str, state: Option<ChangeState>) -> Pages<ChangeRequest> {
-        self.changes_as(namespace, state)
-    }
-
-    pub(crate) fn changes_as<R: Resource>(&self, namespace: &str, state: Option<ChangeState>) -> Pages<R> {
         let query = [("namespace", namespace), ("state", state.map_or("", ChangeState::as_str))];
         Pages::new(self.clone(), "/api/v1/changes".to_owned(), &query)
     }
@@ -131,7 +127,8 @@ impl Client {
     /// Creates a change request.
     pub async fn create_change(&self, mut draft: DraftRequest) -> Result<ChangeRequest, Error> {
         draft.rollout = draft.rollout.or_else(|| self.rollout.as_deref().cloned());
-        let path = format!("/api/v1/changes{}", duplicates(&draft.ops));
+        // A draft may restore an old value, which can have duplicate keys.
+        let path = "/api/v1/changes?duplicates=true".to_owned();
         parse(&self.must_find(&Call::write(Method::POST, path, json(&draft))).await?, true)
     }
 
@@ -151,7 +148,7 @@ impl Client {
         revision: Option<&str>,
     ) -> Result<ChangeRequest, Error> {
         edit.rollout = edit.rollout.or_else(|| self.rollout.as_deref().cloned());
-        let path = path::below(ChangeRequest::COLLECTION, id)? + duplicates(&edit.ops);
+        let path = path::below(ChangeRequest::COLLECTION, id)? + "?duplicates=true";
         let call = Call::write(Method::PUT, path, json(&edit));
         parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
     }
@@ -176,9 +173,4 @@ impl Client {
         let path = path::of_resource(ChangeRequest::COLLECTION, id, segment)?;
         parse(&self.must_find(&Call::write(Method::POST, path, body)).await?, true)
     }
-}
-
-/// A draft may restore an old value, which can have duplicate keys.
-fn duplicates(ops: &[TxnOp]) -> &'static str {
-    if ops.iter().any(super::operations::has_old_value) { "?duplicates=true" } else { "" }
 }

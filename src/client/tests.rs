@@ -157,7 +157,7 @@ fn answer(word: &str, request: &Request<Bytes>, net: &Net) -> Response<Bytes> {
 
 fn problem(status: u16, slug: &str, version: &str) -> Value {
     json!({"type": format!("https://confman/errors/{slug}"), "title": "", "status": status, "detail": "why",
-        "instance": "/", "requestId": "r", "version": version, "oldest": "5:3"})
+        "instance": "/", "requestId": "r", "docs": "/docs/errors", "version": version, "oldest": "5:3"})
 }
 
 fn entry() -> Value {
@@ -180,19 +180,6 @@ fn client(scripts: &[&'static str]) -> (Client, Net, fake::FakeHost) {
         entropy: host.host.entropy.clone(),
     };
     (Client::new(config, outside), net, host)
-}
-
-/// Runs one operation against a node that responds with `body`. Returns its request as text, and its result as JSON.
-pub(crate) async fn round_trip<T: serde::Serialize>(
-    body: &Value,
-    operation: impl AsyncFnOnce(Client) -> Result<T, Error>,
-) -> (String, Value) {
-    let (client, net, _host) = client(&["200"]);
-    net.state().bodies.push_back(body.clone());
-    let result = operation(client).await.expect("the node responds with 200");
-    let request = net.state().requests.pop().expect("one request");
-    let text = format!("{} {} {}", request.method(), request.uri().path(), String::from_utf8_lossy(request.body()));
-    (text, json!(result))
 }
 
 async fn write(client: &Client) -> String {

@@ -7,7 +7,6 @@ use http::header::HeaderName;
 use http::{Response, StatusCode, header};
 
 use super::error::{Error, Refusal};
-use super::problem::cause;
 use super::settings::split_url;
 use crate::base::LogId;
 use crate::host::SendError;
@@ -97,7 +96,7 @@ fn judge_attempt(kind: Kind, base: &str, outcome: &Result<Response<Bytes>, SendE
         Some(_) if slug == Some(Slug::OutcomeUnknown) => {
             "504 outcome-unknown: the node did not learn the outcome in time".to_owned()
         }
-        Some(problem) => format!("{} {}: {}", status.as_u16(), slug_text(problem), cause(problem)),
+        Some(problem) => format!("{} {}: {}", status.as_u16(), slug_text(problem), problem.cause()),
         None => format!("{}, not from a Confman node", status.as_u16()),
     };
     match (status, slug) {

@@ -39,8 +39,8 @@ async fn revoke<'a>(client: &Client, name: &'a str) -> Result<Revoked<'a>, Failu
     };
     if found.is_none() {
         output::note(
-            "scheduled changes and rollouts were not checked, because a group is unavailable or the node is older than \
-             0.5.0: see `confman change list --state scheduled`",
+            "scheduled changes and rollouts were not checked, because a group is unavailable: see \
+             `confman change list --state scheduled`",
         );
     }
     let mut left = found.unwrap_or_default();

@@ -10,7 +10,7 @@ use crate::cli::output::{self, Cell, Screen, Tone, one_line, plain};
 use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Error};
 use crate::config::format_duration;
-use crate::wire::{Instance, InstanceList, InstanceStatus, Slug};
+use crate::wire::{Instance, InstanceList, InstanceStatus};
 
 const WAIT_DEFAULT: Duration = Duration::from_secs(5 * 60);
 const PAUSE: Duration = Duration::from_millis(500);
@@ -49,7 +49,7 @@ Exit codes: 0 success, 1 namespace not found, or with --wait a rejection or the 
 pub(in crate::cli) fn run(Arguments { namespace, wait, min, connection }: &Arguments) -> Result<(), Failure> {
     let (format, limit) = (connection.format()?, connection.endpoints(WAIT_DEFAULT)?.timeout);
     let (list, outcome) = connection.run_linearizable(async |client| {
-        let mut list = client.instances(namespace).await.map_err(or_too_old)?;
+        let mut list = client.instances(namespace).await?;
         if list.items.is_empty() {
             namespaces::below::note(&client, namespace).await;
         }
@@ -77,13 +77,6 @@ pub(in crate::cli) fn run(Arguments { namespace, wait, min, connection }: &Argum
         let (limit, summary) = (format_duration(limit), summary(&list.items));
         Err(Failure::failed(format!("timed out after {limit}: {summary}. All must be current, and at least {min}")))
     })
-}
-
-fn or_too_old(error: Error) -> Failure {
-    match error.slug() {
-        Some(Slug::NotFound) => Failure::refused("the cluster is too old: instances need version 0.4.0"),
-        _ => error.into(),
-    }
 }
 
 /// Leaves the last list in `list`.

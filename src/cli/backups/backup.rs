@@ -17,10 +17,10 @@ use crate::cli::connection::{ConnectionOptions, Endpoints};
 use crate::cli::progress::Progress;
 use crate::cli::{Failure, output};
 use crate::client::Staleness;
-use crate::client::problem::cause;
 use crate::inspect::{Report, SnapshotReport};
 use crate::real::replace::{Replacement, folder_of};
 use crate::real::{self, ClientTls};
+use crate::wire::Problem;
 
 /// The default timeout for connecting, and for the first response.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -283,7 +283,7 @@ async fn refusal(url: &str, response: Response<Incoming>) -> Failure {
     let body = tokio::time::timeout(IDLE_TIMEOUT, body).await.ok().and_then(Result::ok);
     let body = body.map(|body| body.to_bytes()).unwrap_or_default();
     let problem = serde_json::from_slice(&body).ok();
-    let detail = problem.as_ref().map_or("not a Confman node, or an older version", cause);
+    let detail = problem.as_ref().map_or("not a Confman node", Problem::cause);
     let exit_code = if status == 503 { UNAVAILABLE } else { REFUSED };
     Failure { exit_code, ..Failure::failed(format!("{url} responded with {status}: {detail}")) }
 }

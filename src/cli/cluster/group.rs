@@ -27,8 +27,7 @@ pub(in crate::cli) struct Arguments {
 
 const EXAMPLES: &str = "\
 A Raft group has some namespaces, with a log, a leader and members of its own. Most clusters need only group 0. A split
-cannot be undone, and a transaction or a quota cannot cover several groups. Update your clients first: those of version
-0.1.0 cannot back up, import or watch several groups at once.
+cannot be undone, and a transaction or a quota cannot cover several groups.
 
 Examples:
   confman group split teams/payments --dry-run

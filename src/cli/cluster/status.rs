@@ -120,7 +120,7 @@ fn runbooks(cluster: &Cluster) -> String {
 
 /// What an upgrade in progress waits for.
 fn upgrade(formats: &Formats) -> Option<String> {
-    let Formats { level, next, waits_for, finishes_in_ms } = formats;
+    let Formats { level, next, waits_for, finishes_in_ms, .. } = formats;
     let until = match finishes_in_ms {
         Some(ms) => {
             let minutes = ms.div_ceil(60_000);

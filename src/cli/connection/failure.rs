@@ -51,18 +51,14 @@ fn docs(error: &Error) -> Option<String> {
     if matches!(status, 400 | 404) {
         return None;
     }
-    Some(problem.members.get("docs")?.as_str()?.to_owned())
+    Some(problem.text_member("docs")?.to_owned())
 }
 
 /// Another text for the problems that a node can describe only in terms of HTTP.
 fn without_http_terms(error: &Error) -> Option<String> {
     let Error::Refused(Refusal { status, problem: Some(problem) }) = error else { return None };
     let slug = problem.slug()?;
-    let is_unknown =
-        problem.is_of_unknown_parameter() || problem.is_of_unknown_path() || slug == Slug::MethodNotAllowed;
-    let cause = if is_unknown {
-        "the node is too old for this command, or for one of its options: upgrade the cluster"
-    } else if problem.invalid_parameter() == Some("q") {
+    let cause = if problem.text_member("invalidParameter") == Some("q") {
         "the text to find must have 1 to 256 characters"
     } else if slug == Slug::HeaderTooLarge {
         "an argument or the API key is too long"
@@ -108,7 +104,7 @@ fn advice(error: &Error) -> Option<String> {
 }
 
 fn advice_for(problem: &Problem) -> Option<String> {
-    let member = |name: &str| problem.members.get(name)?.as_str();
+    let member = |name: &str| problem.text_member(name);
     if problem.is_rollout_required() {
         let policy = member("policy").unwrap_or("the policy");
         if let Some(no_repair) = problem.members.get("noRepair") {
@@ -129,12 +125,6 @@ fn advice_for(problem: &Problem) -> Option<String> {
         Slug::ChangeConflict if member("state") == Some("scheduled") => Some(
             "If it is rolling out, `confman change abort` stops it, and `confman change advance` passes a stage".into(),
         ),
-        Slug::InvalidRequest if problem.unknown_member() == Some("rollout") => {
-            Some("The cluster is too old: rollouts need version 0.4.0".into())
-        }
-        Slug::InvalidRequest if matches!(problem.unknown_member(), Some("rolloutRequired" | "rolloutMinOutcomes")) => {
-            Some("The cluster is too old: required stages and a minimum of outcomes need version 0.5.0".into())
-        }
         Slug::ChangeRequired => Some(format!(
             "Add --propose REASON to create a draft for review. In an emergency, an admin of {} can add --override \
              REASON. See `confman change --help`",
@@ -142,7 +132,7 @@ fn advice_for(problem: &Problem) -> Option<String> {
         )),
         Slug::IdempotencyMismatch => Some("Give --idempotency-key another value".to_owned()),
         Slug::MembershipConflict | Slug::SchemaViolation | Slug::SecretConflict => {
-            problem.if_forced().map(|effect| format!("--force {effect}"))
+            member("ifForced").map(|effect| format!("--force {effect}"))
         }
         _ => None,
     }

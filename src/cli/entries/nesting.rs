@@ -1,27 +1,15 @@
-//! The label `nested.joined` for `confman set`, where the cluster does not derive it.
+//! The label `nested.joined` for `confman set`, on a key without a separator. The cluster derives that of other keys.
 
-use crate::base::Level;
-use crate::client::Client;
 use crate::model::nesting::has_separator;
 use crate::wire::nesting::{label_in, with_label};
 use crate::wire::{Entry, Labels};
 
 /// The labels of the request. If the cluster derives the label, they are those given, so a repeat has the same body.
-pub(super) async fn labels_to_send(
-    client: &Client,
-    key: &str,
-    given: Option<Labels>,
-    effective: Option<&Entry>,
-) -> Option<Labels> {
+pub(super) fn labels_to_send(key: &str, given: Option<Labels>, effective: Option<&Entry>) -> Option<Labels> {
     let replaced = effective.filter(|entry| given.is_some() || entry.from.is_some());
     let Some(label) = replaced.and_then(|entry| label_in(entry.labels.as_ref())) else { return given };
-    if label_in(given.as_ref()).is_some() || (has_separator(key) && derives_labels(client).await) {
+    if label_in(given.as_ref()).is_some() || has_separator(key) {
         return given;
     }
     Some(with_label(given.as_ref(), label))
-}
-
-async fn derives_labels(client: &Client) -> bool {
-    let formats = client.cluster().await.ok().and_then(|cluster| cluster.formats);
-    formats.is_some_and(|formats| Level(formats.level) >= Level::EVIDENCE)
 }

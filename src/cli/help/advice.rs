@@ -82,12 +82,10 @@ mod tests {
         assert_eq!(advice("confman change confirm 1", &review).as_deref(), Some("See `confman change --help`"));
         let unavailable = advice("confman get a b", &Error::Unavailable { why: "no leader".to_owned() });
         assert!(unavailable.is_some_and(|it| it.contains("`confman status`") && it.contains("--address")));
-        let of_new_node = refused(Slug::MembershipConflict, "no", json!({ "ifForced": "does it anyway" }));
-        let of_old_node = refused(Slug::MembershipConflict, "no. force=true does it anyway", json!({}));
-        for error in [of_new_node, of_old_node] {
-            assert_eq!(error.to_string(), "409 membership-conflict: no");
-            assert_eq!(advice("confman cluster remove 3", &error).as_deref(), Some("--force does it anyway"));
-            assert_eq!(advice("confman cluster transfer 3", &error), None);
-        }
+        let members = json!({ "cause": "no", "ifForced": "does it anyway" });
+        let error = refused(Slug::MembershipConflict, "no. force=true does it anyway", members);
+        assert_eq!(error.to_string(), "409 membership-conflict: no");
+        assert_eq!(advice("confman cluster remove 3", &error).as_deref(), Some("--force does it anyway"));
+        assert_eq!(advice("confman cluster transfer 3", &error), None);
     }
 }

@@ -14,7 +14,7 @@ use crate::cli::terminal::times;
 use crate::client::{Client, Error, RecentRequest};
 use crate::plan::Source;
 use crate::real::time_zone;
-use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision, Slug};
+use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision};
 
 const ROWS_DEFAULT: usize = 10;
 /// The number of namespaces that a row or a problem names.
@@ -50,7 +50,7 @@ Exit codes: 0 success (also if something is wrong), 2 usage, 3 refused, 4 unavai
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.options.format()?;
     let (list, elsewhere) = arguments.options.run(async |client| {
-        let list = read(&client, arguments, format).await.map_err(or_too_old)?;
+        let list = read(&client, arguments, format).await?;
         let elsewhere = match &arguments.namespace {
             Some(top) if format == Format::Text => problems_of_heirs(&client, top).await.unwrap_or_default(),
             _ => Vec::new(),
@@ -62,14 +62,6 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         list.missing.iter().for_each(|sentence| output::note(sentence));
     }
     Ok(())
-}
-
-fn or_too_old(error: Error) -> Failure {
-    match error.slug() {
-        Some(Slug::NotFound) => Failure::refused("the node is too old: `confman recent` needs version 0.5.0")
-            .advise("`confman audit NAMESPACE` shows the changes of one namespace"),
-        _ => error.into(),
-    }
 }
 
 /// The problems of instances that inherit from a namespace, and are not in it or below it.
@@ -215,8 +207,7 @@ fn evidence_lines(problem: &RecentProblem) -> Vec<String> {
         let healthy = count(healthy as usize, "instance runs", "instances run");
         lines.push(format!("since {}; {healthy} the current values well", local_time(since)));
     }
-    // A node of version 0.5.0 names one write.
-    let writes = if problem.writes.is_empty() { problem.after.as_slice() } else { &problem.writes };
+    let writes = &problem.writes;
     for write in writes {
         let mut row = row_lines(std::slice::from_ref(write));
         row[0].insert_str(0, "after ");

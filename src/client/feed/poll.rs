@@ -11,19 +11,23 @@ use http::{Method, Response, StatusCode};
 
 use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update, refusal};
 use crate::client::call::{Call, Confirmation};
+use crate::client::error::TOO_OLD;
 use crate::client::exchange::X_CONFMAN_VERSION;
 use crate::client::operations::{found, json, parse};
 use crate::client::{Error, Refusal, path};
 use crate::host::until;
+use crate::wire::instance::REPORT_LEVEL;
 use crate::wire::{Entry, InstanceReport, InstanceValues, Slug};
 
 /// How long a node may hold a poll. Only then can the client notice that the node is frozen.
 const LONG_POLL: Duration = Duration::from_secs(5);
-/// How often a feed tries again on a cluster that does not offer polls.
+/// How often a feed tries again after a poll was not supported.
 const UNSUPPORTED_PAUSE: Duration = Duration::from_secs(30);
+/// The format level from which nodes take all members of a report.
+const REPORT_LEVEL_MIN: u32 = 6;
 
 enum Polled {
-    /// The cluster is too old, the entries are too large, or a proxy allows only GET.
+    /// The entries are too large, or a proxy allows only GET.
     Unsupported,
     Unchanged {
         is_stale: bool,
@@ -107,9 +111,7 @@ impl Feed {
                 confirmation,
                 ..call(&self.selection, &report, end.since(self.clock().now()), seen.is_none() || base.is_some())?
             };
-            if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await
-                && !self.reporter.evidence().negotiate(&response)
-            {
+            if let Either::Left((response, _)) = select(pin!(self.client.exchange(&call)), pin!(outdated)).await {
                 break response;
             }
         };
@@ -119,8 +121,10 @@ impl Feed {
             Ok(response) if response.status() == StatusCode::NO_CONTENT => {
                 return Ok(Polled::Unchanged { is_stale: staleness.is_some() });
             }
+            Ok(response) if report_level(&response) < Some(REPORT_LEVEL_MIN) => return Err(too_old()),
             Ok(response) => self.listing_of(self.completed(parse(&response, false)?, base.as_deref())).await?,
             Err(Error::Refused(refusal)) if is_unsupported(&refusal) => return Ok(Polled::Unsupported),
+            Err(Error::Refused(refusal)) if lacks_polls(&refusal) => return Err(too_old()),
             Err(error) => self.unreadable(error, revision).await?,
         };
         Ok(Polled::Changed(Box::new(Listing { staleness, ..listing })))
@@ -175,11 +179,11 @@ impl Feed {
         // A withheld secret leaves the published entries without a tag. If nobody needs it, they are still usable.
         let lacks_only_unneeded = rollout.is_some() && key.is_none() && !withheld.is_empty();
         let published_tag = published_tag.or(lacks_only_unneeded.then(String::new));
-        let incomplete = |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld"));
+        let incomplete = |key| refusal(Slug::Forbidden, format!("the secret {key} is withheld")).into();
         let problem = match &key {
             None => None,
             Some(key) if rollout.is_some() => {
-                Some(error.map_or_else(|| incomplete(key), |why| refusal(Slug::InvalidValue, why)))
+                Some(error.map_or_else(|| incomplete(key), |why| refusal(Slug::InvalidValue, why).into()))
             }
             // The node says which right is missing.
             Some(key) => Some(match self.client.get_at(&self.selection.namespace, key, &revision).await {
@@ -209,9 +213,22 @@ fn version(response: &Response<Bytes>) -> Option<String> {
     Some(response.headers().get(X_CONFMAN_VERSION)?.to_str().ok()?.to_owned())
 }
 
+fn report_level(response: &Response<Bytes>) -> Option<u32> {
+    response.headers().get(REPORT_LEVEL)?.to_str().ok()?.parse().ok()
+}
+
 fn is_unsupported(refusal: &Refusal) -> bool {
-    refusal.problem.as_ref().is_none_or(|problem| match problem.slug() {
+    refusal.problem.is_none() || refusal.slug() == Some(Slug::PayloadTooLarge)
+}
+
+/// Whether the node or its format level has no polls. The 404 of a missing namespace has a tag.
+fn lacks_polls(refusal: &Refusal) -> bool {
+    refusal.problem.as_ref().is_some_and(|problem| match problem.slug() {
         Some(Slug::NotFound) => !problem.members.contains_key("tag"),
-        slug => matches!(slug, Some(Slug::UpgradeInProgress | Slug::PayloadTooLarge)),
+        slug => slug == Some(Slug::UpgradeInProgress),
     })
+}
+
+fn too_old() -> Error {
+    refusal(Slug::UpgradeInProgress, TOO_OLD.to_owned())
 }

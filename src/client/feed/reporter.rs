@@ -1,12 +1,13 @@
 //! What a process makes of its entries. The next poll tells the cluster, and a poll that is waiting is sent again.
 
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rand::RngExt;
 use tokio::sync::watch;
 
-use super::evidence::Evidence;
 use super::{LiveError, Selection, Update, poll};
 use crate::base::Monotonic;
 use crate::client::cache::CacheWriter;
@@ -14,7 +15,7 @@ use crate::client::call::{Call, Confirmation};
 use crate::client::{Client, Error};
 use crate::host::InstanceName;
 use crate::wire::instance::{ERROR_CHARS_MAX, RESTART_KEYS_MAX};
-use crate::wire::{AppliedValues, InstanceReport, Rejection};
+use crate::wire::{AppliedValues, Death, InstanceReport, Outcomes, Rejection};
 
 /// How long a process that ends tries to say so.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -47,7 +48,10 @@ struct Shared {
     selection: Selection,
     cache: Option<CacheWriter>,
     state: watch::Sender<State>,
-    evidence: Evidence,
+    /// The requests of the application, by their outcomes.
+    ok: AtomicU64,
+    failed: AtomicU64,
+    death: OnceLock<Death>,
     log: OnceLock<fn(LiveError)>,
 }
 
@@ -185,7 +189,9 @@ impl Reporter {
             selection: selection.clone(),
             cache,
             state,
-            evidence: Evidence::default(),
+            ok: AtomicU64::new(0),
+            failed: AtomicU64::new(0),
+            death: OnceLock::new(),
             log: OnceLock::new(),
         }))
     }
@@ -207,11 +213,8 @@ impl Reporter {
 
     /// Counts a request of the application. This sends no report.
     pub fn record(&self, ok: bool) {
-        self.0.evidence.record(ok);
-    }
-
-    pub(super) fn evidence(&self) -> &Evidence {
-        &self.0.evidence
+        let counter = if ok { &self.0.ok } else { &self.0.failed };
+        counter.fetch_add(1, Relaxed);
     }
 
     pub(super) fn name(&self, InstanceName { name, labels, .. }: InstanceName) -> Result<(), Error> {
@@ -275,8 +278,8 @@ impl Reporter {
     }
 
     /// The program that this process runs has ended for good.
-    pub fn dies(&self, death: crate::wire::Death) {
-        self.0.evidence.record_death(death);
+    pub fn dies(&self, death: Death) {
+        self.0.death.get_or_init(|| death);
     }
 
     /// The application may be failing. A canary has to bake again.
@@ -344,15 +347,11 @@ impl Reporter {
             state.has_ended = true;
             is_clean &= state.panicked_at.is_none_or(|at| now.since(at) > PANIC_SHUTDOWN_MAX);
         });
-        loop {
-            let seen = Some(seen.clone());
-            let report = InstanceReport { seen, leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
-            let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) else { return };
-            let call = Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call };
-            if !self.0.evidence.negotiate(&self.0.client.exchange(&call).await) {
-                return;
-            }
-        }
+        let report = InstanceReport { seen: Some(seen), leaving: is_clean, crashed: !is_clean, ..self.next_report().0 };
+        let Ok(call) = poll::call(&self.0.selection, &report, Duration::ZERO, false) else { return };
+        let call = Call { confirmation: Confirmation::Probe(LAST_REPORT_TIMEOUT), ..call };
+        // The process ends, whatever the response is.
+        drop(self.0.client.exchange(&call).await);
     }
 
     /// The tag of the last response, if that was of a poll.
@@ -391,6 +390,9 @@ impl Reporter {
         });
         let mut changes = self.0.state.subscribe();
         let report = changes.borrow_and_update().report(self.0.client.inner.host.clock.now());
-        (self.0.evidence.adapt(report), async move { drop(changes.changed().await) })
+        let outcomes = Outcomes { ok: self.0.ok.load(Relaxed), failed: self.0.failed.load(Relaxed) };
+        let outcomes = (outcomes != Outcomes::default()).then_some(outcomes);
+        let report = InstanceReport { outcomes, death: self.0.death.get().copied(), ..report };
+        (report, async move { drop(changes.changed().await) })
     }
 }

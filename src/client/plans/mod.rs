@@ -5,7 +5,6 @@
 //! | here | the client as the source of a plan, and the requests of its writes |
 //! | `check.rs` | the warnings of a single write |
 //! | `heirs.rs` | the warning of descendants that the client may not read |
-//! | `past.rs` | the events of a revision, and lists with erased values |
 //! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
 
@@ -13,7 +12,6 @@
 mod check;
 mod execution;
 mod heirs;
-mod past;
 mod rehearsal;
 
 use std::collections::BTreeSet;
@@ -26,13 +24,13 @@ use http::Method;
 pub use self::execution::{Event, Execution};
 pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
-use super::operations::json;
+use super::operations::{json, parse};
 use super::{Client, Error, Pages, path};
 use crate::base::LogId;
 use crate::plan::{Events, Listed, Source};
 use crate::wire::{
-    AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
-    SetNamespaceRequest, Settings, Slug, TxnOp,
+    self, AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
+    PlanRequest, PlanRevert, SetNamespaceRequest, Settings, Slug, TxnOp,
 };
 
 /// How long a list over groups may take before the client asks whether all of them work.
@@ -54,11 +52,7 @@ impl Source for Client {
     async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Error> {
         let related = Vec::from_iter(related.iter().map(String::as_str)).join(",");
         let pages = Pages::new(self.clone(), "/api/v1/namespaces".to_owned(), &[("related", &related)]);
-        match self.across_groups(pages.all()).await {
-            // Nodes before version 0.6.0 lack the parameter.
-            Err(error) if error.is_unknown_parameter() => self.across_groups(Client::namespaces(self, "").all()).await,
-            listed => listed,
-        }
+        self.across_groups(pages.all()).await
     }
 
     async fn unreadable_heirs(&self, deletes: Vec<TxnOp>) -> Result<Vec<PlanNote>, Error> {
@@ -72,11 +66,7 @@ impl Source for Client {
     async fn entries(&self, namespace: &str, at: &str, is_effective: bool) -> Result<Listed, Error> {
         let client = Client { is_effective, ..self.masked() };
         let (mut pages, mut listed) = (client.list_at(namespace, "", at)?, Listed::default());
-        while let Some(page) = pages.next_page().await.transpose() {
-            let mut page = match page {
-                Err(error) if error.is_erased() => return client.list_around_erased(namespace, at).await,
-                page => page?,
-            };
+        while let Some(mut page) = pages.next_page().await? {
             listed.revision = page.revision.unwrap_or_default();
             listed.entries.append(&mut page.items);
         }
@@ -88,11 +78,20 @@ impl Source for Client {
     }
 
     async fn events(&self, revision: LogId) -> Result<Events, Error> {
-        self.events_of(revision).await
+        let revert = PlanRevert {
+            revision: revision.to_string(),
+            secrets: false,
+            also: Vec::new(),
+            events_only: true,
+            by_revision: false,
+        };
+        let call = plan_call(&PlanRequest { revert: Some(revert), ..PlanRequest::default() });
+        let found = parse::<wire::Plan>(&self.must_find(&call).await?, false)?.written.unwrap_or_default();
+        Ok(Events { readable: found.events, is_incomplete: found.incomplete })
     }
 
-    async fn namespace_events(&self, path: &str) -> Result<Vec<AuditEvent>, Error> {
-        self.settings_events(path).await
+    async fn namespace_events(&self, namespace: &str) -> Result<Vec<AuditEvent>, Error> {
+        Pages::new(self.clone(), path::audit(Some(namespace))?, &[("action", "namespace")]).all().await
     }
 
     async fn live_since(&self, change: &str) -> Result<Option<LogId>, Error> {
@@ -149,7 +148,7 @@ impl Client {
     ) -> Result<Namespace, Error> {
         let (description, parents) = (new.description.clone(), Some(new.parents.clone()));
         let body = match current {
-            // Without parents, the request is also valid before an upgrade is finished.
+            // A request that names parents needs rights on them.
             Some(old) if old.parents == new.parents => {
                 json(&SetNamespaceRequest { description, owner: old.owner.clone() })
             }
@@ -159,6 +158,11 @@ impl Client {
         let call = Call::write(Method::PUT, path, body).if_revision(current.map(|old| old.revision.as_str()));
         Ok(self.put(call).await?.now)
     }
+}
+
+/// The call that asks a node for a plan. It is a read.
+fn plan_call(request: &PlanRequest) -> Call {
+    Call { method: Method::POST, body: json(request).into(), ..Call::get("/api/v1/plans".to_owned()) }
 }
 
 /// The entries for which a transaction was refused, because somebody has changed them since they were read.

@@ -5,9 +5,7 @@ use std::collections::BTreeSet;
 use super::Refused;
 use crate::client::{Client, Error};
 use crate::plan::{Plan, Route, Write, is_within};
-use crate::wire::{DraftRequest, Me, Role, Settings, Slug, TxnOp, TxnRequest};
-
-const OLD_CLUSTER: &str = "policies and quotas: the cluster has no dry runs";
+use crate::wire::{DraftRequest, Role, Settings, Slug, TxnOp, TxnRequest};
 
 /// When a plan is proposed instead of written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,10 +41,6 @@ enum Verdict {
     Apart,
 }
 
-fn is_too_old(error: &Error) -> bool {
-    error.is_unknown_parameter() || error.slug() == Some(Slug::UpgradeInProgress)
-}
-
 impl<'a> Rehearsal<'a> {
     pub fn new(client: &'a Client, plan: &'a Plan, is_check: bool) -> Rehearsal<'a> {
         Rehearsal {
@@ -68,7 +62,9 @@ impl<'a> Rehearsal<'a> {
     /// A plan that fits into one transaction is written or proposed as a whole. Of a larger one, only the namespaces that
     /// need a review are proposed.
     pub async fn route(&mut self, review: Review) -> Result<Route, Refused> {
-        let (plan, me) = (self.plan, self.me().await);
+        let plan = self.plan;
+        // Only a check may come from a reader.
+        let me = if self.is_check { Some(self.client.me().await.map_err(Refused::Entries)?) } else { None };
         let allows = |namespace: &str, writes: bool| {
             let mut grants = me.iter().flat_map(|me| &me.grants).filter(|grant| !writes || grant.role != Role::Reader);
             me.is_none() || grants.any(|grant| grant.prefix.as_ref().is_none_or(|prefix| is_within(namespace, prefix)))
@@ -100,11 +96,6 @@ impl<'a> Rehearsal<'a> {
                 .insert(format!("a quota of {top} against all transactions together: your key may not read it"));
         }
         Ok(route)
-    }
-
-    /// `None` unless it matters, and the cluster tells.
-    async fn me(&self) -> Option<Me> {
-        if self.is_check { self.client.me().await.ok() } else { None }
     }
 
     async fn entries(&mut self, review: Review) -> Result<Route, Refused> {
@@ -165,10 +156,6 @@ impl<'a> Rehearsal<'a> {
                 Some(Slug::QuotaExceeded) if review == Review::Always && !self.is_check => {}
                 // An import leaves such entries out.
                 Some(Slug::PreconditionFailed) if review == Review::Never => {}
-                _ if is_too_old(&error) || self.is_refused_reader(&error).await => {
-                    self.unchecked.insert(OLD_CLUSTER.to_owned());
-                    break;
-                }
                 _ => return Err(Refused::Entries(error)),
             }
         }
@@ -179,23 +166,11 @@ impl<'a> Rehearsal<'a> {
         self.plan.replaced(&self.plan.steps[step]).is_some()
     }
 
-    /// An old cluster does not tell the grants of a key.
-    async fn is_refused_reader(&self, error: &Error) -> bool {
-        self.is_check && error.slug() == Some(Slug::Forbidden) && self.me().await.is_none()
-    }
-
     /// A dry run of a transaction ends at the approvals. That of a draft checks schemas and sizes.
-    async fn draft(&mut self, steps: &[usize]) -> Result<(), Error> {
+    async fn draft(&self, steps: &[usize]) -> Result<(), Error> {
         let Some(TxnRequest { compare, ops }) = self.writable(steps) else { return Ok(()) };
         let draft = DraftRequest { reason: "dry run".to_owned(), ops, compare, ..DraftRequest::default() };
-        match self.client.dry_run_change(&draft).await {
-            Err(error) if is_too_old(&error) || matches!(error, Error::Unexpected { .. }) => {
-                self.unchecked
-                    .insert("the draft against all schemas: the cluster has no dry runs of drafts".to_owned());
-                Ok(())
-            }
-            checked => checked.map(drop),
-        }
+        self.client.dry_run_change(&draft).await.map(drop)
     }
 
     async fn settings(&mut self, namespace: &str, new: &Settings) -> Result<(), Error> {
@@ -222,12 +197,6 @@ impl<'a> Rehearsal<'a> {
                 self.unchecked.insert(format!("whether {parent} needs as many approvals as {namespace}: it is new"));
             }
         }
-        match checked {
-            Err(error) if error.is_unknown_parameter() || self.is_refused_reader(&error).await => {
-                self.unchecked.insert("descriptions and parents: the cluster has no dry runs of those".to_owned());
-                Ok(())
-            }
-            checked => checked,
-        }
+        checked
     }
 }

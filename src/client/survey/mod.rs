@@ -4,12 +4,12 @@ mod merge;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use http::Response;
+use http::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::call::Call;
@@ -37,27 +37,28 @@ pub struct Survey {
 }
 
 impl Survey {
-    /// `given` are the addresses of the client. `None` if no node has responded.
-    fn of(views: Views, given: &[String]) -> Option<Survey> {
+    /// `given` are the addresses of the client, and `unready` those that have responded with 503. `None` if no node has
+    /// responded with its view.
+    fn of(views: Views, given: &[String], unready: &BTreeSet<String>) -> Option<Survey> {
         let cluster = merge::merge(views.values().flatten().collect())?;
         let mut survey = Survey { cluster, views };
         let asked = survey.members().into_iter().find(|(base, _)| given.contains(base)).map(|(_, view)| view.node);
         survey.cluster.node = asked.unwrap_or(survey.cluster.node);
         let silent = survey.silent_ports(given);
         survey.cluster.warnings.extend(silent);
-        survey.quote_unready_nodes();
+        survey.quote_unready_nodes(unready);
         Some(survey)
     }
 
     /// A node that hangs in its start tells the cause only to clients, like a full disk.
-    fn quote_unready_nodes(&mut self) {
+    fn quote_unready_nodes(&mut self, unready: &BTreeSet<String>) {
         for warning in self.cluster.warnings.iter_mut().filter(|warning| warning.kind == "unreachable") {
             if let Some(member) = self.cluster.nodes.iter().find(|member| warning.nodes == [member.node])
                 && let Some(Err(Error::Unavailable { why })) = self.views.get(&member.url)
-                && let Some(cause) = crate::wire::Problem::quoted_as_unready(why)
+                && unready.contains(&member.url)
             {
                 warning.detail = format!(
-                    "node {} runs, but does not serve ({cause}). If that lasts, check its disk and its log. Also, {}",
+                    "node {} runs, but does not serve ({why}). If that lasts, check its disk and its log. Also, {}",
                     member.node, warning.detail
                 );
             }
@@ -145,9 +146,9 @@ impl Client {
     /// Like [`Client::survey`], without retries.
     #[doc(hidden)]
     pub async fn survey_once(&self) -> Result<Survey, Error> {
-        let views = self.collect_views().await;
+        let (views, unready) = self.collect_views().await;
         let errors = Vec::from_iter(views.values().filter_map(|view| view.as_ref().err().cloned()));
-        Survey::of(views, &self.inner.config.addresses).ok_or_else(|| most_telling(&errors))
+        Survey::of(views, &self.inner.config.addresses, &unready).ok_or_else(|| most_telling(&errors))
     }
 
     /// See [`Survey::at_current_nodes`].
@@ -176,17 +177,23 @@ impl Client {
         Client { chosen_nodes: (!nodes.is_empty()).then(|| nodes.into()), ..self.clone() }
     }
 
-    async fn collect_views(&self) -> Views {
+    /// Also returns the addresses that have responded with 503.
+    async fn collect_views(&self) -> (Views, BTreeSet<String>) {
         let clock = &*self.inner.host.clock;
         let began = clock.now();
         let given = &self.inner.config.addresses;
-        let ask = |base: String| async move { (self.ask_once::<Cluster>(&base, PATH).await, base) };
+        let ask = |base: String| async move { (self.attempt_once(&base, PATH).await, base) };
+        let mut unready = BTreeSet::new();
         let mut views = Views::from_iter(given.iter().map(|base| (base.clone(), late(base))));
         let mut waiting = FuturesUnordered::from_iter(views.keys().cloned().map(ask));
         let end = began.after(self.timeout);
         let mut late_at = end;
         let mut deadline = end;
-        while let Some((mut view, base)) = until(clock, deadline, waiting.next()).await.flatten() {
+        while let Some((attempt, base)) = until(clock, deadline, waiting.next()).await.flatten() {
+            if matches!(&attempt, Attempt::Retry(retry) if retry.status == Some(StatusCode::SERVICE_UNAVAILABLE)) {
+                unready.insert(base.clone());
+            }
+            let mut view = response_of(attempt).and_then(|response| parse::<Cluster>(&response, false));
             let is_known = |view: &Cluster| views.values().flatten().any(|other| merge::includes(other, view));
             if !given.contains(&base) && view.as_ref().is_ok_and(|view| !is_known(view)) {
                 view = Err(Error::Unavailable { why: format!("{base}: the node there is not a member") });
@@ -209,7 +216,7 @@ impl Client {
             views.insert(base, view);
             deadline = end.min(if awaits_running_node(&views) { late_at.after(SLOW_LINK_WAIT) } else { late_at });
         }
-        views
+        (views, unready)
     }
 
     /// What one node knows, however stale.
@@ -218,17 +225,28 @@ impl Client {
     }
 
     pub(super) async fn get_once(&self, base: &str, path: &str) -> Result<Response<Bytes>, Error> {
+        response_of(self.attempt_once(base, path).await)
+    }
+
+    async fn attempt_once(&self, base: &str, path: &str) -> Attempt {
         let call = Call::get(path.to_owned());
-        let mut operation = self.operation(&call)?;
+        let mut operation = match self.operation(&call) {
+            Ok(operation) => operation,
+            Err(error) => return Attempt::Done(Err(error)),
+        };
         operation.is_linearizable = false;
         operation.is_outside_session = true;
         // An attempt gets half of this. No other node is asked after it, so it may take all the time.
         operation.timeout = operation.timeout.saturating_mul(2);
-        match Box::pin(self.attempt(&mut operation, base.to_owned())).await {
-            Attempt::Done(response) => found(response?),
-            Attempt::Stale(stale) => found(stale.response),
-            Attempt::Retry(retry) => Err(Error::Unavailable { why: retry.why }),
-        }
+        Box::pin(self.attempt(&mut operation, base.to_owned())).await
+    }
+}
+
+fn response_of(attempt: Attempt) -> Result<Response<Bytes>, Error> {
+    match attempt {
+        Attempt::Done(response) => found(response?),
+        Attempt::Stale(stale) => found(stale.response),
+        Attempt::Retry(retry) => Err(Error::Unavailable { why: retry.why }),
     }
 }
 

@@ -4,6 +4,7 @@ use serde_json::json;
 
 use super::merge::merge;
 use super::*;
+use crate::wire::diagnosis::CallFailure;
 use crate::wire::{Alarm, AlarmKind, Formats};
 
 /// The view of a node that reaches these of three nodes. Without a leader, they lack five entries.
@@ -47,10 +48,23 @@ fn a_node_that_is_cut_off_is_named_and_not_believed() {
     alone.warnings.push(Warning::new("no-majority", [2, 3], String::new()));
     alone.warnings.push(Warning::new("disk-full", [1], String::new()));
     alone.nodes[2].error = Some("refused in the handshake: no [wrong-secret]".to_owned());
+    alone.nodes[2].error_kind = Some(CallFailure::Secret);
     let report = merged(&[alone, view(2, &[2, 3], Some(3)), view(3, &[2, 3], Some(3))]);
     assert_eq!(verdict(&report), "cut-off [1], disk-full [1]");
     assert!(report.warnings[0].detail.contains("the same peer.secret"));
     assert_eq!(report.nodes[0].groups[0].lag, 5);
+}
+
+#[test]
+fn an_error_without_a_known_cause_is_quoted() {
+    let detail = |kind: serde_json::Value| {
+        let mut view = json!(view(1, &[1, 2], Some(1)));
+        view["nodes"][2]["error"] = json!("connection refused");
+        view["nodes"][2]["errorKind"] = kind;
+        merged(&[serde_json::from_value(view).unwrap()]).warnings.remove(0).detail
+    };
+    assert_eq!(detail(json!(null)), "node 1 cannot reach node 3: connection refused");
+    assert!(detail(json!("of-a-newer-node")).contains("connection refused. Check the network"));
 }
 
 #[test]
@@ -75,9 +89,9 @@ fn a_restore_is_named_only_if_the_majority_is_silent() {
 #[test]
 fn an_old_leader_hides_no_upgrade() {
     let mut views = [1, 2].map(|node| view(node, &[1, 2, 3], Some(1)));
-    let waits_for = vec!["node 1 runs version 0.4.0".to_owned()];
-    views[0].formats = Some(Formats { level: 4, ..Formats::default() });
-    views[1].formats = Some(Formats { level: 4, next: Some(5), waits_for, finishes_in_ms: None });
+    let waits_for = vec!["node 1 runs version 0.6.0".to_owned()];
+    views[0].formats = Some(Formats { level: 6, ..Formats::default() });
+    views[1].formats = Some(Formats { level: 6, next: Some(7), waits_for, outdated: vec![1], finishes_in_ms: None });
     assert_eq!(verdict(&merged(&views)), "upgrade-unfinished [1]");
 }
 
@@ -104,7 +118,10 @@ fn a_silent_port_is_named_unless_the_client_is_behind_a_proxy() {
     for (given, expected) in [("http://n1:1", "no-service [2]"), ("http://proxy:1", "")] {
         let silent = ("http://n2:1".to_owned(), Err(Error::Unavailable { why: String::new() }));
         let views = [(given.to_owned(), Ok(view(1, &[1, 2, 3], Some(1)))), silent];
-        assert_eq!(verdict(&Survey::of(views.into(), &[given.to_owned()]).unwrap().cluster), expected);
+        assert_eq!(
+            verdict(&Survey::of(views.into(), &[given.to_owned()], &BTreeSet::new()).unwrap().cluster),
+            expected
+        );
     }
 }
 
@@ -113,7 +130,7 @@ fn a_node_that_hangs_in_its_start_is_quoted() {
     let why = "http://n3:1: 503 version-not-reached: the disk has only 0 bytes free".to_owned();
     let starting = ("http://n3:1".to_owned(), Err(Error::Unavailable { why }));
     let views = [("http://n1:1".to_owned(), Ok(view(1, &[1, 2], Some(1)))), starting];
-    let report = Survey::of(views.into(), &[]).unwrap().cluster;
+    let report = Survey::of(views.into(), &[], &BTreeSet::from(["http://n3:1".to_owned()])).unwrap().cluster;
     assert_eq!(verdict(&report), "unreachable [3]");
     assert!(report.warnings[0].detail.contains("0 bytes free"));
 }

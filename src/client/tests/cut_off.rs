@@ -18,7 +18,7 @@ fn slow(index: u64, response_ms: u64) -> Node {
     Node { response_ms, ..current(index) }
 }
 
-/// Each case on a cluster that has polls, and on an older one.
+/// Each case with polls, and behind a proxy that allows only GET.
 fn on_both<T: Copy>(cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = (bool, T)> {
     cases.into_iter().flat_map(|case| [(true, case), (false, case)])
 }

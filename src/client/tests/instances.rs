@@ -17,7 +17,8 @@ struct Nodes(Arc<Mutex<Cluster>>, String);
 
 #[derive(Default)]
 struct Cluster {
-    is_upgraded: bool,
+    /// The format level is 5.
+    is_too_old: bool,
     has_overlay: bool,
     /// The second node is silent, and the third one is not a node.
     is_broken: bool,
@@ -81,7 +82,6 @@ impl Connection for Nodes {
         let (status, body) = match &self.1 {
             node if cluster.is_broken && node == NODES[1] => return Box::pin(std::future::pending()),
             node if cluster.is_broken && node == NODES[2] => (404, problem(404, "not-found", "")),
-            _ if report.get("outcomes").is_some() && !cluster.is_upgraded => (400, problem(400, "invalid-request", "")),
             _ => (if report["seen"] == "t" { 204 } else { 200 }, values),
         };
         let mut response = Response::builder().status(status).header("x-confman-version", "1:7");
@@ -90,9 +90,7 @@ impl Connection for Nodes {
         } else {
             response = response.header("content-type", "application/problem+json");
         }
-        if cluster.is_upgraded {
-            response = response.header(REPORT_LEVEL, "5");
-        }
+        response = response.header(REPORT_LEVEL, if cluster.is_too_old { "5" } else { "6" });
         let response = response.body(Bytes::from(body.to_string())).unwrap();
         let waits = status == 204 && !request.uri().to_string().contains("wait=0ms");
         Box::pin(async move {
@@ -103,18 +101,21 @@ impl Connection for Nodes {
 }
 
 #[tokio::test(start_paused = true)]
-async fn outcomes_go_only_to_nodes_that_take_them() {
+async fn reports_have_the_outcomes() {
     let nodes = Nodes::default();
     let view = nodes.view(&NODES, 0).await;
     [true, true, false].into_iter().for_each(|ok| view.record(ok));
-    for is_upgraded in [false, true, false, true] {
-        nodes.cluster().is_upgraded = is_upgraded;
-        let expected = is_upgraded.then(|| json!({ "ok": 2, "failed": 1 }));
-        assert_eq!(nodes.report_after(12).await.get("outcomes"), expected.as_ref());
-    }
-    nodes.cluster().is_upgraded = false;
+    assert_eq!(nodes.report_after(12).await["outcomes"], json!({ "ok": 2, "failed": 1 }));
     drop(view);
     assert_eq!(nodes.report_after(1).await["leaving"], true);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_view_does_not_start_on_a_cluster_that_is_too_old() {
+    let nodes = Nodes::default();
+    nodes.cluster().is_too_old = true;
+    let error = nodes.client(&NODES, 0).live::<Value>("n").start().await.err().unwrap();
+    assert!(error.to_string().contains("too old: upgrade the cluster to 0.6.0"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,22 +133,20 @@ async fn an_orderly_end_soon_after_a_panic_is_a_crash() {
 
 #[tokio::test(start_paused = true)]
 async fn a_process_that_starts_on_an_overlay_without_effect_says_so_and_rejects_nothing() {
-    for is_upgraded in [false, true] {
-        let nodes = Nodes::default();
-        *nodes.cluster() = Cluster { is_upgraded, has_overlay: true, ..Cluster::default() };
-        let selection = Selection { namespace: "n".to_owned(), ..Selection::default() };
-        let feed = Feed::new(&nodes.client(&NODES, 0), selection, None, false);
-        let mut feed = feed.reporting(InstanceName::default()).unwrap();
-        let mark = feed.start().await.unwrap().update.mark_by_effect(|_| true);
-        let reporter = feed.reporter();
-        reporter.set_unchecked();
-        reporter.starts(&mark);
-        reporter.judges(Err("the host is sick"));
-        reporter.ends(true).await;
-        let report = nodes.report_after(0).await;
-        let members = ["unaffected", "unchecked", "rejected"].map(|member| report.get(member).is_some());
-        assert_eq!(members, [is_upgraded, is_upgraded, false]);
-    }
+    let nodes = Nodes::default();
+    *nodes.cluster() = Cluster { has_overlay: true, ..Cluster::default() };
+    let selection = Selection { namespace: "n".to_owned(), ..Selection::default() };
+    let feed = Feed::new(&nodes.client(&NODES, 0), selection, None, false);
+    let mut feed = feed.reporting(InstanceName::default()).unwrap();
+    let mark = feed.start().await.unwrap().update.mark_by_effect(|_| true);
+    let reporter = feed.reporter();
+    reporter.set_unchecked();
+    reporter.starts(&mark);
+    reporter.judges(Err("the host is sick"));
+    reporter.ends(true).await;
+    let report = nodes.report_after(0).await;
+    let members = ["unaffected", "unchecked", "rejected"].map(|member| report.get(member).is_some());
+    assert_eq!(members, [true, true, false]);
 }
 
 #[tokio::test(start_paused = true)]

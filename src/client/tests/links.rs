@@ -157,6 +157,7 @@ impl Link {
         };
         let status = if seen == Some(node.index) { 204 } else { 200 };
         let response = Response::builder().status(status).header("x-confman-version", revision);
+        let response = response.header(crate::wire::instance::REPORT_LEVEL, "6");
         let response = node.stale_ms.into_iter().fold(response, |it, age| it.header("x-confman-stale-ms", age));
         response.body(body.to_string().into()).unwrap()
     }

@@ -11,7 +11,7 @@ impl ValueEnum for ChangeState {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        Some(PossibleValue::new(self.as_str()).aliases((*self == ChangeState::Scheduled).then_some("rolling")))
+        Some(PossibleValue::new(self.as_str()))
     }
 }
 

@@ -1,12 +1,12 @@
 //! The basic members of an entry, which transactions, plans, files and watches work with.
 //!
-//! These types are closed. A new member of an entry goes into `entry.rs`, and changes nothing here.
+//! A new member of an entry goes into `entry.rs`, and changes nothing here.
 
 use serde::{Deserialize, Serialize};
 
 #[cfg(feature = "node")]
 use super::entry::limit_labels;
-use super::{FullEntry, FullNewValue, Labels, ValueType};
+use super::{FullEntry, Labels, NewValue, ValueType};
 use crate::model;
 
 /// A [`NewValue`] that does not say whether it is a secret.
@@ -23,24 +23,6 @@ pub struct SetRequest {
     pub labels: Option<Labels>,
 }
 
-/// What to set an entry to.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetRequest"))]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub struct NewValue {
-    pub value: String,
-    #[serde(rename = "type", default)]
-    pub value_type: ValueType,
-    /// Absent: the entry keeps the labels that it has. `{}` removes them.
-    #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub labels: Option<Labels>,
-    /// True makes the entry a secret. Absent: a secret remains one. False is refused for a secret.
-    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<bool>,
-}
-
 impl From<SetRequest> for NewValue {
     fn from(SetRequest { value, value_type, labels }: SetRequest) -> NewValue {
         NewValue { value, value_type, labels, secret: None }
@@ -50,18 +32,6 @@ impl From<SetRequest> for NewValue {
 impl From<NewValue> for SetRequest {
     fn from(NewValue { value, value_type, labels, .. }: NewValue) -> SetRequest {
         SetRequest { value, value_type, labels }
-    }
-}
-
-impl From<NewValue> for FullNewValue {
-    fn from(NewValue { value, value_type, labels, secret }: NewValue) -> FullNewValue {
-        FullNewValue { labels, secret, ..FullNewValue::new(value, value_type) }
-    }
-}
-
-impl From<FullNewValue> for NewValue {
-    fn from(new: FullNewValue) -> NewValue {
-        NewValue { value: new.value, value_type: new.value_type, labels: new.labels, secret: new.secret }
     }
 }
 

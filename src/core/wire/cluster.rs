@@ -1,5 +1,7 @@
 use serde::{Deserialize, Serialize};
 
+use super::diagnosis::CallFailure;
+
 /// The cluster as one node sees it now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -12,7 +14,7 @@ pub struct Cluster {
     pub node: u64,
     /// All members, sorted by id.
     pub nodes: Vec<ClusterNode>,
-    /// The formats that the cluster uses. Absent from nodes of version 0.1.0.
+    /// The formats that the cluster uses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub formats: Option<Formats>,
     /// The Raft groups. Absent if there is only one.
@@ -57,6 +59,9 @@ pub struct Formats {
     /// Members that do not run the new version, and why each one is named.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waits_for: Vec<String>,
+    /// The ids of the members that respond and run an older version.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<u64>,
     /// All members run the new version: the upgrade finishes by itself after this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finishes_in_ms: Option<u64>,
@@ -79,6 +84,11 @@ pub struct ClusterNode {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     pub error: Option<String>,
+    /// The cause of `error`: `secret`, `other-directory`, `versions`, `starting`, `identity`, `tls`, `host-name`,
+    /// `no-descriptors`, `not-listening` or `other`. Later versions may add causes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "node", schemars(with = "Option<String>", extend("examples" = [])))]
+    pub error_kind: Option<CallFailure>,
     /// Its release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["0.1.0"])))]

@@ -1,7 +1,9 @@
 //! The warnings that follow from who reaches whom. A node derives them from its own view of the cluster, and a client
-//! from the views of all nodes, of any version.
+//! from the views of all nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
 
 use super::{AlarmKind, Cluster, ClusterGroup, ClusterNode, Group, Warning};
 use crate::base::LogId;
@@ -11,8 +13,10 @@ pub const KINDS: [&str; 6] =
     ["no-majority", "no-leader", "unreachable", "cut-off", "link-broken", "upgrade-unfinished"];
 
 /// Why a call between nodes has failed. The most specific causes come first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CallFailure {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum CallFailure {
     Secret,
     OtherDirectory,
     Versions,
@@ -22,6 +26,7 @@ pub(crate) enum CallFailure {
     HostName,
     NoDescriptors,
     NotListening,
+    #[serde(other)]
     Other,
 }
 
@@ -50,7 +55,9 @@ impl CallFailure {
 /// One node cannot reach another. The order is from the most specific cause to the least.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct FailedCall<'a> {
-    cause: CallFailure,
+    /// Sorts the calls of nodes that name no cause last.
+    has_no_cause: bool,
+    cause: Option<CallFailure>,
     from: u64,
     to: u64,
     error: &'a str,
@@ -58,12 +65,13 @@ struct FailedCall<'a> {
 
 impl<'a> FailedCall<'a> {
     fn new(from: u64, to: &'a ClusterNode) -> FailedCall<'a> {
-        let (cause, error) = to.call_failure();
-        FailedCall { cause, from, to: to.node, error }
+        let error = to.error.as_deref().unwrap_or("no response").trim_start_matches("the peer cannot be reached: ");
+        FailedCall { has_no_cause: to.error_kind.is_none(), cause: to.error_kind, from, to: to.node, error }
     }
 
     fn describe(&self) -> String {
-        format!("node {} cannot reach node {}: {}. {}", self.from, self.to, self.error, self.cause.next_step())
+        let next_step = self.cause.map(|cause| format!(". {}", cause.next_step())).unwrap_or_default();
+        format!("node {} cannot reach node {}: {}{next_step}", self.from, self.to, self.error)
     }
 }
 
@@ -233,11 +241,10 @@ fn of_connections(report: &Cluster, views: &[&Cluster]) -> Vec<Warning> {
 
 fn of_upgrade(report: &Cluster) -> Option<Warning> {
     let formats = report.formats.as_ref().filter(|formats| formats.next.is_some() && !report.nodes.is_empty())?;
-    let is_awaited = |node: &u64| formats.outdated_nodes().any(|outdated| outdated == *node);
     let step = match formats.finishes_in_ms {
         Some(_) => "Wait, or run `confman cluster finish-upgrade`".to_owned(),
         None => format!("Run the new version on all members: {}", formats.waits_for.join("; ")),
     };
     let detail = format!("writes that need the new version are refused until the upgrade is finished. {step}");
-    Some(Warning::new("upgrade-unfinished", report.nodes.iter().map(|member| member.node).filter(is_awaited), detail))
+    Some(Warning::new("upgrade-unfinished", formats.outdated.iter().copied(), detail))
 }

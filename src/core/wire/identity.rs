@@ -27,6 +27,9 @@ pub struct Me {
 pub struct SignIn {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity_provider: Option<IdentityProvider>,
+    /// True if the authorization request needs the parameter `audience`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub send_audience: Option<bool>,
 }
 
 /// The parameters of the authorization code flow with PKCE.

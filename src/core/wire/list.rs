@@ -6,7 +6,7 @@ use crate::base::limits::PAGE_ITEMS_MAX;
 /// A page of entries, keys in byte order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
-#[cfg_attr(feature = "node", schemars(rename = "EntryList", transform = with_ancestors))]
+#[cfg_attr(feature = "node", schemars(rename = "EntryList"))]
 #[serde(rename_all = "camelCase")]
 pub struct EntryList<T> {
     pub items: Vec<T>,
@@ -18,19 +18,10 @@ pub struct EntryList<T> {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withheld: Vec<String>,
-}
-
-/// Adds the member that the released type cannot get.
-#[cfg(feature = "node")]
-fn with_ancestors(schema: &mut schemars::Schema) {
-    let members = schema.get_mut("properties").expect("a struct has members");
-    members["ancestors"] = serde_json::json!({
-        "description": "The namespaces that an effective list inherits from, the strongest first. Absent unless there \
-                        are several.",
-        "type": "array",
-        "items": { "type": "string" },
-        "examples": [],
-    });
+    /// The namespaces that an effective list inherits from, the strongest first. Absent unless there are several.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ancestors: Vec<String>,
 }
 
 /// Where a page ends and how to get the next.

@@ -56,7 +56,7 @@ pub use access::{
 };
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
 pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
-pub use basic_entry::{Entry, NewValue, SetRequest};
+pub use basic_entry::{Entry, SetRequest};
 pub use change::{
     Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest,
     EditRequest, EntryName, InheritedValue, MissingApprovals, Proposed, RejectRequest, Restore,
@@ -64,7 +64,7 @@ pub use change::{
 pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats, Health, Ready, Warning};
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
-pub use entry::{Entry as FullEntry, EntryView, HistoryItem, Labels, NewValue as FullNewValue};
+pub use entry::{Entry as FullEntry, EntryView, HistoryItem, Labels, NewValue};
 pub use key_leftovers::KeyLeftovers;
 
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};

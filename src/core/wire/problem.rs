@@ -9,7 +9,7 @@ pub const PROBLEM_CONTENT_TYPE: &str = "application/problem+json";
 /// What a problem's `type` begins with; the slug follows.
 pub const TYPE_BASE: &str = "https://confman/errors/";
 
-/// The slug of a write that would skip required stages. It is newer than [`Slug`], which cannot grow.
+/// The slug of a write that would skip required stages. It is no [`Slug`], because programs match on all of those.
 pub const ROLLOUT_REQUIRED: &str = "rollout-required";
 
 /// An error answer (RFC 9457).
@@ -70,6 +70,21 @@ impl Problem {
         let slug = self.type_uri.trim_start_matches(TYPE_BASE);
         self.members.insert("docs".to_owned(), format!("/docs/errors#{slug}").into());
         self
+    }
+
+    /// The detail, without advice that names headers, parameters or paths.
+    pub fn cause(&self) -> &str {
+        self.text_member("cause").unwrap_or(&self.detail)
+    }
+
+    /// The id of the rolling change that keeps another one from starting.
+    pub fn blocking_change(&self) -> Option<&str> {
+        self.text_member("blockingChange")
+    }
+
+    /// A member of its own that is a string.
+    pub fn text_member(&self, name: &str) -> Option<&str> {
+        self.members.get(name)?.as_str()
     }
 
     /// The slug, where it is one that this release knows.

@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::enclosing_keys;
 use super::family::Family;
 use super::state::State;
-use crate::model::Key;
-use crate::model::mentions::mentioned_keys;
-use crate::wire::{Entry, Namespace, TxnOp};
+use crate::wire::{Entry, Namespace};
 
 /// The part of a cluster that decides the warnings of some operations.
 #[derive(Default)]
@@ -29,24 +26,6 @@ impl Excerpt {
         let needed = BTreeSet::from_iter(affected.flat_map(|path| family.lineage(path)));
         namespaces.retain(|namespace| needed.contains(namespace.path.as_str()));
         Excerpt { namespaces, ..Excerpt::default() }
-    }
-
-    /// A key that is written, is referred to, or may enclose the only written one, and that was not read yet. It is never a part of a secret.
-    pub fn next_key(&self, ops: &[&TxnOp], read: &BTreeSet<String>) -> Option<String> {
-        let plain = ops.iter().filter(|op| !self.sets_secret(op));
-        let new = plain.filter_map(|op| op.value()).map(|(value, _)| value);
-        let texts = new.chain(self.entries.iter().map(|entry| entry.value.as_str()));
-        // The written keys come first, because their entries tell which values are secrets.
-        let written = ops.iter().map(|op| op.name().1);
-        let inherits = self.namespaces.iter().any(|namespace| !namespace.parents.is_empty());
-        let enclosing = written.clone().filter(|_| inherits && ops.len() == 1).flat_map(enclosing_keys);
-        let mut keys = written.chain(texts.flat_map(mentioned_keys)).chain(enclosing);
-        keys.find(|key| !read.contains(*key) && Key::parse(key).is_ok()).map(str::to_owned)
-    }
-
-    fn sets_secret(&self, op: &TxnOp) -> bool {
-        matches!(op, TxnOp::SetSecret { secret: true, .. })
-            || self.entries.iter().any(|entry| entry.secret && entry.key == op.name().1)
     }
 }
 

@@ -208,7 +208,7 @@ async fn not_found(uri: Uri) -> Problem {
     } else {
         "GET /openapi.json has all there are"
     };
-    Problem::new(Slug::NotFound, format!("there is no such path. {hint}")).member("unknownPath", true)
+    Problem::new(Slug::NotFound, "there is no such path").rest_advice(&format!(". {hint}")).member("unknownPath", true)
 }
 
 #[cfg(test)]

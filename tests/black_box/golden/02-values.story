@@ -90,6 +90,7 @@
 <   "detail": "invalid body: unknown variant `xml`, expected one of `string`, `number`, `boolean`, `json`, `yaml` at line 1 column 25. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: unknown variant `xml`, expected one of `string`, `number`, `boolean`, `json`, `yaml` at line 1 column 25",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -107,6 +108,7 @@
 <   "detail": "invalid body: invalid type: integer `5`, expected a string at line 1 column 10. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: invalid type: integer `5`, expected a string at line 1 column 10",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -124,6 +126,7 @@
 <   "detail": "invalid body: invalid type: null, expected a string at line 1 column 13. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: invalid type: null, expected a string at line 1 column 13",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -141,6 +144,7 @@
 <   "detail": "invalid body: missing field `value` at line 1 column 17. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: missing field `value` at line 1 column 17",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -158,6 +162,7 @@
 <   "detail": "invalid body: unknown field `kind`, expected one of `value`, `type`, `labels`, `secret` at line 1 column 19. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: unknown field `kind`, expected one of `value`, `type`, `labels`, `secret` at line 1 column 19",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -175,6 +180,7 @@
 <   "detail": "invalid body: duplicate field `value` at line 1 column 20. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: duplicate field `value` at line 1 column 20",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -192,6 +198,7 @@
 <   "detail": "invalid body: it is not a JSON object. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: it is not a JSON object",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -209,6 +216,7 @@
 <   "detail": "invalid body: EOF while parsing an object at line 1 column 12. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: EOF while parsing an object at line 1 column 12",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -227,6 +235,7 @@ A body that is none, and no body.
 <   "detail": "invalid body: it is not a JSON object. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: it is not a JSON object",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -242,6 +251,7 @@ A body that is none, and no body.
 <   "detail": "invalid body: it is empty. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: it is empty",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -260,6 +270,7 @@ Half of a surrogate pair is no text, nor are bytes that are not UTF-8.
 <   "detail": "invalid body: unexpected end of hex escape at line 1 column 17. Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: unexpected end of hex escape at line 1 column 17",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -277,6 +288,7 @@ Half of a surrogate pair is no text, nor are bytes that are not UTF-8.
 <   "detail": "invalid body: line 1 is not valid UTF-8 at byte 11: save it as UTF-8 (Windows-1252 and Latin-1 are other encodings). Send one like {\"value\":\"...\",\"type\":\"string\"}",
 <   "instance": "/api/v1/config/values/k",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: line 1 is not valid UTF-8 at byte 11: save it as UTF-8 (Windows-1252 and Latin-1 are other encodings)",
 <   "docs": "/docs/errors#invalid-request"
 < }
 

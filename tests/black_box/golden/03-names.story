@@ -239,6 +239,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -254,6 +255,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -269,6 +271,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v2/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -284,6 +287,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/API/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -299,6 +303,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "//api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -314,6 +319,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/config",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -329,6 +335,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -344,6 +351,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -359,6 +367,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/a/b/c",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -374,6 +383,7 @@ Paths that there are not. Case counts, and so does every slash.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/health/",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -390,6 +400,7 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -409,6 +420,7 @@ Neither does a key make a path, nor the lack of one hide that there is none.
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "/api/v1/nothing",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }

@@ -174,6 +174,7 @@ How new a read is can be asked for by name.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -206,6 +207,7 @@ What the client accepts.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -222,6 +224,7 @@ What the client accepts.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -240,6 +243,7 @@ A request id of the client's own is in the answer; one that is none of ours is r
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "order-66",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -257,5 +261,6 @@ A request id of the client's own is in the answer; one that is none of ours is r
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }

@@ -50,6 +50,7 @@
 <   "detail": "there is no such path. A '/' within a namespace or a key is written %2F, or the namespace is ended with /-/ as in /api/v1/config/teams/payments/-/db/url",
 <   "instance": "/api/v1/config/lists/a/1",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }

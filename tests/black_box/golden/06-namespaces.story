@@ -251,6 +251,7 @@ Bodies that do not fit.
 <   "detail": "invalid body: missing field `owner`. Send one like {\"description\":\"...\",\"owner\":\"team@example.org\"}",
 <   "instance": "/api/v1/namespaces/spaces",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: missing field `owner`",
 <   "docs": "/docs/errors#invalid-request"
 < }
 

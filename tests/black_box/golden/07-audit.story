@@ -79,6 +79,7 @@ What changed nothing is no event.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/audited/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 

@@ -172,6 +172,7 @@
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "*",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }
@@ -187,6 +188,7 @@
 <   "detail": "there is no such path. GET /openapi.json has all there are",
 <   "instance": "",
 <   "requestId": "<request id>",
+<   "cause": "there is no such path",
 <   "docs": "/docs/errors#not-found",
 <   "unknownPath": true
 < }

@@ -175,6 +175,7 @@ A write needs none, and may have one.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/versions/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 

@@ -283,6 +283,7 @@ A delete, of what was there and of what was not.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/once/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -320,6 +321,7 @@ A delete, of what was there and of what was not.
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/once/k",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 

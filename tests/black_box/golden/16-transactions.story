@@ -313,6 +313,7 @@ What is no transaction.
 <   "detail": "invalid body: missing field `revision` at line 1 column 90. Send one like {\"compare\":[{\"namespace\":\"a\",\"key\":\"k\",\"revision\":\"<r6>\"}],\"ops\":[{\"set\":{\"namespace\":\"a\",\"key\":\"k\",\"value\":\"...\"}},{\"delete\":{\"namespace\":\"a\",\"key\":\"old\"}}]}",
 <   "instance": "/api/v1/txn",
 <   "requestId": "<request id>",
+<   "cause": "invalid body: missing field `revision` at line 1 column 90",
 <   "docs": "/docs/errors#invalid-request"
 < }
 

@@ -196,6 +196,7 @@ Newest first, the delete too.
 <   "detail": "this key was never set, or was deleted so long ago that no history is kept: GET the namespace to see its keys",
 <   "instance": "/api/v1/config/past/never/history",
 <   "requestId": "<request id>",
+<   "cause": "this key was never set, or was deleted so long ago that no history is kept",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -280,6 +281,7 @@ As it was.
 <   "detail": "at is a revision like <r6>, or a time like 2026-01-02T03:<r7>Z: a '+' in a URL is written %2B",
 <   "instance": "/api/v1/config/past/limits",
 <   "requestId": "<request id>",
+<   "cause": "at is a revision like <r6>, or a time like 2026-01-02T03:<r7>Z",
 <   "docs": "/docs/errors#invalid-request"
 < }
 
@@ -573,6 +575,7 @@ Back to the first revision: a new one, and nothing is taken out of history.
 <   "detail": "the history of this key has no revision <r8>: GET the history to see those it has",
 <   "instance": "/api/v1/config/past/limits/rollback",
 <   "requestId": "<request id>",
+<   "cause": "the history of this key has no revision <r8>",
 <   "docs": "/docs/errors#not-found"
 < }
 
@@ -590,6 +593,7 @@ Back to the first revision: a new one, and nothing is taken out of history.
 <   "detail": "revision is one of the key's history, like <r6>: GET the history to see them",
 <   "instance": "/api/v1/config/past/limits/rollback",
 <   "requestId": "<request id>",
+<   "cause": "revision is one of the key's history, like <r6>",
 <   "docs": "/docs/errors#invalid-request"
 < }
 

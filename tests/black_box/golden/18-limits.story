@@ -74,6 +74,7 @@
 <   "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
 <   "instance": "/api/v1/config/a/ä",
 <   "requestId": "<request id>",
+<   "cause": "the entry does not exist",
 <   "docs": "/docs/errors#not-found"
 < }
 

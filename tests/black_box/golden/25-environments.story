@@ -71,6 +71,7 @@
 <   "detail": "the namespace does not have this entry itself, but inherits it from defaults: add ?effective=true",
 <   "instance": "/api/v1/config/live/timeout",
 <   "requestId": "<request id>",
+<   "cause": "the namespace does not have this entry itself, but inherits it from defaults",
 <   "docs": "/docs/errors#not-found",
 <   "from": "defaults"
 < }

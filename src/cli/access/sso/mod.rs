@@ -25,8 +25,6 @@ mod tokens;
 
 use std::time::Duration;
 
-use serde::Deserialize;
-
 use self::provider::Provider;
 pub(in crate::cli) use self::renewal::Renewer;
 use self::store::{SignIn, Store};
@@ -36,7 +34,7 @@ use crate::cli::connection::{self, ConnectionOptions, Endpoints};
 use crate::cli::{Failure, output};
 use crate::client::{Client, Error};
 use crate::config::format_duration;
-use crate::wire::{IdentityProvider, Slug};
+use crate::wire::{self, Slug};
 
 /// The start of the text about a provider that cannot be reached.
 pub(in crate::cli) const PROVIDER_IS_DOWN: &str = "the identity provider is unavailable";
@@ -51,21 +49,12 @@ pub(super) enum Flow {
     Device,
 }
 
-/// The response of `GET /api/v1/sign-in`.
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Offer {
-    identity_provider: Option<IdentityProvider>,
-    #[serde(default)]
-    send_audience: bool,
-}
-
 /// Signs in, and saves the tokens unless the cluster refuses them. Returns the name of the cluster.
 pub(super) fn sign_in(name: &str, profile: &Profile, flow: Flow) -> Result<String, Failure> {
-    let Offer { identity_provider, send_audience } = offer(profile)?;
+    let wire::SignIn { identity_provider, send_audience } = offer(profile)?;
     let settings = identity_provider.ok_or_else(no_sign_in)?;
     let mut parameters = vec![("scope", settings.scope.as_str())];
-    if send_audience {
+    if send_audience == Some(true) {
         parameters.push(("audience", &settings.audience));
     }
     let provider = Provider::new(&settings.client_id, profile.tls.authority(), ConnectionOptions::default_timeout()?)?;
@@ -101,13 +90,8 @@ pub(super) fn sign_in(name: &str, profile: &Profile, flow: Flow) -> Result<Strin
     Ok(cluster)
 }
 
-fn offer(profile: &Profile) -> Result<Offer, Failure> {
-    let settings = Endpoints::of(profile)?.run(async |client| match client.sign_in_settings().await {
-        // An older node lacks the endpoint.
-        Err(error) if matches!(error.slug(), Some(Slug::NotFound | Slug::Unauthorized)) => Err(no_sign_in()),
-        settings => Ok(settings?),
-    })?;
-    serde_json::from_value(settings).map_err(|_| no_sign_in())
+fn offer(profile: &Profile) -> Result<wire::SignIn, Failure> {
+    Endpoints::of(profile)?.run(async |client| Ok(client.sign_in_settings().await?))
 }
 
 fn no_sign_in() -> Failure {

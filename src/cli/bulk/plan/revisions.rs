@@ -14,7 +14,7 @@ use crate::wire::RecentRevision;
 const SEARCH_TIME: Duration = Duration::from_secs(3);
 const SEARCHED_REVISIONS_MAX: usize = 1000;
 
-/// Empty if the node is too old or too slow.
+/// Empty if the node is too slow, or refuses.
 async fn newest(client: &Client, namespace: Option<&str>) -> Vec<RecentRevision> {
     let request = RecentRequest {
         namespace: namespace.map(str::to_owned),

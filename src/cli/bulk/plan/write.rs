@@ -61,15 +61,13 @@ async fn policies_of(client: &Client, plan: &Plan) -> Result<Vec<Policy>, Error>
     Ok(try_join_all(reads).await?.into_iter().flatten().collect())
 }
 
-/// Policies or quotas. A cluster of an earlier release has none.
+/// Policies or quotas.
 pub(in crate::cli) async fn rules<T>(
     client: &Client,
     what: &str,
     list: impl Future<Output = Result<Vec<T>, Error>>,
 ) -> Result<Vec<T>, Error> {
     match client.across_groups(list).await {
-        Err(Error::Refused(refusal)) if refusal.status == 404 => {}
-        Err(error) if error.slug() == Some(Slug::UpgradeInProgress) => {}
         Ok(None) => output::note(&format!("could not list the {what}: a Raft group does not respond")),
         listed => return listed.map(Option::unwrap_or_default),
     }

@@ -54,7 +54,6 @@ impl Builds {
     }
 }
 
-/// Nodes up to version 0.4.0 lack the label, and count as optimised.
 fn is_unoptimised(metrics: &str) -> bool {
     metrics.lines().any(|line| line.starts_with("confman_build_info{") && line.contains(r#"optimised="false""#))
 }

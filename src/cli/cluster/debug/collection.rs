@@ -115,9 +115,6 @@ impl NodeFiles {
                 self.missing.extend([REPORT, METRICS].map(|name| (name, "another node has its URL".to_owned())));
                 return;
             }
-            Err(Error::Refused(refusal)) if refusal.status == 404 && refusal.problem.is_some() => {
-                self.missing.insert(REPORT, "it requires version 0.5.0".to_owned());
-            }
             report => self.add(REPORT, report.map(|report| pretty(&report))),
         }
         self.add(METRICS, metrics);

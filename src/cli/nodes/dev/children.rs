@@ -151,7 +151,7 @@ fn spawn(node: &DevNode) -> io::Result<Child> {
     for setting in SETTINGS.iter().filter(|setting| setting.name != "log") {
         setting.variable().into_iter().for_each(|variable| _ = command.env_remove(variable));
     }
-    // Not in the file: the commands of older versions read it, and would refuse these settings.
+    // Rollouts wait less than usual, unless the user has configured them.
     if !fs::read_to_string(&node.config)?
         .lines()
         .any(|line| line.trim_start_matches([' ', '[']).starts_with("rollouts"))

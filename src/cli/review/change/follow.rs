@@ -197,7 +197,7 @@ pub(super) fn canary_lines(change: &ChangeRequest, canaries: &[Instance]) -> Vec
     lines
 }
 
-/// After an abort, the last report stands in for a missing fate: silence has none, and nodes of 0.4.0 record none.
+/// After an abort, the last report stands in for a missing fate: silence has none.
 fn fate<'a>(change: &ChangeRequest, canary: &'a Instance) -> Option<&'a str> {
     if canary.fate.is_some() || change.state != ChangeState::Draft {
         return canary.fate.as_deref();

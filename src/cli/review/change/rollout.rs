@@ -33,7 +33,7 @@ pub(super) fn publish(
         let forecast = follow::forecast(&client, draft).await?;
         Ok((old, forecast))
     })?;
-    // Older nodes refuse the member.
+    // A draft without stages has none to skip.
     let skips = *no_rollout && !old.as_ref().is_ok_and(|old| old.state == ChangeState::Draft && old.rollout.is_none());
     let digest = decision.digest("Publish", old, &forecast)?;
     let change = options.run(async |client| {
@@ -57,13 +57,7 @@ async fn skip(
     override_reason: Option<&str>,
 ) -> Result<ChangeRequest, Failure> {
     let client = override_reason.map_or(client.clone(), |reason| client.with_override(reason));
-    client.act_on_change(id, action).await.map_err(|error| {
-        if error.is_unknown_parameter() {
-            Failure::from(error).advise("Omit --override: before version 0.5.0, no policy requires stages")
-        } else {
-            Failure::of_resource(error)
-        }
-    })
+    client.act_on_change(id, action).await.map_err(Failure::of_resource)
 }
 
 /// Prints what has become of a change that is on its way. Fails if it was aborted.

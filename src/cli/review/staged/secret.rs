@@ -1,5 +1,4 @@
-//! The repair of a single secret, by a rollback. Unlike a draft, that also works below format level 6, and for an old plain
-//! value.
+//! The repair of a single secret, by a rollback. Unlike a draft, that also works for an old plain value.
 
 use super::unless_required;
 use crate::client::{Client, Error, RolledBack};

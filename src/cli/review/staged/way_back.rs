@@ -5,13 +5,13 @@ use crate::cli::review::change;
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client, Error};
 use crate::plan::Plan;
-use crate::wire::{ChangeRequest, DraftRequest, Restore, Slug, TxnAnswer, TxnRequest};
+use crate::wire::{ChangeRequest, DraftRequest, Restore, TxnAnswer, TxnRequest};
 
 pub(in crate::cli) struct WayBack {
     pub txn: TxnRequest,
     /// The operations of `txn` that restore a secret. The cluster cannot compare secrets, so it needs their revisions.
     pub secrets: Vec<Restore>,
-    /// Whether `txn` has their values too. A cluster below format level 6 needs those.
+    /// Whether `txn` has their values too.
     pub has_values: bool,
 }
 
@@ -22,37 +22,22 @@ impl WayBack {
         WayBack { txn, secrets, has_values: !plan.has_unread_secrets() }
     }
 
-    /// Sends a draft of the transaction. `None` if it has secrets, and the cluster is too old to restore them.
-    async fn send(
-        &self,
-        client: &Client,
-        mut request: DraftRequest,
-        is_dry_run: bool,
-    ) -> Result<Option<ChangeRequest>, Failure> {
+    /// Replaces the operations on secrets with their revisions.
+    fn by_revisions(&self, mut request: DraftRequest) -> DraftRequest {
         request.ops.retain(|op| !self.secrets.iter().any(|it| op.name() == (&it.namespace, &it.key)));
         request.restore.clone_from(&self.secrets);
-        let sent = if is_dry_run { client.dry_run_change(&request).await } else { client.create_change(request).await };
-        // An older node does not know the member.
-        let is_too_old = |error: &Error| matches!(error.slug(), Some(Slug::InvalidRequest | Slug::UpgradeInProgress));
-        match sent {
-            Err(error) if is_too_old(&error) && self.has_values && !self.secrets.is_empty() => Ok(None),
-            Err(error) if is_too_old(&error) && !self.has_values => Err(Failure::from(error)
-                .advise("Your key may not read these secrets. Restoring them without that needs format level 6")),
-            sent => Ok(Some(sent?)),
-        }
+        request
     }
 
     /// Lets the cluster check a draft that has secrets by their revisions.
     pub async fn check(&self, client: &Client, reason: &str) -> Result<(), Failure> {
-        self.send(client, change::draft(reason, self.txn.clone()), true).await.map(drop)
+        client.dry_run_change(&self.by_revisions(change::draft(reason, self.txn.clone()))).await?;
+        Ok(())
     }
 
     /// Creates a draft. `request` has the operations of the transaction.
     pub async fn propose(&self, client: &Client, request: DraftRequest) -> Result<ChangeRequest, Failure> {
-        match self.send(client, request.clone(), false).await? {
-            Some(created) => Ok(created),
-            None => Ok(client.create_change(request).await?),
-        }
+        Ok(client.create_change(self.by_revisions(request)).await?)
     }
 
     /// Creates a draft that replaces those of earlier attempts.

@@ -39,8 +39,8 @@ pub struct Revert {
 #[derive(Default)]
 pub struct Events {
     pub readable: Vec<AuditEvent>,
-    /// Whether the revision has written further entries. `None` if the cluster is too old to tell.
-    pub is_incomplete: Option<bool>,
+    /// Whether the revision has written further entries.
+    pub is_incomplete: bool,
 }
 
 /// Whether an event sets or deletes an entry.
@@ -110,19 +110,12 @@ async fn selected_events<S: Source>(
     let notes = &mut wanted.notes;
     notes.reverted.push(first.clone());
     match (&revert.within, is_incomplete) {
-        (Some(top), _) if is_incomplete == Some(true) || others.iter().any(writes_entry) => {
+        (Some(top), _) if is_incomplete || others.iter().any(writes_entry) => {
             notes.skipped.push(general_note(kind::OUTSIDE, format!("what {revision} wrote outside of {top}")));
         }
-        (None, Some(true)) => {
+        (None, true) => {
             let why = format!("{revision} also wrote entries that your key may not read");
             notes.problems.push(general_note(kind::FORBIDDEN, why));
-        }
-        (_, None) => {
-            let why = format!(
-                "nodes before version 0.5.0 do not tell whether {revision} also wrote to namespaces that your key \
-                 cannot list. Those are not reverted"
-            );
-            notes.warnings.push(general_note(kind::UNCHECKED, why));
         }
         _ => {}
     }

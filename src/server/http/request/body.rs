@@ -36,7 +36,12 @@ pub(crate) async fn json_within<T: DeserializeOwned + Send + 'static>(
     }
     let bytes = read(headers, body).await?;
     let parsed = host.compute(bytes.len(), move || parse(&bytes, nodes_max)).await;
-    parsed.map_err(|error| Problem::invalid(format!("invalid body: {error}. Send one like {example}")))
+    parsed.map_err(|error| invalid(&error.to_string(), example))
+}
+
+/// The problem of a body that does not parse.
+pub(crate) fn invalid(why: &str, example: &str) -> Problem {
+    Problem::invalid(format!("invalid body: {why}")).rest_advice(&format!(". Send one like {example}"))
 }
 
 /// Like [`json`], of a body that may be omitted. Returns the default for all that [`none`] accepts.

@@ -4,7 +4,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use super::groups;
-use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Upgrade, Waits};
+use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
 use crate::base::{GroupId, LogId, NodeId};
 use crate::config::Unencrypted;
 use crate::http::HttpState;
@@ -47,7 +47,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         cluster: identity.cluster.clone(),
         node: identity.node.0,
         nodes: view.members.iter().map(|member| node(member, &view)).collect(),
-        formats: Some(formats(&view.upgrade)),
+        formats: Some(formats(&view)),
         groups: Some(groups::describe(&state, &call.caller().grants, &view.members))
             .filter(|groups| groups.len() > 1)
             .unwrap_or_default(),
@@ -69,21 +69,26 @@ pub(super) async fn finish_upgrade(state: HttpState, call: Call) -> Result<Respo
             return Err(Problem::new(Slug::UpgradeInProgress, detail));
         }
         Some(Waits::Still(_)) => {
-            write(&state, &call.headers, call.context, call.caller, hop, upgrade.raise_level()).await?;
+            write(&state, &call.headers, call.context, call.caller, hop, raise_level(upgrade.next)).await?;
         }
         None => {}
     }
-    Ok(shape::json(StatusCode::OK, None, &wire::Formats { level: upgrade.newest.0, ..wire::Formats::default() }))
+    Ok(shape::json(StatusCode::OK, None, &wire::Formats { level: upgrade.next.0, ..wire::Formats::default() }))
 }
 
-fn formats(upgrade: &Upgrade) -> wire::Formats {
+fn formats(view: &ClusterView) -> wire::Formats {
+    let upgrade = &view.upgrade;
     let (waits_for, finishes_in_ms) = match &upgrade.waits {
         Some(Waits::For(members)) => (members.iter().map(waits_for).collect(), None),
         Some(Waits::Still(time)) => (Vec::new(), Some(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))),
         None => (Vec::new(), None),
     };
-    let next = upgrade.waits.as_ref().map(|_| upgrade.newest.0);
-    wire::Formats { level: upgrade.level.0, next, waits_for, finishes_in_ms }
+    let next = upgrade.waits.as_ref().map(|_| upgrade.next.0);
+    let is_outdated = |member: &&MemberView| {
+        member.report.as_ref().is_ok_and(|report| next.is_some_and(|next| report.reads.newest.0 < next))
+    };
+    let outdated = view.members.iter().filter(is_outdated).map(|member| member.node.0).collect();
+    wire::Formats { level: upgrade.level.0, next, waits_for, outdated, finishes_in_ms }
 }
 
 fn waits_for((node, why): &(NodeId, String)) -> String {
@@ -99,7 +104,8 @@ fn node(member: &MemberView, view: &ClusterView) -> wire::ClusterNode {
         storage: member.member.storage.to_string(),
         voter: member.voter,
         reachable: report.is_ok(),
-        error: report.err().cloned(),
+        error: report.err().map(ToString::to_string),
+        error_kind: report.err().map(|error| error.kind),
         version: report.ok().map(|report| report.version.clone()),
         unencrypted: report.map_or_else(|_| Vec::new(), |report| unencrypted(report.unencrypted)),
         groups: report.map_or_else(|_| Vec::new(), |report| report.groups.iter().map(|one| group(one, view)).collect()),

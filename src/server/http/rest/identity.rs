@@ -14,7 +14,7 @@ use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::Role;
-use crate::wire::{self, NamesRequest};
+use crate::wire::{self, NamesRequest, SignIn};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
@@ -41,18 +41,6 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         ..local("GET", "/api/v1/sign-in", Access::Open, |s, _| Box::pin(sign_in(s)))
     },
 ];
-
-/// How a browser can sign in, besides with an API key.
-// `wire::SignIn` is released, and cannot get a field.
-#[derive(serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
-#[serde(rename_all = "camelCase")]
-struct SignIn {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    identity_provider: Option<wire::IdentityProvider>,
-    /// True if the authorization request needs the parameter `audience`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    send_audience: Option<bool>,
-}
 
 async fn me(state: HttpState, call: Call) -> Result<Response, Problem> {
     let caller = call.caller();
@@ -91,7 +79,7 @@ async fn names(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn sign_in(state: HttpState) -> Result<Response, Problem> {
     let identity_provider = state.identity_provider().and_then(|provider| {
-        let (config, sign_in) = (provider.config(), state.interfaces().sign_in.as_ref()?);
+        let (config, sign_in) = (provider.config(), state.sign_in()?);
         Some(wire::IdentityProvider {
             issuer: config.issuer.clone(),
             audience: config.audience.clone(),
@@ -99,6 +87,6 @@ async fn sign_in(state: HttpState) -> Result<Response, Problem> {
             scope: sign_in.scope.clone(),
         })
     });
-    let send_audience = state.interfaces().sign_in.as_ref().and_then(|it| it.sends_audience.then_some(true));
+    let send_audience = state.sign_in().and_then(|it| it.sends_audience.then_some(true));
     Ok(shape::json(StatusCode::OK, None, &SignIn { identity_provider, send_audience }))
 }

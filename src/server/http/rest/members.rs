@@ -209,9 +209,9 @@ async fn change(state: &HttpState, call: Call, change: MemberChange) -> Result<C
     state.api().change_members(request).await.map_err(|error| match error {
         WriteError::OutcomeUnknown => Problem::new(
             Slug::OutcomeUnknown,
-            "the outcome of the change is unknown, and it may still be applied, or in part: see GET \
-             /api/v1/cluster/members, and repeat the request if necessary",
-        ),
+            "the outcome of the change is unknown, and it may still be applied, or in part",
+        )
+        .rest_advice(": see GET /api/v1/cluster/members, and repeat the request if necessary"),
         other => or_redirect(other, &call.context, hop),
     })
 }

@@ -13,6 +13,7 @@ fn an_entry_is_set_read_and_deleted() {
         x-confman-version: 5:0
         content-type: application/problem+json
         {
+          "cause": "the entry does not exist",
           "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
           "docs": "/docs/errors#not-found",
           "instance": "/api/v1/config/payments/db.url",
@@ -69,6 +70,7 @@ fn an_entry_is_set_read_and_deleted() {
         x-confman-version: 5:4
         content-type: application/problem+json
         {
+          "cause": "the entry does not exist",
           "detail": "the entry does not exist: create it with PUT, or list the keys of the namespace with GET",
           "docs": "/docs/errors#not-found",
           "instance": "/api/v1/config/payments/db.url",

@@ -188,6 +188,7 @@ fn the_cluster_is_shown_with_what_is_wrong() {
             {
               "address": "10.0.0.3:7500",
               "error": "the peer cannot be reached: connection refused",
+              "errorKind": "not-listening",
               "groups": [],
               "node": 3,
               "reachable": false,

@@ -115,7 +115,7 @@ mod tests {
                 unencrypted: Default::default(),
             });
             let node = NodeId(at as u64 + 1);
-            MemberView { node, member: member(node.0), voter: true, report: report.ok_or("down".to_owned()) }
+            MemberView { node, member: member(node.0), voter: true, report: report.ok_or("down".to_owned().into()) }
         };
         clocks.iter().enumerate().map(view).collect()
     }

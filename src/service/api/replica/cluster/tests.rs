@@ -32,7 +32,7 @@ fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport 
 }
 
 fn view(node: u64, report: Result<NodeReport, String>) -> MemberView {
-    MemberView { node: NodeId(node), member: member(node), voter: true, report }
+    MemberView { node: NodeId(node), member: member(node), voter: true, report: report.map_err(Into::into) }
 }
 
 /// The previous and the next release must use the same encoding.
@@ -98,7 +98,7 @@ fn a_silent_member_is_named_and_an_alarm_stays() {
     let api = node.api.clone();
     let seen = world.run(async move { api.cluster().await });
     assert_eq!(seen.members.len(), 3);
-    assert_eq!(seen.members[2].report, Err("no answer within 500 ms".to_owned()));
+    assert_eq!(seen.members[2].report, Err("no answer within 500 ms".to_owned().into()));
     assert_eq!(seen.alarms.len(), 1);
 
     theirs.groups[0].state_hash = 7;
@@ -107,5 +107,5 @@ fn a_silent_member_is_named_and_an_alarm_stays() {
     let api = node.api.clone();
     let seen = world.run(async move { api.cluster().await });
     assert_eq!(seen.alarms.len(), 1, "it stays until someone looked");
-    assert_eq!(seen.members[2].report, Err("the peer cannot be reached: refused".to_owned()));
+    assert_eq!(seen.members[2].report.as_ref().unwrap_err().to_string(), "the peer cannot be reached: refused");
 }
