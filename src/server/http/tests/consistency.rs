@@ -96,7 +96,9 @@ fn every_read_of_state_sees_the_version_that_it_names() {
         });
         let reached = rest.send(&format!("GET {path}"), &[ADMIN, "X-Confman-Min-Version: 5:3"], "");
         assert_eq!((reached.status.as_u16(), reached.header("x-confman-version")), (200, Some("5:3")), "{path}");
-        assert_eq!(rest.world.elapsed(), Duration::from_millis(400), "{path}");
+        // A backup also waits a second for its audit event, which the silent leader does not confirm.
+        let audit_wait_ms = if path == "/api/v1/backup" { 1000 } else { 0 };
+        assert_eq!(rest.world.elapsed(), Duration::from_millis(400 + audit_wait_ms), "{path}");
     }
 }
 

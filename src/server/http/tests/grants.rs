@@ -139,7 +139,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/recent: 200 200 200 200 200
         GET /api/v1/config/{namespace}/{key}/history: 200 200 200 200 200
         POST /api/v1/config/{namespace}/{key}/rollback: 403 404 404 403 404
-        POST /api/v1/config/{namespace}/{key}/erase: 403 403 409 403 409
+        POST /api/v1/config/{namespace}/{key}/erase: 403 403 200 403 200
         GET /api/v1/diff/{namespace}: 200 200 200 200 200
         GET /api/v1/watch: 200 200 200 200 200
         POST /api/v1/watch/ticket: 200 200 200 200 200
@@ -148,7 +148,7 @@ fn every_endpoint_stays_within_the_grants() {
         PUT /api/v1/namespaces/{namespace}: 403 200 200 403 200
         DELETE /api/v1/namespaces/{namespace}: 403 409 409 403 409
         GET /api/v1/changes: 200 200 200 200 200
-        POST /api/v1/changes: 403 403 403 403 409
+        POST /api/v1/changes: 403 403 403 403 201
         GET /api/v1/changes/{id}: 404 404 404 404 404
         PUT /api/v1/changes/{id}: 403 404 404 403 404
         POST /api/v1/changes/{id}/approve: 403 403 404 403 404
@@ -158,30 +158,30 @@ fn every_endpoint_stays_within_the_grants() {
         POST /api/v1/changes/{id}/revert: 403 404 404 403 404
         POST /api/v1/changes/{id}/reject: 403 404 404 403 404
         POST /api/v1/changes/{id}/comments: 403 404 404 403 404
-        GET /api/v1/changes/{id}/instances: 409 409 409 409 409
+        GET /api/v1/changes/{id}/instances: 404 404 404 404 404
         POST /api/v1/changes/{id}/advance: 403 403 404 403 404
         POST /api/v1/changes/{id}/abort: 403 404 404 403 404
-        POST /api/v1/instances/{namespace}: 409 409 409 409 409
-        GET /api/v1/instances/{namespace}: 409 409 409 409 409
+        POST /api/v1/instances/{namespace}: 200 200 200 200 200
+        GET /api/v1/instances/{namespace}: 200 200 200 200 200
         GET /api/v1/policies: 200 200 200 200 200
         GET /api/v1/policies/{namespace}: 404 404 404 404 404
-        PUT /api/v1/policies/{namespace}: 403 403 409 403 409
-        DELETE /api/v1/policies/{namespace}: 403 403 409 403 409
+        PUT /api/v1/policies/{namespace}: 403 403 201 403 201
+        DELETE /api/v1/policies/{namespace}: 403 403 404 403 404
         GET /api/v1/policies/{namespace}/check: 404 404 404 404 404
         GET /api/v1/hooks: 403 403 200 403 200
         GET /api/v1/hooks/{name}: 403 403 404 403 404
         PUT /api/v1/hooks/{name}: 403 403 403 403 422
-        DELETE /api/v1/hooks/{name}: 403 403 409 403 409
+        DELETE /api/v1/hooks/{name}: 403 403 404 403 404
         POST /api/v1/hooks/{name}/test: 403 403 404 403 404
-        POST /api/v1/hooks/{name}/skip: 403 403 409 403 409
-        POST /api/v1/hooks/{name}/rotate: 403 403 409 403 409
+        POST /api/v1/hooks/{name}/skip: 403 403 404 403 404
+        POST /api/v1/hooks/{name}/rotate: 403 403 404 403 404
         GET /api/v1/quotas: 200 200 200 200 200
         GET /api/v1/quotas/{namespace}: 404 404 404 404 404
         PUT /api/v1/quotas/{namespace}: 403 403 403 403 200
         DELETE /api/v1/quotas/{namespace}: 403 403 403 403 404
         GET /api/v1/keys: 403 403 200 403 200
         POST /api/v1/keys: 403 403 403 403 201
-        POST /api/v1/backup-keys: 403 403 403 403 409
+        POST /api/v1/backup-keys: 403 403 403 403 201
         GET /api/v1/keys/{name}: 403 403 200 403 200
         GET /api/v1/keys/{name}/leftovers: 403 403 200 403 200
         DELETE /api/v1/keys/{name}: 403 403 204 403 204
@@ -191,10 +191,10 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/sign-in: 200 200 200 200 200
         GET /api/v1/grants: 403 403 200 403 200
         GET /api/v1/grants/{name}: 403 403 404 403 404
-        PUT /api/v1/grants/{name}: 403 403 409 403 409
-        DELETE /api/v1/grants/{name}: 403 403 409 403 409
+        PUT /api/v1/grants/{name}: 403 403 403 403 201
+        DELETE /api/v1/grants/{name}: 403 403 404 403 404
         GET /api/v1/access: 403 403 400 403 400
-        GET /api/v1/keyring: 403 403 403 403 409
+        GET /api/v1/keyring: 403 403 403 403 200
         POST /api/v1/keyring/rotate: 403 403 403 403 409
         POST /api/v1/keyring/reset: 403 403 403 403 409
         GET /api/v1/audit: 403 403 200 403 200
@@ -202,7 +202,7 @@ fn every_endpoint_stays_within_the_grants() {
         GET /api/v1/audit/{namespace}: 200 200 200 200 200
         GET /api/v1/backup: 403 403 403 403 200
         GET /api/v1/cluster: 200 200 200 200 200
-        POST /api/v1/cluster/finish-upgrade: 403 403 403 403 409
+        POST /api/v1/cluster/finish-upgrade: 403 403 403 403 200
         GET /api/v1/cluster/members: 200 200 200 200 200
         POST /api/v1/cluster/members: 403 403 403 403 201
         GET /api/v1/cluster/members/{node}: 200 200 200 200 200

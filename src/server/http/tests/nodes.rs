@@ -127,11 +127,7 @@ fn the_cluster_is_shown_with_what_is_wrong() {
           ],
           "cluster": "test",
           "formats": {
-            "level": 1,
-            "next": 6,
-            "waitsFor": [
-              "node 3 does not answer: the peer cannot be reached: connection refused"
-            ]
+            "level": 7
           },
           "node": 2,
           "nodes": [
@@ -204,11 +200,6 @@ fn the_cluster_is_shown_with_what_is_wrong() {
               "nodes": [
                 3
               ]
-            },
-            {
-              "detail": "writes that need the new version are refused until the upgrade is finished. Run the new version on all members: node 3 does not answer: the peer cannot be reached: connection refused",
-              "kind": "upgrade-unfinished",
-              "nodes": []
             }
           ]
         }"#]].assert_eq(&rest.get("/api/v1/cluster").whole());

@@ -31,6 +31,12 @@ fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport 
     }
 }
 
+/// The response of a healthy node.
+fn response_with(report: &NodeReport) -> Bytes {
+    let health = Health::default();
+    forward::encode(&(report, &health, &health.troubles))
+}
+
 fn view(node: u64, report: Result<NodeReport, String>) -> MemberView {
     MemberView { node: NodeId(node), member: member(node), voter: true, report: report.map_err(Into::into) }
 }
@@ -42,7 +48,7 @@ fn a_report_keeps_its_bytes() {
     let roles = [RaftRole::Leader, RaftRole::Follower, RaftRole::Candidate, RaftRole::Learner];
     let group = report.groups.remove(0);
     report.groups = roles.map(|role| GroupReport { role, ..group.clone() }).into();
-    expect_test::expect!["0405302e312e300300000004000005010101070102070102070000090001000105010101070102070102070000090001000205010101070102070102070000090001000305010101070102070102070000090001"].assert_eq(&hex::encode(forward::encode(&report)));
+    expect_test::expect!["0405302e312e30030000000400000501010107010207010207000009000100010501010107010207010207000009000100020501010107010207010207000009000100030501010107010207010207000009000101000000"].assert_eq(&hex::encode(forward::encode(&report)));
 }
 
 #[test]
@@ -78,7 +84,7 @@ fn a_leader_compares_states_unasked() {
     let node = world.node(1);
     node.consensus.change(|status| status.role = RaftRole::Leader);
     node.state.set_hash(7);
-    node.peers.answer(2, Ok(forward::encode(&report(node.state.applied(), 8, 0))));
+    node.peers.answer(2, Ok(response_with(&report(node.state.applied(), 8, 0))));
     let host = node.api.shared.host.clone();
     let watching = node.api.clone().watch_states();
     let until = host.clock.now().after(COMPARE_EVERY.get() * 2);
@@ -93,7 +99,7 @@ fn a_silent_member_is_named_and_an_alarm_stays() {
     node.state.set_hash(7);
     let mut theirs = report(node.state.applied(), 8, 0);
     theirs.clock = node.api.shared.host.clock.wall();
-    node.peers.answer(2, Ok(forward::encode(&theirs)));
+    node.peers.answer(2, Ok(response_with(&theirs)));
     node.peers.hang(3);
     let api = node.api.clone();
     let seen = world.run(async move { api.cluster().await });
@@ -102,7 +108,7 @@ fn a_silent_member_is_named_and_an_alarm_stays() {
     assert_eq!(seen.alarms.len(), 1);
 
     theirs.groups[0].state_hash = 7;
-    node.peers.answer(2, Ok(forward::encode(&theirs)));
+    node.peers.answer(2, Ok(response_with(&theirs)));
     node.peers.answer(3, Err(PeerError::Unreachable("refused".to_owned())));
     let api = node.api.clone();
     let seen = world.run(async move { api.cluster().await });

@@ -91,7 +91,13 @@ fn a_stage_needs_a_majority_and_tolerates_goodbyes() {
         (100, [&crashed, &crashed], "wait"),
     ] {
         let reports = [&good, &good, others[0], others[1]].map(Report::clone);
-        assert_eq!(Scene::new(4, tolerated).decide(timing(BAKE), &reports), expected, "{tolerated}% {others:?}");
+        let mut scene = Scene::new(4, tolerated);
+        let mut decision = scene.decide(timing(BAKE), &reports);
+        if decision == "wait" {
+            // A canary that is away holds the stage for 35 seconds.
+            decision = scene.decide(timing(BAKE + 36), &reports);
+        }
+        assert_eq!(decision, expected, "{tolerated}% {others:?}");
     }
 }
 
@@ -146,7 +152,7 @@ fn a_stage_without_a_time_waits_for_a_person_until_the_change_is_stale() {
 fn each_namespace_needs_a_healthy_canary() {
     let mut scene = Scene::new(4, 100);
     scene.attempt().canaries.insert(namespace("web"), [(instance(0).id, None)].into());
-    let reports = [running(BAKE), running(BAKE), running(BAKE), ended(End::Goodbye)];
+    let reports = [running(BAKE), running(BAKE), running(BAKE), aged(10, ended(End::Goodbye))];
     let failure = "3 of 5 canaries were healthy at the deadline, and a namespace had none (1 vanished, 1 left)";
     assert_eq!(scene.decide(timing(DEADLINE + 1), &reports), failure);
 }
