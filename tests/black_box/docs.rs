@@ -100,13 +100,19 @@ fn the_first_screen_as_it_says() {
     tried.says_problems(&[]);
 }
 
-/// The first stage of the rollout has no time, so only a rejection or `change advance` ends it.
 #[test]
 fn the_guide_prints_what_it_shows() {
+    try_the_guide(&binary());
+}
+
+/// Runs the guide with the commands of a program. The first stage of the rollout has no time, so only a rejection or
+/// `change advance` ends it.
+pub fn try_the_guide(commands: &Path) {
     let later = ["import", "environments", "secrets", "connect", "review", "rollout", "incident"];
     let pages = later.map(|name| format!("src/docs/guide-{name}.md"));
     let pages = Vec::from_iter(["src/docs/tutorial.md"].into_iter().chain(pages.iter().map(String::as_str)));
-    let Some(tried) = Tried::pages(&pages, true) else { return };
+    let prelude = format!("ln -sf '{}' \"$STAND_INS/confman\"\n", commands.display());
+    let Some(tried) = Tried::pages_after(&prelude, &pages, true) else { return };
     pages.iter().for_each(|page| tried.prints_what_is_shown(page));
     for (text, times) in
         [("correct-horse", 0), ("battery-staple", 0), ("started with a pool of 0", 1), ("3 current", 5)]

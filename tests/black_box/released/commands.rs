@@ -1,18 +1,19 @@
-//! The commands of a release work against a cluster of this version, and this version has all of their flags.
+//! The commands of the previous release work against a cluster of this version, and the other way round. This version has
+//! all of their flags.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
-
-use confman::base::Level;
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
 
 use super::{Release, items, members};
 use crate::groups::{run, run_with};
-use crate::support::{ADMIN, Cluster, confman, printed};
+use crate::support::{ADMIN, Cluster, binary, confman, printed};
 
-pub(super) fn its_commands_and_flags_are_all_there(release: &Release) {
-    for (command, flags) in members(&release.record().json("cli.json")) {
+#[test]
+fn the_commands_and_flags_of_the_previous_release_are_all_there() {
+    for (command, flags) in members(&Release::previous().record().json("cli.json")) {
         let arguments: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
         let help = printed(&confman(&arguments), 0);
         // Rows like `-o, --output <FORMAT>  Output format`.
@@ -26,7 +27,8 @@ pub(super) fn its_commands_and_flags_are_all_there(release: &Release) {
     }
 }
 
-/// Commands of all releases, each with a part of its output. `FIRST` is the first revision of `app/url`.
+/// Commands, each with a part of its output. `FIRST` is the first revision of `app/url`, `CHANGE` is the newest change, and
+/// `NODE` is the URL of a node.
 const COMMANDS: &[(&str, &str)] = &[
     ("set app url two", "version 2"),
     ("set app limit 5 --type number", "version 1"),
@@ -46,12 +48,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("namespaces list", "team"),
     ("namespaces get team", "ours"),
     ("namespaces delete team", "team"),
-    ("status", env!("CARGO_PKG_VERSION")),
+    ("status", "leader"),
     ("cluster transfer 1", "1"),
-];
-
-/// Commands of the releases with format level 2.
-const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
     ("set app routes[0].id a --label env:prod", "version 1"),
     ("list app --label env:prod", "routes[0].id"),
     ("export app --format env", "URL="),
@@ -65,10 +63,6 @@ const COMMANDS_OF_LEVEL_2: &[(&str, &str)] = &[
     ("group split other", "created group 1"),
     ("group list", "other"),
     ("group show 1", "other"),
-];
-
-/// Commands of the releases with format level 3. `CHANGE` is the newest change, and `NODE` is the URL of a node.
-const COMMANDS_OF_LEVEL_3: &[(&str, &str)] = &[
     ("namespaces set heir --parent app", "app"),
     ("get heir url", "one"),
     ("set heir password --secret --file password.txt", "version 1"),
@@ -107,10 +101,6 @@ const COMMANDS_OF_LEVEL_3: &[(&str, &str)] = &[
     ("hook list", "never"),
     ("hook show quiet", "never"),
     ("hook delete quiet", "quiet"),
-];
-
-/// Commands of the releases with format level 4.
-const COMMANDS_OF_LEVEL_4: &[(&str, &str)] = &[
     ("set wide größe 7", "version 1"),
     ("set wide url db://${größe}", "version 1"),
     ("get wide url --resolve", "db://7"),
@@ -130,10 +120,6 @@ const COMMANDS_OF_LEVEL_4: &[(&str, &str)] = &[
     ("audit heir --effective", "passed-down"),
     ("hook set heirs NODE/health --namespace never --effective", "whsec_"),
     ("hook rotate heirs", "whsec_"),
-];
-
-/// Commands of the releases with format level 5.
-const COMMANDS_OF_LEVEL_5: &[(&str, &str)] = &[
     ("set fifth password --secret --file password.txt", "version 1"),
     ("set fifth dsn ${password}@${port:5432}", "version 1"),
     ("get fifth dsn --resolve", "@5432"),
@@ -148,19 +134,47 @@ const COMMANDS_OF_LEVEL_5: &[(&str, &str)] = &[
     ("policy set staged --rollout 50%:1m --rollout-principal shop --rollout-required", "staged"),
     ("policy show staged", "required"),
     ("whoami", "admin"),
+    ("key create nightly --backups", "cfm_"),
+    ("grant list", ""),
 ];
 
-pub(super) fn its_commands_work(release: &Release) {
-    let (old, cluster, folder) = (release.binary(), release.prepare(3, "").run_all(), release.scratch.path());
+#[test]
+fn the_previous_commands_pass_the_guide() {
+    let Some(release) = Release::previous().with_program() else { return };
+    crate::docs::try_the_guide(release.binary());
+}
+
+#[test]
+fn the_previous_commands_work_with_this_version() {
+    let Some(release) = Release::previous().with_program() else { return };
+    let cluster = release.prepare(3, "").run_all();
+    let folder = release.scratch.path();
+    let output = try_commands(release.binary(), &cluster, folder);
+    // The command verifies all rows, so it must know their format level.
+    release.assert_refused(&output("backup all.backup"));
+    assert!(!folder.join("all.backup").exists());
+}
+
+#[test]
+fn these_commands_work_with_the_previous_release() {
+    let Some(release) = Release::previous().with_program() else { return };
+    let (program, cluster) = (binary(), release.start(3, ""));
+    let output = try_commands(&program, &cluster, release.scratch.path());
+    printed(&output("backup all.backup"), 0);
+    printed(&output("restore all.backup --data restored"), 0);
+}
+
+/// Runs [`COMMANDS`] and a benchmark in a folder. Returns a function that runs more commands there.
+fn try_commands(program: &Path, cluster: &Cluster, folder: &Path) -> impl Fn(&str) -> Output {
     let first = cluster.set("app", "url", "one").header("x-confman-version").to_owned();
     let txn = r#"{"ops":[{"set":{"namespace":"app","key":"both","value":"1"}}]}"#;
     let entry = r#"{"namespace":"app","key":"imported","type":"string","value":"from a file"}"#;
     for (name, text) in [("txn.json", txn), ("new.ndjson", entry), ("password.txt", "hunter2")] {
         fs::write(folder.join(name), format!("{text}\n")).expect("a file");
     }
-    let output = |words: &str| {
+    let output = move |words: &str| {
         // Not all commands have an option for their consistency, so they ask the leader.
-        let (mut command, leader) = (Command::new(&old), cluster.wait_ready());
+        let (mut command, leader) = (Command::new(program), cluster.wait_ready());
         let mut words = words.replace("FIRST", &first).replace("NODE", cluster.url(1));
         if words.contains("CHANGE") {
             words = words.replace("CHANGE", cluster.pages(leader, "/changes")[0]["id"].as_str().expect("an id"));
@@ -169,32 +183,23 @@ pub(super) fn its_commands_work(release: &Release) {
         command.env("CONFMAN_ADDRESS", cluster.url(leader)).env("CONFMAN_KEY", ADMIN);
         command.output().expect("the program starts")
     };
-    let by_level = [COMMANDS, COMMANDS_OF_LEVEL_2, COMMANDS_OF_LEVEL_3, COMMANDS_OF_LEVEL_4, COMMANDS_OF_LEVEL_5];
-    for (words, expected) in by_level[..usize::from(release.level.0)].concat() {
+    for (words, expected) in COMMANDS {
         let shown = printed(&output(words), 0);
         assert!(shown.contains(expected), "{words}: {shown}");
     }
-    if release.level > Level::FIRST {
-        // The command verifies all rows, so it must know their format level.
-        let backup = output("backup all.backup");
-        assert_eq!(folder.join("all.backup").exists(), release.level == Level::NEWEST, "{backup:?}");
-        if release.level == Level::NEWEST {
-            printed(&backup, 0);
-            printed(&output("restore all.backup --data restored"), 0);
-        } else {
-            release.assert_refused(&backup);
-        }
-        // A slow machine needs a longer run to complete a request.
-        let bench = |duration| output(&format!("bench --duration {duration} --writes 100 --keys 10 --connections 2"));
-        let mut runs = ["300ms", "4s", "40s"].into_iter().map(bench);
-        let run = runs.find(|run| !String::from_utf8_lossy(&run.stderr).contains("no request succeeded in this time"));
-        assert!(printed(&run.expect("a request succeeds"), 0).contains("put"));
-    }
+    // A slow machine needs a longer run to complete a request.
+    let bench = |duration| output(&format!("bench --duration {duration} --writes 100 --keys 10 --connections 2"));
+    let mut runs = ["300ms", "4s", "40s"].into_iter().map(bench);
+    let run = runs.find(|run| !String::from_utf8_lossy(&run.stderr).contains("no request succeeded in this time"));
+    assert!(printed(&run.expect("a request succeeds"), 0).contains("put"));
+    output
 }
 
-pub(super) fn its_commands_work_on_a_split_cluster(release: &Release) {
+#[test]
+fn the_previous_commands_work_on_a_split_cluster() {
+    let Some(release) = Release::previous().with_program() else { return };
     let (old, cluster) = (release.binary(), Cluster::start(1, ""));
-    let old_run = |words: &str| printed(&run_with(&old, &cluster, words), 0);
+    let old_run = |words: &str| printed(&run_with(old, &cluster, words), 0);
     let first = cluster.set("pay", "url", "one").header("x-confman-version").to_owned();
     old_run("set pay url two");
     run(&cluster, "group split pay");
@@ -214,7 +219,7 @@ pub(super) fn its_commands_work_on_a_split_cluster(release: &Release) {
         assert!(shown.contains(expected), "{words}: {shown}");
     }
     assert_eq!(old_run("export"), run(&cluster, "export"));
-    let mut watch = Command::new(&old);
+    let mut watch = Command::new(old);
     watch.args(["watch", "pay", "--from", &first, "--address", cluster.url(1)]).env("CONFMAN_KEY", ADMIN);
     let mut watch = watch.stdout(Stdio::piped()).spawn().expect("it starts");
     let lines =

@@ -1,15 +1,16 @@
 //! What a release stored opens, whole: its data directories and its backups.
 
-use confman::base::Level;
+use confman_core::base::Level;
 use serde_json::{Value, json};
 
-use super::{Record, Release, items, members, read_json, serve, serve_command};
+use super::{Record, Release, items, members, read_json};
 use crate::environments::give_keys;
 use crate::groups::run;
 use crate::support::{
-    ADMIN, Cluster, READER, SuchThat, binary, confman, entry_url, printed, wait_for, with_long_election_timeouts,
+    ADMIN, Cluster, READER, SuchThat, confman, entry_url, printed, wait_for, with_long_election_timeouts,
     with_long_request_timeouts,
 };
+use crate::user::text;
 
 /// The records grow old, and their history must not expire.
 const LONG_HISTORY: &str = "[history]\nretention = \"3650d\"\n";
@@ -44,13 +45,15 @@ fn open(record: &Record, level: Level) {
 fn unpack(record: &Record) -> Cluster {
     let mut cluster = Cluster::prepare(record.nodes, "");
     let folder = cluster.node(1).config.ancestors().nth(2).expect("the folder of all nodes").to_owned();
-    record.unpack_data(&folder);
+    record.unpack("data.tar.xz", &folder);
     let dev = read_json(&folder.join("dev.json"));
     let mut replacements = vec![
         (dev["adminKey"].as_str().expect("a key").to_owned(), ADMIN.to_owned()),
         (dev["readerKey"].as_str().expect("a key").to_owned(), READER.to_owned()),
         // The receivers of the recorded hooks do not belong to this test.
         ("127.0.0.0/8".to_owned(), "hooks.invalid".to_owned()),
+        // Nor does the identity provider.
+        ("127.0.0.1:24098".to_owned(), cluster.network.new_address()),
     ];
     for id in 1..=record.nodes {
         replacements.push((format!("127.0.0.1:{}", 24_009 + id), cluster.url(id).replace("http://", "")));
@@ -65,12 +68,12 @@ fn unpack(record: &Record) -> Cluster {
     cluster
 }
 
-/// A change without what version 0.5.0 has added.
-fn released_members(mut change: Value) -> Value {
+/// A change without what the versions after one of level 3 or 4 have added.
+fn released_members(mut change: Value, level: Level) -> Value {
     let members = change.as_object_mut().expect("an object");
     members.remove("editors");
     members.remove("selfApprovalIn");
-    if members.contains_key("publishedRevision") {
+    if level < Level::TEAMS || members.contains_key("publishedRevision") {
         for item in change["diff"].as_array_mut().expect("a list") {
             item.as_object_mut().expect("an object").remove("inherited");
         }
@@ -107,7 +110,9 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value, level: Level) {
         };
         let escaped = String::from_iter(what.bytes().map(escape));
         let path = match escaped.split(' ').collect::<Vec<_>>()[..] {
-            [list @ ("namespaces" | "keys" | "quotas" | "policies" | "changes" | "hooks")] => format!("/{list}"),
+            [list @ ("namespaces" | "keys" | "quotas" | "policies" | "changes" | "hooks" | "grants")] => {
+                format!("/{list}")
+            }
             [list @ ("config" | "audit"), namespace] => format!("/{list}/{namespace}"),
             ["effective", namespace] => format!("/config/{namespace}?effective=true"),
             ["consul"] => "/v1/kv/shop/dev/?recurse".to_owned(),
@@ -116,12 +121,12 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value, level: Level) {
             _ => panic!("nobody knows how {what:?} was read"),
         };
         let now = match what.as_str() {
-            "keys" | "quotas" | "policies" | "hooks" => items(&get(&path)["items"]).cloned().collect(),
+            "keys" | "quotas" | "policies" | "hooks" | "grants" => items(&get(&path)["items"]).cloned().collect(),
             "changes" => cluster
                 .pages(id, &path)
                 .iter()
                 .map(|it| get(&format!("{path}/{}", text(&it["id"]))))
-                .map(|change| if level < Level::EVIDENCE { released_members(change) } else { change })
+                .map(|change| if level < Level::EVIDENCE { released_members(change, level) } else { change })
                 .collect(),
             "consul" => items(&get_at(&path)).cloned().collect(),
             _ => cluster.pages(id, &path),
@@ -153,7 +158,11 @@ fn check_shown(cluster: &Cluster, id: u64, shown: &Value, level: Level) {
             let url = entry_url(cluster.url(id), namespace, "db.url");
             cluster.http.get(&url, secret.as_str()).expect("an answer").status
         };
-        let expected = if name == "gone" { [401, 401] } else { [200, 403] };
+        let expected = match name.as_str() {
+            "gone" => [401, 401],
+            "nightly" => [403, 403],
+            _ => [200, 403],
+        };
         assert_eq!(["teams/checkout", "web"].map(status), expected, "the key {name} on node {id}");
     }
 }
@@ -193,10 +202,6 @@ fn check_restored_chain(restored: Value, mut recorded: Value, level: Level) {
 
 fn includes(now: &Value, then: &Value) -> bool {
     members(then).all(|(name, value)| now[name] == *value)
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().expect("a text")
 }
 
 /// The approvals of the release still count, its rollouts go on, and the secrets in its drafts can be read after they
@@ -261,22 +266,4 @@ fn restored(mut shown: Value) -> Value {
         pair.as_object_mut().expect("an object").remove("ModifyIndex");
     }
     shown
-}
-
-/// Only the format level decides whether the release can run a node that this version has created.
-pub(super) fn it_reads_new_data_of_its_level_and_refuses_other(release: &Release) {
-    let (old, mut cluster) = (release.binary(), release.prepare(1, "").run_all());
-    cluster.set("app", "url", "first");
-    if release.level < Level::NEWEST {
-        cluster.node(1).stop();
-        return release.assert_refused(&serve_command(cluster.node(1), &old).output().expect("the old version runs"));
-    }
-    run(&cluster, "group split app");
-    for (before, value, program) in [("first", "old", old), ("old", "new", binary())] {
-        cluster.node(1).stop();
-        serve(cluster.node(1), &program);
-        cluster.wait_ready();
-        assert_eq!(run(&cluster, "get app url --consistency linearizable").trim_end(), before);
-        run(&cluster, &format!("set app url {value}"));
-    }
 }

@@ -1,4 +1,4 @@
-//! The OpenAPI document still has all that the document of a release had.
+//! The OpenAPI document still has all that the document of the previous release had.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 use super::{Release, items, members};
 use crate::support::Cluster;
 
-pub(super) fn its_rest_interface_is_all_there(release: &Release) {
+#[test]
+fn the_rest_interface_of_the_previous_release_is_all_there() {
     let cluster = Cluster::start(1, "");
     let now = cluster.http.get(&format!("{}/openapi.json", cluster.url(1)), None).expect("an answer").expect(200);
-    let breaks = Comparison::of(&release.record().json("openapi.json"), &now.json());
+    let breaks = Comparison::of(&Release::previous().record().json("openapi.json"), &now.json());
     assert!(breaks.is_empty(), "programs written against the release may fail:\n{}", breaks.join("\n"));
 }
 
@@ -143,12 +144,13 @@ impl<'a> Comparison<'a> {
     fn content(&mut self, side: Side, at: &str, old: &'a Value, new: &'a Value) {
         for (media, content) in members(&old["content"]) {
             self.part(&format!("{at}, {media}"), content, &new["content"][media], |this, at, old, new| {
+                this.schema(side, at, &old["schema"], &new["schema"]);
                 if media != "application/problem+json" {
-                    return this.schema(side, at, &old["schema"], &new["schema"]);
+                    return;
                 }
-                // Releases before 0.3.0 narrow the shared schema to the problems that have examples.
-                this.schema(side, at, old["schema"].pointer("/allOf/0").unwrap_or(&old["schema"]), &new["schema"]);
-                for (slug, _) in members(&old["examples"]).filter(|(slug, _)| new["examples"][slug].is_null()) {
+                // A request waits for an upgrade only while a served format level lacks its feature.
+                let lasting = members(&old["examples"]).filter(|(slug, _)| *slug != "upgrade-in-progress");
+                for (slug, _) in lasting.filter(|(slug, _)| new["examples"][slug].is_null()) {
                     this.found(at, &format!("no longer {slug}"));
                 }
             });
@@ -171,11 +173,7 @@ impl<'a> Comparison<'a> {
             Side::Response => (old, new, "no longer always there"),
         };
         for name in items(&less["required"]).filter(|name| !items(&more["required"]).any(|more| more == *name)) {
-            // Only secrets can be shown without their value, and programs of releases before 0.3.0 have none.
-            let gained_secrets = old["properties"]["secret"].is_null() && !new["properties"]["secret"].is_null();
-            if side == Side::Request || name != "value" || !gained_secrets {
-                self.found(&format!("{at}, {}", name.as_str().expect("a name")), what);
-            }
+            self.found(&format!("{at}, {}", name.as_str().expect("a name")), what);
         }
         let compare = |this: &mut Self, at: &str, old, new| this.schema(side, at, old, new);
         for (name, property) in members(&old["properties"]) {

@@ -1,5 +1,5 @@
-//! The promises of a release: programs written for it keep working, its data can be opened, and its clusters can be
-//! upgraded node by node.
+//! The promises of the releases. The data of each one opens. Programs written for the previous one keep working, and its
+//! clusters are upgraded node by node.
 //!
 //! `tests/released` has a small record of each release. Its program and a large record are stored beside the repository.
 //! Only the tests of those are skipped if their folder is missing.
@@ -7,50 +7,48 @@
 mod commands;
 mod data;
 mod interface;
-mod recent;
 mod record;
+mod replay;
 mod reviews;
 mod rollouts;
 mod teams;
 mod timers;
+mod unfinished;
 mod upgrade;
 
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use confman::base::Level;
+use confman_core::base::Level;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use self::record::Record;
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::node::Node;
-use crate::support::{Cluster, skip};
+use crate::support::{Cluster, READER, SuchThat, skip, wait_for};
 
 const HOOKS: &str = "[hooks]\nallow = [\"127.0.0.0/8\"]\n";
 
-/// Declares all tests for each release, oldest first.
+/// Declares the releases, oldest first, and the tests of their data.
 macro_rules! releases {
     ($($name:ident: $commit:literal, $version:literal, $level:literal;)*) => {
-        const LEVELS: &[(&str, Level)] = &[$(($version, Level($level))),*];
+        /// The commit, the version and the format level of each.
+        const RELEASES: &[(&str, &str, Level)] = &[$(($commit, $version, Level($level))),*];
         $(mod $name {
-            fn release() -> super::Release {
-                super::Release::new($commit, $version, super::Level($level))
-            }
-            releases!(@tests Some(release()) =>
+            releases!(@tests Some(super::Release::of($version)) =>
                 data::its_data_opens,
                 data::its_backup_restores,
-                interface::its_rest_interface_is_all_there,
-                commands::its_commands_and_flags_are_all_there
+                replay::its_whole_log_replays,
+                replay::its_data_replays
             );
-            releases!(@tests release().with_program() =>
+            releases!(@tests super::Release::of($version).with_program() =>
                 data::its_large_data_opens,
                 data::its_large_backup_restores,
-                data::it_reads_new_data_of_its_level_and_refuses_other,
-                upgrade::its_cluster_is_upgraded_node_by_node_under_load,
-                commands::its_commands_work,
-                commands::its_commands_work_on_a_split_cluster
+                replay::its_large_data_replays
             );
         })*
     };
@@ -70,6 +68,7 @@ releases! {
     version_0_3: "4294e64", "0.3.0", 3;
     version_0_4: "7dcd98b", "0.4.0", 4;
     version_0_5: "a82be18", "0.5.0", 5;
+    version_0_6: "ba86814", "0.6.0", 6;
 }
 
 struct Release {
@@ -80,12 +79,20 @@ struct Release {
     level: Level,
     /// For its program, and for the files of a test.
     scratch: TempDir,
+    program: OnceCell<PathBuf>,
 }
 
 impl Release {
-    fn new(commit: &'static str, version: &'static str, level: Level) -> Release {
+    fn of(version: &str) -> Release {
+        let &(commit, version, level) = RELEASES.iter().find(|release| release.1 == version).expect("a release");
         let folder = repository().join("../shared/released").join(commit);
-        Release { commit, folder, version, level, scratch: tempfile::tempdir().expect("a temporary folder") }
+        let scratch = tempfile::tempdir().expect("a temporary folder");
+        Release { commit, folder, version, level, scratch, program: OnceCell::new() }
+    }
+
+    /// The release before this version.
+    fn previous() -> Release {
+        Release::of(RELEASES[RELEASES.len() - 1].1)
     }
 
     /// Returns `None`, and records that the test is skipped, if the folder of the program is missing.
@@ -109,14 +116,19 @@ impl Release {
         Record { folder: self.folder.clone(), nodes: 3 }
     }
 
-    /// Unpacks the program.
-    fn binary(&self) -> PathBuf {
-        let old = self.scratch.path().join("confman");
-        // Another process writes the file, because a binary cannot be started while this process has it open for writing.
-        let mut unpack = Command::new("sh");
-        unpack.args(["-c", "xz -dc \"$0\" > \"$1\" && chmod +x \"$1\""]).arg(self.folder.join("confman.xz")).arg(&old);
-        assert!(unpack.status().expect("sh runs").success(), "the binary cannot be unpacked");
-        old
+    /// The program. The first call unpacks it.
+    fn binary(&self) -> &Path {
+        self.program.get_or_init(|| {
+            let old = self.scratch.path().join("confman");
+            // Another process writes the file, because a binary cannot be started while this process has it open for writing.
+            let mut unpack = Command::new("sh");
+            unpack
+                .args(["-c", "xz -dc \"$0\" > \"$1\" && chmod +x \"$1\""])
+                .arg(self.folder.join("confman.xz"))
+                .arg(&old);
+            assert!(unpack.status().expect("sh runs").success(), "the binary cannot be unpacked");
+            old
+        })
     }
 
     /// Writes the configuration files of a cluster that both the release and this version can run.
@@ -129,13 +141,18 @@ impl Release {
         cluster
     }
 
+    /// Starts a cluster with its program, and waits until it is ready.
+    fn start(&self, count: u64, settings: &str) -> Cluster {
+        let mut cluster = self.prepare(count, settings);
+        cluster.nodes.iter_mut().for_each(|node| serve(node, self.binary()));
+        cluster.wait_ready();
+        cluster
+    }
+
     /// Checks that its program has refused data of the newest level, and has named the first version that reads it.
     fn assert_refused(&self, output: &Output) {
-        let first = LEVELS.iter().find(|(_, level)| *level == Level::NEWEST);
-        let advice = match self.level {
-            Level::FIRST => "newer release".to_owned(),
-            _ => format!("start confman {} or later", first.map_or(env!("CARGO_PKG_VERSION"), |(version, _)| version)),
-        };
+        assert!(self.level < Level::NEWEST, "version {} reads the newest level", self.version);
+        let advice = format!("start confman {} or later", env!("CARGO_PKG_VERSION"));
         let said = String::from_utf8_lossy(&output.stderr) + String::from_utf8_lossy(&output.stdout);
         assert!(!output.status.success() && said.contains(&advice), "{said}");
     }
@@ -153,6 +170,31 @@ fn serve_command(node: &Node, binary: &Path) -> Command {
 
 fn serve(node: &mut Node, binary: &Path) {
     node.run_command(serve_command(node, binary));
+}
+
+/// Stops a node, and starts it with this program. Does not wait until it is ready.
+fn restart(cluster: &mut Cluster, id: u64, binary: &Path) {
+    cluster.node(id).stop();
+    serve(cluster.node(id), binary);
+}
+
+/// Like [`Cluster::converge`], for all groups. Each running node must have a replica of each.
+#[track_caller]
+fn converge_all_groups(cluster: &Cluster) {
+    // The replicas of a node, as that node shows them.
+    let replicas = |id: u64| -> Result<Vec<Value>, String> {
+        let shown = cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(id)), Some(READER))?.json();
+        let own = items(&shown["nodes"]).filter(|node| node["node"] == id);
+        Ok(own.flat_map(|node| items(&node["groups"])).cloned().collect())
+    };
+    let distinct = |nodes: &[Vec<Value>], member: &str| -> BTreeSet<Vec<String>> {
+        nodes.iter().map(|groups| groups.iter().map(|group| group[member].to_string()).collect()).collect()
+    };
+    let nodes = wait_for("all nodes to apply the same logs", || {
+        let nodes = cluster.running().into_iter().map(replicas).collect::<Result<Vec<_>, _>>()?;
+        nodes.such_that(|nodes| !nodes[0].is_empty() && distinct(nodes, "applied").len() == 1)
+    });
+    assert_eq!(distinct(&nodes, "stateHash").len(), 1, "same applied ids, another state: {nodes:?}");
 }
 
 fn read_json(file: &Path) -> Value {

@@ -1,4 +1,4 @@
-//! The files that record a release: its data, its backup, what it showed of them, and its interfaces.
+//! The files that record a release: its data, its backup, what it showed of them, a whole log, and its interfaces.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -35,9 +35,9 @@ impl Record {
         serde_json::from_slice(&self.read(name)).expect("JSON")
     }
 
-    /// Unpacks the folders of the nodes into `folder`.
-    pub fn unpack_data(&self, folder: &Path) {
-        python(EXTRACT, &[&self.folder.join("data.tar.xz"), folder]);
+    /// Unpacks the folders of the nodes in an archive into `folder`.
+    pub fn unpack(&self, archive: &str, folder: &Path) {
+        python(EXTRACT, &[&self.folder.join(archive), folder]);
     }
 
     pub fn master_key(&self) -> String {

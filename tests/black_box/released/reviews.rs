@@ -1,30 +1,29 @@
-//! The steps of reviewers that need format level 5.
+//! The writes and drafts of version 0.4.0 take part in the features of later versions.
 
-use confman::base::Level;
+use serde_json::json;
 
-use super::{Release, serve};
-use crate::support::Cluster;
+use super::{Release, restart};
+use crate::support::binary;
 use crate::user::{User, draft, set, text};
 
-fn withdraw_and_reject(cluster: &Cluster) {
-    cluster.wait_ready();
-    let admin = User::admin(cluster);
-    let change = admin.propose(draft(&[set("app", "fee", "2")]));
-    let id = text(&change["id"]);
-    admin.says(&format!("change withdraw {id}"), 3, "needs version 0.5.0");
-    admin.says(&format!("change reject {id} --reason expensive"), 0, "added as a comment");
-    let shown = admin.show(&change);
-    assert_eq!(shown["state"], "rejected");
-    assert_eq!(shown["comments"][0]["text"], "expensive");
-}
-
 #[test]
-fn before_the_upgrade_a_withdrawal_is_refused_and_the_reason_of_a_rejection_is_a_comment() {
-    let Some(release) = Release::new("7dcd98b", "0.4.0", Level(4)).with_program() else { return };
-    let mut cluster = release.prepare(1, "");
-    serve(cluster.node(1), &release.binary());
-    withdraw_and_reject(&cluster);
-    cluster.node(1).stop();
-    cluster.node(1).run();
-    withdraw_and_reject(&cluster);
+fn recent_shows_a_write_of_version_0_4_and_its_approval_can_be_withdrawn() {
+    let Some(release) = Release::of("0.4.0").with_program() else { return };
+    let mut cluster = release.start(1, "");
+    let admin = User::admin(&cluster);
+    admin.put("app/pool", "1");
+    admin.send("PUT policies/app", json!({ "approvals": 1, "selfApproval": true })).expect(201);
+    let change = admin.propose(draft(&[set("app", "fee", "2")]));
+    admin.step("approve", &change).expect(200);
+
+    restart(&mut cluster, 1, &binary());
+    cluster.wait_ready();
+    let admin = User::admin(&cluster);
+    admin.says("recent", 0, "pool: (none) -> 1");
+    let id = text(&change["id"]);
+    assert_eq!(admin.show(&change)["approvals"][0]["principal"], "admin@test");
+    admin.says(&format!("change withdraw {id}"), 0, "withdr");
+    assert_eq!(admin.show(&change)["approvals"], json!([]));
+    admin.says(&format!("change reject {id} --reason expensive"), 0, "rejected");
+    assert_eq!(admin.show(&change)["state"], "rejected");
 }
