@@ -420,7 +420,7 @@ export interface components {
              * @example main
              */
             cluster: string;
-            /** @description The formats that the cluster uses. Absent from nodes of version 0.1.0. */
+            /** @description The formats that the cluster uses. */
             formats?: components["schemas"]["Formats"];
             /** @description The Raft groups. Absent if there is only one. */
             groups?: components["schemas"]["Group"][];
@@ -519,6 +519,8 @@ export interface components {
             address: components["schemas"]["PeerAddress"];
             /** @description Why it did not answer. */
             error?: string;
+            /** @description The cause of `error`: `secret`, `other-directory`, `versions`, `starting`, `identity`, `tls`, `host-name`, `no-descriptors`, `not-listening` or `other`. Later versions may add causes. */
+            errorKind?: string;
             groups: components["schemas"]["ClusterGroup"][];
             node: components["schemas"]["NodeId"];
             /** @description Whether it answered in time. If not, `version` is absent and `groups` is empty. */
@@ -838,6 +840,8 @@ export interface components {
             level: number;
             /** @description The level that the upgrade leads to. Absent if none is in progress. */
             next?: number;
+            /** @description The ids of the members that respond and run an older version. */
+            outdated?: number[];
             /** @description Members that do not run the new version, and why each one is named. */
             waitsFor?: string[];
         };
@@ -1106,7 +1110,7 @@ export interface components {
             applied?: components["schemas"]["AppliedValues"];
             /** @description The process ends because of a failure. The response is 204, at once. */
             crashed?: boolean;
-            /** @description How the program has ended that this process runs. Send it only after a response whose `X-Confman-Report-Level` is 6 or more. */
+            /** @description How the program has ended that this process runs. */
             death?: components["schemas"]["Death"];
             /**
              * @example {
@@ -1123,9 +1127,9 @@ export interface components {
              * @example shop-7f9c
              */
             name: string;
-            /** @description The keys whose values in `applied` the process runs only after a restart. The node keeps 20. Send it only from report level 6 on, and omit `applied` instead below that level. */
+            /** @description The keys whose values in `applied` the process runs only after a restart. The node keeps 20. */
             needsRestart?: string[];
-            /** @description The requests that the process has served since its start. Send this member and the next two only after a response with `X-Confman-Report-Level`. */
+            /** @description The requests that the process has served since its start. */
             outcomes?: components["schemas"]["Outcomes"];
             /**
              * @description Random, and new after each start.
