@@ -241,6 +241,12 @@ fn restore(release: &Release, record: &Record) {
     if release.level >= Level::ENVIRONMENTS {
         give_keys(&mut cluster, 1, &record.master_key());
     }
+    if release.level >= Level::CLUSTER_GRANTS {
+        // A grant is inactive without its issuer. Nothing listens at this address.
+        let issuer = format!("issuer = \"http://{}\"", cluster.network.new_address());
+        let oidc = format!("[auth.oidc]\n{issuer}\naudience = \"confman\"\ngrantClaims = [\"groups\"]\n");
+        cluster.node(1).edit(|text| text + &oidc);
+    }
     let file = release.scratch.path().join("cluster.backup");
     std::fs::write(&file, record.read("cluster.backup")).expect("a file");
     let data = cluster.node(1).data.to_str().expect("a plain path");

@@ -5,7 +5,7 @@ use std::path::Path;
 use confman_core::base::Level;
 
 use super::{Release, converge_all_groups, restart, serve};
-use crate::groups::{run, run_with};
+use crate::groups::run_with;
 use crate::support::{Cluster, SuchThat, binary, printed, wait_for};
 use crate::user::{User, text};
 
@@ -113,9 +113,11 @@ fn old_data_with_a_dead_member_is_served_after_its_removal() {
     let mut cluster = cluster_of_version_0_5(&release);
     restart_all(&mut cluster, &[1, 2], &binary());
     wait_advice(&cluster, 1, "all nodes");
-    wait_for("a leader", || cluster.group(1, 1).such_that(|group| group["leader"].is_u64()));
 
-    run(&cluster, "cluster remove 3 --yes");
+    // The command gives up if the other group needs long to elect a leader, and says to try again.
+    wait_for("the removal", || {
+        run_with(&binary(), &cluster, "cluster remove 3 --yes").such_that(|output| output.status.success())
+    });
     cluster.wait_ready();
     write(&cluster, 2, "second");
     check_entries(&cluster, "first=1 second=1");
