@@ -180,7 +180,7 @@ fn a_wait_follows_an_election_and_each_failure_or_start_of_a_node() {
     let mut waits_at = |time, missing: Option<u64>, uptime| {
         let unreachable = missing.into_iter().map(NodeId).collect();
         let collected = CollectedReports { unreachable, uptime_min: seconds(uptime), ..CollectedReports::default() };
-        let waits = RolloutWaits { leader: seconds(10), node: seconds(30), ..RolloutWaits::default() };
+        let waits = RolloutWaits { leader: seconds(10), node: seconds(30) };
         let timing = disruptions.observe(&collected, waits, at(time), None);
         [timing.leader_wait.as_secs(), timing.node_wait.as_secs()]
     };
