@@ -23,7 +23,7 @@ use crate::cli::input::InputOptions;
 use crate::cli::output::{self, Listing, plain};
 use crate::cli::terminal::times;
 use crate::client::{ChangeAction, Client};
-use crate::wire::{ChangeRequest, ChangeState, DraftRequest, EditRequest, EntryName, TxnOp, TxnRequest};
+use crate::wire::{ChangeRequest, ChangeState, DraftRequest, EditRequest, EntryName, Slug, TxnOp, TxnRequest};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -528,8 +528,10 @@ fn step(options: &WriteOptions, id: &str, step: ChangeAction) -> Result<(), Fail
 
 fn withdraw(options: &WriteOptions, id: &str) -> Result<(), Failure> {
     let format = options.format()?;
-    let change = options
-        .run(async |client| client.act_on_change(id, ChangeAction::Withdraw).await.map_err(Failure::of_resource))?;
+    let change = options.run(async |client| match client.act_on_change(id, ChangeAction::Withdraw).await {
+        Err(error) if error.slug() == Some(Slug::NotFound) => Err(not_found(id)),
+        result => Ok(result?),
+    })?;
     if change.state == ChangeState::Scheduled {
         output::note("the change still has the approvals that it needs. To stop it, reject it");
     }
