@@ -363,9 +363,9 @@ test("alarms, a learner and an unfinished upgrade come with what to do", async (
   status.alarms = [{ kind: "state-damaged", nodes: [2], detail: MARKUP }];
   status.warnings = [{ kind: "constructor", nodes: [], detail: "of a later version" }];
   status.warnings.push({ kind: "disk-full", nodes: [3], detail: "free some space" });
-  status.formats = { level: 2, next: 3, waitsFor: ["node 4 runs 0.2.0"] };
+  status.formats = { level: 6, next: 7, waitsFor: ["node 4 runs 0.6.0"] };
   const replica = { ...status.nodes[0].groups[0], role: "learner", lag: 12_000 };
-  status.nodes.push({ ...status.nodes[0], node: 4, voter: false, version: "0.2.0", groups: [replica] });
+  status.nodes.push({ ...status.nodes[0], node: 4, voter: false, version: "0.6.0", groups: [replica] });
   const page = await cluster.open("quotas");
   await page.route("**/api/v1/cluster", (route) => route.fulfill({ json: status }));
   await visit(page, "cluster");

@@ -72,9 +72,10 @@ labels:
     warnings: ["file 6", "file 7"],
   },
   {
-    name: "latin.properties",
-    content: Buffer.from("! c\na.b : caf\xe9 \nc\\:d=1,\\\n   2\\u20ac\\t\ne\n", "latin1"),
+    name: "escapes.properties",
+    content: "! c\na.b : café \nc\\:d=1,\\\n   2\\u20ac\\t\ne\n",
     entries: ["a.b string café ", "c:d string 1,2€\t", "e string "],
+    warnings: ["file 2"],
   },
   {
     name: "doubtful.properties",
@@ -122,5 +123,6 @@ labels:
   },
   { name: "syntax.yaml", content: "a: 1\nb: c: d\n", problems: ["file 2"] },
   { name: "items.env", content: "A=1\nB\nC D=2\n", problems: ["file 2", "file 3"] },
+  { name: "latin.properties", content: Buffer.from("a=\xe9", "latin1"), problems: ["file"] },
   { name: "latin.env", content: Buffer.from("A=\xe9", "latin1"), problems: ["file"] },
 ];

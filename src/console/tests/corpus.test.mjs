@@ -86,6 +86,25 @@ test("one corpus gives the same entries and warnings through import, apply and t
   }
 });
 
+test("the editor decodes a file by its byte order mark, and offers none that is not UTF-8", async () => {
+  const page = await cluster.open("");
+  const [dialog, editor] = [page.getByRole("dialog"), page.locator(".cm-content")];
+  const choose = async (buffer) => {
+    await page.getByLabel("Namespace", { exact: true }).fill("encodings");
+    await page.locator("input[type=file]").setInputFiles({ name: "a.properties", mimeType: "text/plain", buffer });
+  };
+  const [text, marked] = ["city=Zürich", (encoding) => Buffer.from("\ufeffcity=Zürich", encoding)];
+  for (const buffer of [Buffer.from(text), marked("utf8"), marked("utf16le"), marked("utf16le").swap16()]) {
+    await choose(buffer);
+    await dialog.getByText("1 added").waitFor();
+    assert.equal(await editor.textContent(), text);
+    await button(page, "Close").click();
+  }
+  await choose(Buffer.from(text, "latin1"));
+  await dialog.getByText("confman import --encoding").waitFor();
+  assert.equal(await editor.count(), 0);
+});
+
 function randomEntries(seed, length) {
   const below = (limit) => Math.floor(((seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0) / 2 ** 32) * limit);
   const pick = (items) => items[below(items.length)];

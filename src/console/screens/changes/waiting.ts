@@ -49,7 +49,7 @@ let failed: { context: string; readAt: number; changes: Promise<Change[]> } | un
 function failedReverts(): Promise<Change[]> {
   const context = `${me.get().principal} ${writes.get()}`;
   const now = performance.now();
-  // An older node lacks the route. The open changes must show all the same.
+  // The open changes must show even if this read fails.
   if (failed?.context !== context || now - failed.readAt > FAILED_KEPT_MS)
     failed = { context, readAt: now, changes: readFailedReverts().catch(() => []) };
   return failed.changes;

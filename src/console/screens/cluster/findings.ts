@@ -94,7 +94,7 @@ const TITLES = new Map([
   ["issuer-keys-missing", "Keys of an issuer are missing"],
 ]);
 
-/** These findings are made from the nodes, groups and formats, which older versions report too. */
+/** These warnings get their own titles and advice from the nodes, groups and formats. */
 const DERIVED = new Set(["unreachable", "no-leader", "upgrade-unfinished"]);
 
 export interface Finding {
@@ -124,17 +124,10 @@ export function findingsOf(cluster: Cluster): Finding[] {
     ];
     add("danger", nodes.length > 0 ? `${title} (node ${nodes.join(", ")})` : title, detail, advice, kind);
   }
-  for (const { node, reachable, error, groups, unencrypted = [] } of cluster.nodes) {
+  for (const { node, reachable, groups, unencrypted = [] } of cluster.nodes) {
     if (!reachable) {
-      const advice = "Restart the node. If its data is lost, replace it with `confman cluster replace`.";
       const cause = cluster.warnings?.find(({ kind, nodes }) => kind === "unreachable" && nodes.includes(node));
-      add(
-        "danger",
-        `Node ${node} is unreachable`,
-        cause?.detail ?? error,
-        cause ? "See `confman status`." : advice,
-        "unreachable",
-      );
+      add("danger", `Node ${node} is unreachable`, cause?.detail, "See `confman status`.", "unreachable");
     }
     if (groups.some(({ lag }) => lag > LAG_MAX)) {
       const advice = "Check its disk and its CPU. After a restart, the lag decreases by itself.";

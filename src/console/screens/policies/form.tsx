@@ -16,7 +16,7 @@ import { toast } from "../../ui/toast";
 import { trimmed } from "../../ui/trimmed";
 import { type CheckSettings, useChecks } from "./checks";
 import { type Policy, policyPath, readPolicy } from "./policy";
-import { requestOf, type RolloutSettings, useDefaultRollout } from "./rollout";
+import { type RolloutSettings, useDefaultRollout } from "./rollout";
 import { isDoubtful, policyText, type Schema, schemasProblem } from "./source";
 import { Violations } from "./violations";
 
@@ -70,7 +70,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   const optional = {
     ...(isDeleted && { required: of?.required, checkFormats: of?.checkFormats }),
     ...checks.edited,
-    ...((defaults.isEdited || isDeleted) && requestOf(defaults.settings, newer ?? of)),
+    ...((defaults.isEdited || isDeleted) && defaults.settings),
   };
   const body = policyText({ approvals, selfApproval, ...optional }, meant);
   const violations = refusal?.of === prefix + body ? refusal.violations : undefined;

@@ -103,9 +103,3 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
     fields,
   };
 }
-
-/** Leaves out the members of version 0.5.0 that neither side uses. During an upgrade, the leader may refuse them. */
-export function requestOf(settings: RolloutSettings, stored?: RolloutSettings | null): RolloutSettings {
-  const isUsed = [settings, stored].some((it) => it?.rolloutRequired || it?.rolloutMinOutcomes);
-  return isUsed ? settings : { rollout: settings.rollout };
-}

@@ -125,7 +125,8 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
     : steps.filter(({ before }) => before?.secret && !before.from).map(({ key }) => key);
   const detected = FORMATS.find(([name]) => name === shown?.format)?.[1] ?? shown?.format;
   const automatic = ["", detected && !format ? `Detected: ${detected}` : "Detect the format"] as const;
-  const isBinary = source.text.includes("\0") && problems.length > 0;
+  // An edit would send the replacements of invalid bytes as text.
+  const isBinary = /[\0\uFFFD]/.test(source.text) && problems.some(({ line }) => !line);
   return (
     <Dialog
       wide
@@ -155,7 +156,12 @@ function Editing(props: Props & { title: string; source: Source }): VNode {
         </div>
       )}
       <Failure error={planning.error ?? action.error} retry={planning.error ? planning.reload : undefined} />
-      <Notes tone="danger" notes={problems.filter(({ line }) => isBinary || !line)} />
+      <Notes tone="danger" notes={problems.filter(({ line }) => !line)} />
+      {isBinary && (
+        <p class="muted">
+          For a file in another encoding, use <code>confman import --encoding</code>.
+        </p>
+      )}
       {secrets.length > 0 && (
         <Notice>
           {entries ? "Secrets are left out, and remain unchanged" : "These entries remain secrets"}: {keysText(secrets)}

@@ -10,24 +10,25 @@ const FILE_BYTES_MAX = (6 << 20) - 4096;
 export interface Source {
   text: string;
   name?: string;
-  /** The bytes of a file. They are sent until the text is edited, so that the node decides on their encoding. */
+  /** The bytes of a file. They are sent until the text is edited, so that the node can refuse invalid ones. */
   base64?: string;
 }
 
 export async function sourceOf(file: File): Promise<Source> {
   const { name } = file;
   if (file.size > FILE_BYTES_MAX) throw new Error(`The file ${name} is larger than 6 MiB. Use confman import.`);
-  const buffer = await file.arrayBuffer().catch(() => Promise.reject(new Error(`The file ${name} cannot be read.`)));
-  const bytes = new Uint8Array(buffer);
-  let latin = "";
-  for (let at = 0; at < bytes.length; at += 8192) latin += String.fromCharCode(...bytes.subarray(at, at + 8192));
-  let text = latin;
-  try {
-    text = new TextDecoder({ ÿþ: "utf-16le", þÿ: "utf-16be" }[latin.slice(0, 2)], { fatal: true }).decode(bytes);
-  } catch {
-    // The editor shows a character for each byte.
-  }
-  return { name, base64: btoa(latin), text: text.includes("\n") ? text : text.replaceAll("\r", "\n") };
+  const [text, url] = await Promise.all([read(file, "readAsText"), read(file, "readAsDataURL")]);
+  return { name, base64: url.split(",")[1] ?? "", text: text.includes("\n") ? text : text.replaceAll("\r", "\n") };
+}
+
+/** `readAsText` decodes like the node: as UTF-8, or by a byte order mark. It turns invalid bytes into U+FFFD. */
+function read(file: File, method: "readAsText" | "readAsDataURL"): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result as string);
+    reader.onerror = () => reject(new Error(`The file ${file.name} cannot be read.`));
+    reader[method](file);
+  });
 }
 
 /** Characters that YAML forbids, or that an editor hides. */
