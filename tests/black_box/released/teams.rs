@@ -48,8 +48,7 @@ fn what_version_0_3_has_set_up_holds_in_each_group() {
         (&format!("change show {id}"), "prod/size"),
         (&format!("change publish {id}"), "published"),
     ] {
-        let output = run(&cluster, words);
-        assert!(output.contains(part), "{words}: {output}");
+        admin.says(words, 0, part);
     }
     assert_eq!([&admin.get("policies/prod")["checkFormats"], &admin.get("hooks/ci")["effective"]], [true; 2]);
 }
