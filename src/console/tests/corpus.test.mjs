@@ -14,6 +14,9 @@ const APPLIED = [".yaml", ".json", ".env", ".properties"];
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 
+/** The commands set advice apart from its problem by a new line or a colon, and the node by a full stop. */
+const wordsOf = (text) => text.toLowerCase().replace(/[.:]?\s+/g, " ");
+
 async function stored(namespace) {
   const { items } = await cluster.api(`GET config/${namespace}/-?limit=1000`);
   const rest = ({ labels, secret }) => (labels ? ` ${JSON.stringify(labels)}` : "") + (secret ? " (secret)" : "");
@@ -74,7 +77,8 @@ test("one corpus gives the same entries and warnings through import, apply and t
       const context = `${name} in ${namespace}: ${stderr}`;
       assert.equal(code, problems.length > 0 ? 2 : 0, context);
       assert.deepEqual(await stored(namespace), entries, context);
-      for (const { message } of notes.problems) assert.ok(stderr.includes(message), `${message}\n${context}`);
+      for (const { message } of notes.problems)
+        assert.ok(wordsOf(stderr).includes(wordsOf(message)), `${message}\n${context}`);
       const printed = stderr.split("\n").filter((line) => line.startsWith("confman: warning: "));
       for (const { message } of notes.warnings) {
         const found = printed.findIndex((line) => line.includes(message.replaceAll(web, namespace)));
