@@ -95,13 +95,6 @@ table! {
         file: "tests/black_box/damage.rs",
         test: "damaged_files_never_give_wrong_data",
     }
-    Upgrade {
-        gap: Responses,
-        reason: "A node that knows of the end of an upgrade may have asked one that does not. The model does not know \
-                 which.",
-        file: "tests/black_box/released/teams.rs",
-        test: "what_version_0_3_has_set_up_holds_and_its_commands_work_with_all_new_features",
-    }
     ClockOfNode {
         gap: Responses,
         reason: "The clock of a node decides whether an API key has expired, or would have.",

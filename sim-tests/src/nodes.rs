@@ -8,11 +8,11 @@ use axum::Router;
 use bytes::Bytes;
 use confman_consensus::peer::{Frame, FrameKind, FrameRole};
 use confman_consensus::raft::{Member, RaftRole, RaftStatus, Standing, Types, Vote, log_id_of};
-use confman_core::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
+use confman_core::base::{GroupId, LogId, LogIndex, Monotonic, NodeId};
 use confman_core::config::{ApiKey, NodeConfig};
 use confman_core::host::{BoxFuture, Clock, Direction, Host, KeyRange, Row, Span, Traces};
 use confman_core::metrics::Metrics;
-use confman_core::model::{ChangeRequest, ClosedChange, Resource};
+use confman_core::model::{ChangeRequest, ClosedChange, Command, Resource};
 use confman_server::http::Entrance;
 use confman_server::node::{Node, Startup};
 use confman_service::api::{Freshness, Locator};
@@ -26,7 +26,6 @@ use tokio::sync::oneshot;
 
 use crate::cluster::{NodeFactory, Outside, ReadIndex, SimNode};
 use crate::confidential;
-use crate::host::issuer;
 use crate::host::net::{FrameTap, Place};
 use crate::host::workers::at_work;
 use crate::laws::durable::frames::{AppendResponse, Frames, VoteRequest};
@@ -38,7 +37,7 @@ use crate::schedule::{Point, Schedule};
 
 /// Longer messages are not searched for memberships. Those with a membership are short, because it is sent at once.
 const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
-/// The body of the request for the ids of the master keys of a node.
+/// The body of the request for the ids of the master keys of a node, which precedes the first secret.
 const MASTER_KEYS_REQUEST: &[u8] = &[4, 6];
 
 /// The master keys with these numbers. A node starts with number 0.
@@ -55,31 +54,31 @@ impl NodeFactory for RealNodes {
         &self,
         host: Host,
         outside: Outside,
-        config: NodeConfig,
+        mut config: NodeConfig,
         schedule: &Schedule,
         entrance: oneshot::Sender<Entrance>,
     ) -> BoxFuture<'static, Result<Arc<dyn SimNode>, String>> {
         let knobs = &schedule.knobs;
-        let mut interfaces = knobs.loaded(&issuer::section(&schedule.workload)).interfaces;
-        let waits = &mut interfaces.rollouts;
+        let waits = &mut config.rollouts;
         for (name, wait) in [("rollouts.leaderWait", &mut waits.leader), ("rollouts.nodeWait", &mut waits.node)] {
             if knobs.setting(name).is_none() && !schedule.disturbs_fleets() {
                 *wait = rollouts::WAIT;
             }
         }
         Box::pin(async move {
-            let (clock, reads) = (host.clock.clone(), config.storage.newest);
+            let clock = host.clock.clone();
             let collector = Arc::new(Collector::default());
             let startup = Startup::new(&host, config.storage.reserve_bytes).with_traces(collector.clone());
-            let startup = startup.with_receivers(outside.receivers).with_interfaces(interfaces);
-            let startup = startup.with_identity_provider(outside.issuer);
+            let startup = startup.with_receivers(outside.receivers);
+            let issuers = config.issuers.iter().map(|issuer| (issuer.clone(), outside.issuer.clone()));
+            let startup = startup.with_issuers(issuers.collect());
             let startup = startup.with_master_keys(master_keys(&[0]));
             entrance.send(startup.service()).ok();
             let node =
-                Node::start_with::<MadRuntime>(host, config, &startup).await.map_err(|error| error.to_string())?;
+                Node::start::<MadRuntime>(host, config.clone(), &startup).await.map_err(|error| error.to_string())?;
             let (node, metrics, last_report) = (Arc::new(node), startup.metrics().clone(), Mutex::default());
             let router = Router::new().fallback_service(startup.service());
-            Ok(Arc::new(RealNode { node, router, clock, reads, metrics, collector, last_report }) as Arc<dyn SimNode>)
+            Ok(Arc::new(RealNode { node, router, clock, config, metrics, collector, last_report }) as Arc<dyn SimNode>)
         })
     }
 
@@ -94,8 +93,7 @@ struct RealNode {
     /// With the service that a real node gives to its listener.
     router: Router,
     clock: Arc<dyn Clock>,
-    /// The newest format level that its version reads.
-    reads: Level,
+    config: NodeConfig,
     metrics: Metrics,
     collector: Arc<Collector>,
     last_report: Mutex<LastReport>,
@@ -149,7 +147,7 @@ impl SimNode for RealNode {
             membership: membership(&raft),
             outside: raft.standing != Standing::Member,
             level: self.node.apply.view().level(),
-            reads: self.reads,
+            reads: self.config.storage.newest,
             ready: matches!(self.node.services().main().ready(), confman_service::api::Readiness::Ready { .. }),
             has_secrets: self.node.apply.view().cursor_key().is_some(),
             log_time: apply.log_time.max(self.node.peers.heard().get()),
@@ -171,6 +169,11 @@ impl SimNode for RealNode {
             let applied = apply.view().applied();
             Ok(ReadIndex { index: applied.unwrap_or_default(), applied })
         })
+    }
+
+    fn propose(&self, command: Command, patience: Duration) -> BoxFuture<'static, Result<LogId, String>> {
+        let proposal = self.node.raft.propose_command(command, self.clock.now().after(patience));
+        Box::pin(async move { proposal.await.map(|applied| applied.revision).map_err(|error| error.to_string()) })
     }
 
     fn stop(&self) -> BoxFuture<'static, ()> {
@@ -201,7 +204,7 @@ impl SimNode for RealNode {
     }
 
     fn reload_keys(&self, keys: Vec<ApiKey>) {
-        self.node.reload_keys(keys);
+        self.node.reload_access(&NodeConfig { api_keys: keys, ..self.config.clone() });
     }
 
     fn reload_master_keys(&self, keys: MasterKeys) {
@@ -399,12 +402,9 @@ impl FrameTap for Tap {
         if has_time || group != GroupId::MAIN {
             let content = if has_time { "has a log time in its header" } else { "is for another group than 0" };
             self.votes.laws().frame_of_groups(from, content, false);
-        } else if (kind, role) == (FrameKind::Group, FrameRole::Request) {
+        } else if (kind, role) == (FrameKind::Group, FrameRole::Request) && body != MASTER_KEYS_REQUEST {
             // Only a node that has sent such a request gets a response of this kind.
-            match &body[..] {
-                MASTER_KEYS_REQUEST => self.votes.laws().master_keys_requested(from),
-                _ => self.votes.laws().frame_of_groups(from, "asks another replica", true),
-            }
+            self.votes.laws().frame_of_groups(from, "asks another replica", true);
         }
         if (kind, role) == (FrameKind::Group, FrameRole::Request) {
             self.votes.laws().question(crate::runtime::elapsed(), from, group);

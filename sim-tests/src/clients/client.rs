@@ -89,7 +89,7 @@ impl Team {
         stream(self.cluster.world().seed, &format!("client/{of}"))
     }
 
-    /// Creates the entries, parents and API keys that exist before the clients begin. The entries need no new format.
+    /// Creates the entries, parents and API keys that exist before the clients begin.
     pub async fn creates_first_state(&self, node: u64) {
         let Workload { namespaces, keys, first_entries, .. } = self.workload;
         let names =
@@ -132,7 +132,7 @@ impl Team {
         }
     }
 
-    /// Creates two API keys that may approve, hooks and policies. This fails in a cluster that is not upgraded yet.
+    /// Creates two API keys that may approve, hooks and policies.
     async fn prepares_reviews(&self, node: u64) {
         let (workload, rng) = (&self.workload, &mut self.rng("first/reviews"));
         for (number, namespace) in NAMESPACES[..2].iter().enumerate() {

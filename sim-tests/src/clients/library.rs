@@ -126,10 +126,10 @@ impl Library {
                 Write::RotateKey { name, .. } => client.rotate_api_key(name, None).await.map(drop),
                 Write::RevokeKey(name) => client.revoke_api_key(name).await.map(drop),
                 Write::SetPolicy { path, is_forced, .. } => {
-                    client.set_policy(path, &body(plain)?, *is_forced).await.map(drop)
+                    client.put_policy(path, &body(plain)?, None, *is_forced).await.map(drop)
                 }
                 Write::DeletePolicy(path) => client.delete_resource::<wire::Policy>(path).await.map(drop),
-                Write::Propose(_) => client.propose(&body(plain)?).await.map(drop),
+                Write::Propose(_) => client.create_change(body(plain)?).await.map(drop),
                 Write::Step(id, Step::Publish(digest)) => {
                     client.act_on_change(id, ChangeAction::Publish { digest: digest.clone() }).await.map(drop)
                 }
@@ -170,7 +170,7 @@ impl Library {
                 };
                 self.turn(id, pages.ok()?, limit).await
             }
-            Read::History((namespace, key)) => self.turn(id, client.history(namespace, key).ok()?, limit).await,
+            Read::History((namespace, key)) => self.turn(id, client.revisions(namespace, key).ok()?, limit).await,
             Read::Diff { namespace, from, to } => {
                 let pages = client.diff(namespace, &text(from), &to.as_ref().map(text).unwrap_or_default());
                 self.turn(id, pages.ok()?, limit).await
@@ -218,7 +218,7 @@ impl Library {
         {
             self.team.cluster.history().not_executed(id);
         }
-        let is_shown = |shown: &Value, body: &Value| *shown == as_released(body);
+        let is_shown = |shown: &Value, body: &Value| shown == body.get("items").unwrap_or(body);
         match (&result, &told) {
             (Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Invalid(_)), _) => return None,
             (Err(Error::Refused(_)), Some(told)) if told.status.is_client_error() => {}
@@ -275,13 +275,4 @@ impl Library {
         }
         !is_gone
     }
-}
-
-/// A body, or its items, as the released types have it. An erased revision looks like a secret to them.
-fn as_released(body: &Value) -> Value {
-    let mut shown = body.get("items").unwrap_or(body).clone();
-    for item in shown.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
-        item.remove("erased");
-    }
-    shown
 }

@@ -68,8 +68,7 @@ pub fn instance_feed(cluster: &Cluster, place: Place, namespace: &str, name: &st
     let host = client_host(cluster, place, (rng.random(), name.to_owned()), Arc::default());
     let client = Client::new(config.with_key(ADMIN_KEY), host);
     let selection = Selection { namespace: namespace.to_owned(), ..Selection::default() };
-    let mut own = InstanceName::default();
-    own.name = Some(name.to_owned());
+    let own = InstanceName { name: Some(name.to_owned()), ..InstanceName::default() };
     Feed::new(&client, selection, None, false).reporting(own).expect("the name is valid")
 }
 

@@ -12,10 +12,11 @@ use axum::Router;
 use confman_consensus::raft::Member;
 use confman_core::base::{GroupId, Level, LogId, NodeId};
 use confman_core::config::{
-    ApiKey, FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig,
-    RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
+    ApiKey, FollowerWrites, HistoryConfig, HttpConfig, IssuerConfig, MemberConfig, MonitoringConfig, NodeConfig,
+    PeerConfig, RaftConfig, RequestConfig, Role, Secret, StorageConfig, TracesConfig, UpgradeConfig,
 };
 use confman_core::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
+use confman_core::model::Command;
 use confman_server::http::Entrance;
 use confman_service::api::Locator;
 use confman_service::secrets::MasterKeys;
@@ -55,6 +56,8 @@ pub trait SimNode: Send + Sync {
     /// The log entry that a linearizable read of a group on this node covers, and the last one that the node has applied
     /// then. Fails with the reason if that takes longer than `patience`.
     fn read_index(&self, group: GroupId, patience: Duration) -> BoxFuture<'static, Result<ReadIndex, String>>;
+    /// Proposes a command to Raft in group 0, past the API. Returns its log entry once the node has applied it.
+    fn propose(&self, command: Command, patience: Duration) -> BoxFuture<'static, Result<LogId, String>>;
     /// Stops the node gracefully.
     fn stop(&self) -> BoxFuture<'static, ()>;
     /// The members of the cluster with their addresses, as the node knows them.
@@ -127,6 +130,8 @@ struct Inner {
     url_changes: Mutex<BTreeMap<u64, u64>>,
     /// Nodes that run the new version, if the cluster starts with the old one.
     upgraded: Mutex<BTreeSet<u64>>,
+    /// Whether the old version is the one that writes the old data, and not the previous release.
+    writes_old_data: AtomicBool,
     /// The nodes with other settings than those of the schedule.
     knobs: Mutex<BTreeMap<u64, schedule::Knobs>>,
     /// The state of stopped nodes, which is dropped later.
@@ -164,6 +169,7 @@ impl Cluster {
             keeps_first_addresses: AtomicBool::new(false),
             url_changes,
             upgraded,
+            writes_old_data: AtomicBool::new(true),
             knobs,
             buried,
             history,
@@ -174,7 +180,7 @@ impl Cluster {
     pub fn another(&self) -> Cluster {
         let Inner { world, factory, schedule, .. } = &*self.0;
         let mut schedule = schedule.clone();
-        schedule.knobs.upgrade_after_ms = None;
+        (schedule.knobs.upgrade_after_ms, schedule.knobs.data_level) = (None, None);
         Cluster::apart(world.clone(), factory.clone(), schedule, History::default())
     }
 
@@ -223,6 +229,23 @@ impl Cluster {
         } else {
             upgraded.remove(&node)
         };
+    }
+
+    /// Selects the new version for all nodes that have written old data. They can only go back to the previous release.
+    pub fn install_over_old_data(&self) {
+        self.0.writes_old_data.store(false, Ordering::Relaxed);
+        (1..=self.0.schedule.nodes).for_each(|node| self.install(node, true));
+    }
+
+    /// The newest format level that a node reads after its next start.
+    fn reads(&self, node: u64) -> Level {
+        if !self.of_old_version().contains(&node) {
+            return Level::NEWEST;
+        }
+        match self.0.schedule.knobs.data_level {
+            Some(level) if self.0.writes_old_data.load(Ordering::Relaxed) => level,
+            _ => Level::OLDEST_SERVED,
+        }
     }
 
     /// Gives a node other settings than those of the schedule, from its next start on.
@@ -469,7 +492,8 @@ impl Cluster {
         let is_outdated = self.0.keeps_first_addresses.load(Ordering::Relaxed);
         let peer = |id: u64| if is_outdated && id != node { peer_address(id, 0) } else { self.peer_address(id) };
         let member = |id: u64| MemberConfig { id: NodeId(id), peer: peer(id), url: self.url(id) };
-        let loaded = knobs.loaded("").node;
+        let loaded = knobs.loaded(&issuer::section(&schedule.workload)).node;
+        let main_issuer = issuer::config(&schedule.workload).map(IssuerConfig::main);
         let traces = TracesConfig { endpoint: String::new(), sample_percent: 0 };
         NodeConfig {
             cluster: "simulated".to_owned(),
@@ -505,7 +529,7 @@ impl Cluster {
                 snapshot_log_bytes: knobs.snapshot_log_bytes,
                 reserve_bytes: RESERVED_SEGMENTS * knobs.segment_bytes,
                 memory_bytes: knobs.memory_bytes.unwrap_or(1 << 20),
-                newest: if self.of_old_version().contains(&node) { Level::FIRST } else { schedule.level() },
+                newest: self.reads(node),
             },
             upgrade: UpgradeConfig { finish_after: ms(knobs.upgrade_after_ms.unwrap_or_default()) },
             history: HistoryConfig { retention: ms(knobs.history.retention_ms), max_bytes: knobs.history.bytes },
@@ -525,8 +549,9 @@ impl Cluster {
                 ..loaded.requests
             },
             monitoring: MonitoringConfig { traces: schedule.has_traces().then_some(traces), ..loaded.monitoring },
-            oidc: issuer::config(&schedule.workload),
+            issuers: main_issuer.into_iter().chain(loaded.issuers).collect(),
             api_keys: vec![admin_key("simulated", ADMIN_KEY)],
+            ..loaded
         }
     }
 

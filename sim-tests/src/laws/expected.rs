@@ -1,9 +1,9 @@
 use super::{
     applications, audit, clients, clocks, culprit, cut_off, damage, deaths, drills, durable, emptied, expiry, failover,
-    fleets, handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, plain_text,
-    progress, prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed, rollouts,
-    rows, secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces, unavailable,
-    undisturbed, upgrade, votes, waiting,
+    fleets, handover, hangs, hooks, leaders, leftovers, linearizable, links, members, metrics, mistakes, old_data,
+    plain_text, progress, prompt, quorum, read_index, recovered, renames, reports, responses, rest, restored, resumed,
+    rollouts, rows, secrets, served, sessions, sizes, state, stopped, storage, strangers, tickets, timers, traces,
+    unavailable, undisturbed, upgrade, votes, waiting,
 };
 
 /// The behavior that a law requires, as a sentence for the trace. Its file has the details and the source.
@@ -56,6 +56,8 @@ pub fn expected(law: &'static str) -> &'static str {
         responses::causes::ALARMS => "An alarm names only a cause that has occurred, and the node that had it.",
         responses::times::NAME => "A poll without news lasts for its wait, and a read gives up at its timeout.",
         mistakes::NAME => "A change of the members that cannot work is refused with its reason, and has no effect.",
+        old_data::RAISED => "When all members run the new version, the leader raises an old format level at once.",
+        old_data::UNSERVED => "Below the oldest served format level, a node is not ready and responds with 503.",
         plain_text::NAME => "A secret is encrypted before a node sends, stores or logs it.",
         progress::NAME => "The term, the committed index and the applied index of a process never go back.",
         prompt::NAME => "Without faults, every node responds to every request promptly.",

@@ -31,6 +31,7 @@ pub mod liveness;
 pub mod members;
 pub mod metrics;
 pub mod mistakes;
+pub mod old_data;
 pub mod plain_text;
 pub mod progress;
 pub mod prompt;
@@ -173,6 +174,7 @@ impl Laws {
             inner.members.observe(process.node, seen).map_err(|what| (members::NAME, what)),
             inner.state.observe(process.node, seen).map_err(|what| (state::NAME, what)),
             inner.upgrade.observe(process.node, running, seen).map_err(|what| (upgrade::EARLY, what)),
+            old_data::check_ready(process.node, seen).map_err(|what| (old_data::UNSERVED, what)),
             ready::check(process.node, seen, inner.first_level).map_err(|what| (ready::NAME, what)),
             inner.durable.of(GroupId::MAIN).observe(process.node, seen),
         ];

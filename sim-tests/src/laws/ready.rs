@@ -36,8 +36,8 @@ mod tests {
         let seen = |ready, has_secrets, level| Observation { ready, has_secrets, level, ..Observation::default() };
         check(1, &seen(false, false, Level::FIRST), Level::NEWEST).unwrap();
         check(1, &seen(true, true, Level::NEWEST), Level::NEWEST).unwrap();
-        check(1, &seen(true, true, Level::FIRST), Level::FIRST).unwrap();
+        check(1, &seen(true, true, Level::OLDEST_SERVED), Level::OLDEST_SERVED).unwrap();
         assert!(check(1, &seen(true, false, Level::NEWEST), Level::NEWEST).is_err());
-        assert!(check(1, &seen(true, true, Level::FIRST), Level::NEWEST).is_err());
+        assert!(check(1, &seen(true, true, Level::OLDEST_SERVED), Level::NEWEST).is_err());
     }
 }

@@ -16,9 +16,6 @@ pub const NAME: &str = "an upgraded cluster uses its new formats";
 /// Source: the guide on upgrades.
 pub const EARLY: &str = "an upgrade waits for the last member";
 
-/// The namespace for entries that the old version cannot store.
-pub const NAMESPACE: &str = "upgraded";
-
 /// How much longer than observed a process may have run.
 const SEEN_LATE: Duration = Duration::from_millis(100);
 
@@ -94,7 +91,7 @@ mod tests {
         let (first, finish_after) = (BTreeSet::from([1, 2, 3]), Some(Duration::from_secs(30)));
         let mut law = NotTooEarly { finish_after, first, ran: BTreeMap::new() };
         for (node, seconds) in ran {
-            law.observe(*node, Duration::from_secs(*seconds), &seen(Level::FIRST, members)).unwrap();
+            law.observe(*node, Duration::from_secs(*seconds), &seen(Level::OLDEST_SERVED, members)).unwrap();
         }
         law.observe(1, Duration::ZERO, &seen(Level::NEWEST, members))
     }

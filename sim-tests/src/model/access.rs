@@ -282,8 +282,6 @@ impl Model {
 
         let is_scoped = secret.is_some() || has_token;
         let is_txn = request.op.txn().is_some();
-        let is_effective_audit = request.is_effective && matches!(request.op, Op::Read(Read::Audit(..)));
-        let needs_upgrade = request.level() > 1 || is_effective_audit || (is_scoped && request.op.is_write());
         let expires = expiry_of(&request.op).is_some();
         // A read can wait for its state, and fail there, before all its parameters are checked. The namespace of a
         // watch and `against` are such parameters, and so is an invalid one of the audit log.
@@ -305,7 +303,6 @@ impl Model {
             (expires, (400, "invalid-request"), Exemption::ClockOfNode),
             (may_have_expired, after_end, Exemption::ClockOfNode),
             (is_damage, (500, "internal"), Exemption::Damage),
-            (needs_upgrade && !self.is_upgraded(exchange), (409, "upgrade-in-progress"), Exemption::Upgrade),
         ];
         let is_of_consul = request.consul.is_some() || matches!(request.op, Op::Read(Read::Tree(_)));
         let is = |(status, slug): &Refusal| match is_of_consul {
@@ -319,7 +316,6 @@ impl Model {
             (request.ticket.is_some() || (!has_key && self.may_be_invalid(exchange)), (401, "unauthorized")),
             (has_ended, after_end),
             (self.may_expire_at_once(exchange), (400, "invalid-request")),
-            (needs_upgrade && self.may_lack_the_upgrade(exchange), (409, "upgrade-in-progress")),
         ];
         if required.iter().any(is) || explained.iter().any(|(applies, refusal)| *applies && is(refusal)) {
             return Ok(true);
@@ -346,18 +342,5 @@ impl Model {
         let Some(expiry) = expiry_of(&exchange.request.op) else { return false };
         let mut earlier = self.logs.entries.values().flatten().filter(|(_, logged)| logged.seen <= exchange.ended());
         WallTime::parse(expiry).is_some_and(|expiry| earlier.any(|(_, logged)| expiry <= logged.stamp))
-    }
-
-    /// Whether the node of a request had not shown the newest format level when it arrived.
-    fn may_lack_the_upgrade(&self, exchange: &Exchange) -> bool {
-        let mut shown = self.shown.before(exchange.node, exchange.began);
-        self.executions.level_raised.is_none_or(|raised| shown.all(|version| version < raised))
-    }
-
-    /// Whether every node that can have led during a request knew the newest format level.
-    pub(super) fn is_upgraded(&self, exchange: &Exchange) -> bool {
-        let Some(raised) = self.executions.level_raised else { return false };
-        let knows = |node| self.shown.before(Some(node), exchange.began).any(|version| version >= raised);
-        self.shown.nodes().all(knows) && exchange.node.is_some_and(knows)
     }
 }

@@ -107,15 +107,13 @@ struct KeyWrite<'a> {
     seen: Vec<&'a Value>,
     /// The indexes that each of them can have had.
     indexes: Vec<RangeInclusive<u64>>,
-    has_older_indexes: bool,
 }
 
 impl KeyWrite<'_> {
     fn matches(&self, entry: &Value) -> bool {
         let Some(cas) = self.consul.cas else { return true };
-        let is_revision = cas == revision(entry).map_or(0, |it| it.index.0);
-        if self.is_own(entry) || (is_revision && self.has_older_indexes) {
-            return is_revision;
+        if self.is_own(entry) {
+            return cas == revision(entry).map_or(0, |it| it.index.0);
         }
         self.seen.iter().zip(&self.indexes).any(|(seen, indexes)| *seen == entry && indexes.contains(&cas))
     }
@@ -202,7 +200,6 @@ impl Model {
             new: new.as_ref(),
             seen: states.iter().map(found).collect(),
             indexes,
-            has_older_indexes: self.has_older_indexes(),
         };
         let written = state.changes(&Id::Entry(name.clone())).find(|change| Some(change.stamp.at) == effect);
         let is_allowed = match written {

@@ -112,7 +112,7 @@ impl Writing<'_> {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
         let overridden = self.obeys_approvals([path])?.or(self.obeys_stages([path])?);
-        self.keeps_required_keys(path, &[], if state.has_repairs { new } else { Some(parents) })?;
+        self.keeps_required_keys(path, &[], new)?;
         let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };
         Ok(vec![("detail", format!("parents: {names}").into()), ("override", overridden.into())])
     }

@@ -18,7 +18,7 @@ pub struct Exchange {
     pub id: String,
     /// What the client calls it. All attempts of an operation have the same name.
     pub operation: String,
-    /// `None` for what the client library has told its user.
+    /// `None` for what the client library has told its user, and for the writes of old data.
     pub node: Option<u64>,
     pub request: Request,
     /// Method, path and headers, for messages.

@@ -45,10 +45,4 @@ impl Model {
         }
         least..=most.max(least)
     }
-
-    /// Whether the run stays below format level 5. There `cas` also accepts the revision of an inherited entry, and a
-    /// list of a group on other nodes shows it.
-    pub(super) fn has_older_indexes(&self) -> bool {
-        !self.state.derives_labels
-    }
 }

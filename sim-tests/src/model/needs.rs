@@ -123,13 +123,8 @@ impl Model {
             return Some(Needs { leaders: scope.leaders(), ..last.into_iter().fold(needs, Needs::with) });
         };
 
-        // The upgrade may have been finished without this node.
-        let is_new = request.level() > 1
-            || matches!(read, Read::Resource(_) | Read::Resources { .. })
-            || (request.is_effective && matches!(read, Read::Audit { .. }));
-        let mut asks = is_new && self.executions.level_raised.is_none_or(|raised| raised.index.0 > known);
         // A read over several groups waits until the log time of each has passed a common time.
-        asks |= request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);
+        let mut asks = request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);
         asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());
         let has_steps = checks_values(&request.op)
             || request.op.is_of_instances()
@@ -163,7 +158,7 @@ impl Model {
         if !asks {
             return Some(needs);
         }
-        let asks_once = request.credential == Credential::Admin && !is_new && !has_steps;
+        let asks_once = request.credential == Credential::Admin && !has_steps;
         Some(Needs { leaders: scope.leaders(), asks_once, ..needs })
     }
 

@@ -32,7 +32,6 @@ pub struct Executions {
     /// The log entry that has changed something: by request, and by operation.
     effects: Lookup<String, LogId>,
     of_operations: Lookup<String, LogId>,
-    pub level_raised: Option<LogId>,
     /// The entries that have created or replaced the keyring.
     pub keyrings: Vec<LogId>,
     /// The entries of group 0 after which a split is in progress, each with the time at which it was first on a disk.
@@ -52,6 +51,8 @@ struct Replay<'a> {
     /// The first request and response, by principal and idempotency key. Each group has its own.
     receipts: BTreeMap<(String, String), Vec<Receipt<'a>>>,
     splits: Splits,
+    /// The format level of group 0. No split happens below the oldest served one.
+    level: Level,
 }
 
 type Receipt<'a> = (LogId, &'a Request, Expected);
@@ -109,6 +110,7 @@ impl Model {
             executions: Default::default(),
             receipts: Default::default(),
             splits: Default::default(),
+            level: Level::FIRST,
         };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
@@ -186,10 +188,9 @@ impl Model {
                         }
                     }
                     Does::RaiseLevel(level) => {
-                        replay.executions.level_raised.get_or_insert(*at);
+                        replay.level = replay.level.max(*level);
                         members.raise(*level);
                         replay.state.derives_labels |= *level >= Level::EVIDENCE;
-                        replay.state.has_repairs |= *level >= Level::REPAIRS;
                     }
                     Does::Requester { actor, request } => members.request(actor, request),
                     Does::Members(new) if *group == GroupId::MAIN => {
@@ -251,6 +252,10 @@ impl<'a> Replay<'a> {
     fn execute(&mut self, exchange: &'a Exchange, mut stamp: Stamp, logged: &Logged) -> Result<(), String> {
         let (request, at, changes) = (&exchange.request, stamp.at, self.state.changes.len());
         let Op::Write(write) = &request.op else { return Err(format!("a read is in the log, at {at}")) };
+        // No node has received the writes of old data.
+        if exchange.node.is_some() && self.level < Level::OLDEST_SERVED {
+            return Err(format!("it is in the log at {at}, while the cluster has format level {}", self.level));
+        }
         let completed = request.consul.map(|_| consul::completed(write, logged));
         let write = completed.as_ref().unwrap_or(write);
         // A node chooses the comparisons of a write of Consul, and tries again if they fail. Such an entry has no effect,
@@ -260,9 +265,6 @@ impl<'a> Replay<'a> {
             self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
             self.state.undo(changes);
             return Ok(());
-        }
-        if request.level() > 1 && self.executions.level_raised.is_none() {
-            return Err(format!("it needs the new formats, and is in the log at {at} before the upgrade has ended"));
         }
         if request.is_dry_run {
             return Err(format!("a dry run is in the log, at {at}"));

@@ -28,13 +28,6 @@ impl Request {
     pub fn has_valid_values(&self) -> bool {
         self.op.contents().iter().all(|it| it.has_its_type() && (self.takes_duplicates || !it.has_duplicate_keys()))
     }
-
-    /// The format level that a cluster needs for it.
-    pub fn level(&self) -> u8 {
-        let is_new_read =
-            matches!(self.op, Op::Read(Read::Search(_) | Read::Comparison(_))) || self.op.is_of_instances();
-        if self.is_dry_run || self.override_reason.is_some() || is_new_read { 3 } else { self.op.level() }
-    }
 }
 
 impl Content {
@@ -237,30 +230,5 @@ impl Op {
                 | W::Propose(_)
                 | W::Step(..)
         )
-    }
-
-    /// The format level that a cluster needs for it.
-    fn level(&self) -> u8 {
-        use Write as W;
-        if let Op::Write(W::Propose(_) | W::Step(..) | W::SetPolicy { .. } | W::DeletePolicy(_) | W::Erase(_))
-        | Op::Write(W::SkipMessage(..) | W::RotateHook(..))
-        | Op::Write(
-            W::SetHook(..) | W::DeleteHook(_) | W::RotateKeyring { .. } | W::SetNamespace { parents: Some(_), .. },
-        ) = self
-        {
-            return 3;
-        } else if let Op::Write(W::SetGrant(..) | W::DeleteGrant(_)) = self {
-            return 6;
-        } else if let Op::Write(W::DeleteTree(_) | W::Folder { .. }) = self {
-            return 1;
-        }
-        let grants = if let Op::Write(W::CreateKey { grants, .. }) = self { &grants[..] } else { &[] };
-        if self.contents().iter().any(|it| it.secret.is_some()) || grants.iter().any(|it| it.0 == Role::Secrets) {
-            return 3;
-        }
-        let is_new = !self.is_repeatable()
-            || self.contents().iter().any(|content| content.labels.is_some())
-            || self.names().iter().any(|(_, key)| key.contains(['[', ']', '+', ',']) || key.starts_with('/'));
-        if is_new && matches!(self, Op::Write(_)) { 2 } else { 1 }
     }
 }

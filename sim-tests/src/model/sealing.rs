@@ -42,7 +42,7 @@ impl Model {
     /// Checks that a hook reaches the log only with encrypted credentials. All nodes have a master key.
     pub(super) fn check_hook_is_sealed(&self, exchange: &Exchange) -> Result<(), String> {
         let Some(at) = self.last_entry_of(exchange) else { return Ok(()) };
-        if self.logs.entry(at).is_some_and(|logged| logged.exposes_hook) && self.is_upgraded(exchange) {
+        if self.logs.entry(at).is_some_and(|logged| logged.exposes_hook) {
             return Err(format!("its log entry {at} has the URL or the signing key of the hook as plain text"));
         }
         Ok(())

@@ -85,8 +85,6 @@ pub struct State {
     pub heirs: BTreeMap<String, Heirs>,
     /// Whether writes get the label of joined names, which they do from format level 5 on.
     pub derives_labels: bool,
-    /// Whether the rules of format level 6 apply.
-    pub has_repairs: bool,
 }
 
 impl fmt::Display for Id {

@@ -12,7 +12,7 @@ use super::access::Caller;
 use super::consul::FLAGS;
 use super::pattern::brief;
 use super::request::{Name, Tree};
-use super::state::{Cut, revision, text};
+use super::state::{Cut, text};
 use crate::model::{Answered, Exchange};
 
 const SEGMENTS_MAX: usize = 8;
@@ -201,7 +201,7 @@ impl Model {
         let Some(index) = told.index.filter(|_| exchange.request.is_linearizable) else { return Ok(()) };
         let query = Tree { after: None, has_extra_slash: false, waits_like_spring: false, ..tree.clone() };
         self.check_growth(exchange, format!("{:?}", (query, &exchange.request.credential)), index, tree.content(told))?;
-        if tree.is_raw || tree.shows_empty_folder(told) || self.may_list_revisions(tree) {
+        if tree.is_raw || tree.shows_empty_folder(told) {
             return Ok(());
         }
         // The same holds for each key, whichever read shows it.
@@ -213,10 +213,6 @@ impl Model {
             }
         }
         Ok(())
-    }
-
-    fn may_list_revisions(&self, tree: &Tree) -> bool {
-        tree.is_list && self.logs.has_groups() && self.has_older_indexes()
     }
 
     fn check_growth(&mut self, exchange: &Exchange, subject: String, index: u64, body: Value) -> Result<(), String> {
@@ -266,8 +262,7 @@ impl Model {
             let flags = text(&entry["labels"][FLAGS]).parse::<u64>().unwrap_or(0);
             let allowed = self.modify_indexes(exchange, namespace, entry, cut);
             let shown = found.get(&name).and_then(|item| item["ModifyIndex"].as_u64()).unwrap_or(0);
-            let is_older = self.may_list_revisions(tree) && revision(entry).is_some_and(|it| it.index.0 == shown);
-            let at = if is_older { shown } else { shown.clamp(*allowed.start(), *allowed.end()) };
+            let at = shown.clamp(*allowed.start(), *allowed.end());
             let item = json!({ "Key": name, "Value": value, "Flags": flags, "LockIndex": 0, "CreateIndex": at, "ModifyIndex": at });
             items.insert(name, item);
         }

@@ -86,7 +86,7 @@ impl Course {
         self.scans_all(cluster).await
     }
 
-    async fn scans_all(&self, cluster: &Cluster) -> Result<(), Stopped> {
+    pub(super) async fn scans_all(&self, cluster: &Cluster) -> Result<(), Stopped> {
         self.scans_reviews(Scan { cluster, node: cluster.members()[0] }).await?;
         self.served(try_join_all(cluster.members().into_iter().map(|node| Scan { cluster, node }.state())).await)
             .map(drop)

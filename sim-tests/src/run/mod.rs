@@ -12,6 +12,7 @@ mod leadership;
 mod liveness;
 mod notice;
 mod observer;
+mod old_data;
 mod report;
 mod reports;
 mod restored;
@@ -28,6 +29,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use confman_core::base::Level;
 use faults::Faults;
 pub use faults::Played;
 use madsim::runtime::Runtime;
@@ -195,7 +197,7 @@ impl Course {
         if let Some(finish_after_ms) = schedule.knobs.upgrade_after_ms {
             self.laws.upgrade_begins((1..=schedule.nodes).collect(), Duration::from_millis(finish_after_ms));
         } else {
-            self.laws.first_level(schedule.level());
+            self.laws.first_level(Level::NEWEST);
         }
 
         self.phase("start");
@@ -204,6 +206,7 @@ impl Course {
         }
         cluster.start_all();
         self.silences_a_new_member(&cluster).await?;
+        self.upgrades_old_data(&cluster).await?;
         let nobody = BTreeSet::new();
         self.serves(&cluster, &nobody).await?;
         self.becomes_ready(&cluster).await?;
@@ -235,9 +238,6 @@ impl Course {
             spawn(verify_audits(cluster.clone(), self.laws.clone(), rng, until));
             let rng = stream(schedule.seed, "client/reports");
             spawn(check_reports(cluster.clone(), self.laws.clone(), rng, until));
-        }
-        if schedule.knobs.upgrade_after_ms.is_some() {
-            spawn(upgrade::insist_on_labels(cluster.clone(), until));
         }
         power::try_losses(&cluster, schedule.seed, schedule.knobs.segment_bytes, &self.laws, until);
         let faults = Faults::unleash(&cluster, schedule, &self.laws, &self.played);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman_core::base::Level;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{Course, LONGEST_RUN};
 use crate::cluster::Cluster;
@@ -20,11 +20,11 @@ const WITHIN: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
 /// Keeps a node down, which would otherwise be restarted. Faults are numbered from 1.
 const OUTAGE: u64 = 0;
-/// The place of the client that uses the new features.
+/// The place of the operator.
 const PLACE: u64 = FIRST_CLIENT + 981;
 
 impl Course {
-    /// Upgrades the remaining nodes of the old version one by one, finishes the upgrade, and uses the new features.
+    /// Upgrades the remaining nodes of the old version one by one, and finishes the upgrade.
     pub(super) async fn finishes_the_upgrade(&self, cluster: &Cluster) -> Result<(), Stopped> {
         let Some(finish_after_ms) = self.schedule.knobs.upgrade_after_ms else { return Ok(()) };
         self.phase("upgrade");
@@ -57,11 +57,7 @@ impl Course {
             }
             sleep(PAUSE).await;
         }
-        for node in cluster.members() {
-            let kept = keeps_labels(cluster, node).await;
-            self.laws.judge(elapsed(), upgrade::NAME, kept.map_err(|why| format!("node {node}: {why}")));
-        }
-        self.stop_if_violated()
+        self.serves(cluster, &BTreeSet::new()).await
     }
 
     /// Restarts a node with the new version. While it is down, the upgrade cannot be finished.
@@ -95,19 +91,6 @@ impl Course {
     }
 }
 
-/// Sets entries with labels continuously, and ignores the responses. No such entry may reach the log while a node
-/// cannot decode it.
-pub(super) async fn insist_on_labels(cluster: Cluster, until: Duration) {
-    let nodes = cluster.in_service();
-    for n in 0.. {
-        if elapsed() >= until {
-            return;
-        }
-        let _refused = keeps_labels(&cluster, nodes[n % nodes.len()]).await;
-        sleep(PAUSE).await;
-    }
-}
-
 async fn finish(cluster: &Cluster, node: u64) -> Result<Value, String> {
     send(cluster, node, Plain::post("/api/v1/cluster/finish-upgrade", None)).await
 }
@@ -118,15 +101,6 @@ fn of_old_level(cluster: &Cluster) -> Option<u64> {
     let seen: Vec<_> = seen.filter(|(node, _)| members.contains(node)).collect();
     let old = seen.iter().find(|(_, level)| *level < Level::NEWEST).map(|(node, _)| *node);
     old.or_else(|| members.into_iter().find(|node| !seen.iter().any(|(there, _)| there == node)))
-}
-
-/// Sets an entry that the old version cannot store, and reads it.
-async fn keeps_labels(cluster: &Cluster, node: u64) -> Result<(), String> {
-    let path = format!("/api/v1/config/{}/routes%5B{node}%5D.id", upgrade::NAMESPACE);
-    let labels = json!({ "node": node.to_string() });
-    send(cluster, node, Plain::put(&path, json!({ "value": "new", "labels": labels }))).await?;
-    let found = send(cluster, node, Plain::get(format!("{path}?consistency=linearizable"))).await?;
-    if found["labels"] == labels { Ok(()) } else { Err(format!("labels {labels} read back as {found}")) }
 }
 
 /// The body of a successful response. A node that has just started gets time to catch up.

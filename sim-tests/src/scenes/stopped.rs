@@ -105,8 +105,8 @@ async fn starts_a_copy(stage: &mut Stage, node: u64, seen: &Observation, round: 
     copy(stage, node);
     let (mut newest, mut id) = (Level::NEWEST, node);
     let (harm, words, is_whole) = match stage.rng.random_range(0..12) {
-        0 if seen.level > Level::FIRST => {
-            newest = Level::FIRST;
+        0 if seen.level > Level::OLDEST_SERVED => {
+            newest = Level::OLDEST_SERVED;
             ("with an older version".to_owned(), "version".to_owned(), false)
         }
         1 => {

@@ -32,6 +32,8 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::Level;
+
 use super::{At, Class, Expect, Fault, NAMESPACES, Point, STEP, Schedule, What, When, Where, Who, Workload, limits};
 use crate::workload::kind_named;
 
@@ -41,6 +43,9 @@ const DISTURBED_MS_MAX: u64 = 300_000;
 /// A call of a disk does not end with its fault. It may last this much longer, in milliseconds: the cluster must have
 /// the time to recover after it.
 const LATE_CALL_MS_MAX: u64 = 15_000;
+
+/// With old data, the nodes may run the new version for this long before the faults begin, in milliseconds.
+const OLD_DATA_MS_MAX: u64 = 60_000;
 
 /// The maximum number of machines.
 pub const MACHINES_MAX: u64 = 12;
@@ -84,8 +89,24 @@ pub fn check(schedule: &Schedule) -> Result<(), String> {
     permanent(schedule)?;
     super::liveness::check(schedule)?;
     members(schedule)?;
+    old_data(schedule)?;
     damage(schedule)?;
     operations(schedule)
+}
+
+fn old_data(schedule: &Schedule) -> Result<(), String> {
+    let Some(level) = schedule.knobs.data_level else { return Ok(()) };
+    if !(Level::FIRST..Level::OLDEST_SERVED).contains(&level) {
+        return Err(format!("dataLevel is {level}, and must be at least 1 and less than {}", Level::OLDEST_SERVED));
+    }
+    let Some(after_ms) = schedule.knobs.upgrade_after_ms else {
+        return Err("dataLevel needs upgradeAfterMs".to_owned());
+    };
+    let goes_back = schedule.faults.iter().any(|fault| fault.what == What::PutBack);
+    if goes_back && after_ms < schedule.disturbed_ms + OLD_DATA_MS_MAX {
+        return Err("the upgrade of the old data can end before a node is put back".to_owned());
+    }
+    Ok(())
 }
 
 fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {

@@ -68,7 +68,7 @@ pub enum Feature {
     Groups,
     /// Added, removed and replaced nodes
     Members,
-    /// A rolling upgrade from format level 1
+    /// An upgrade from the previous release, or from older data
     Upgrade,
     /// A damaged file on one node
     Damage,

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::base::Level;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
@@ -23,8 +22,6 @@ const SIDE_BY_SIDE: usize = 20;
 pub struct Fleets {
     /// The leader crashes this long after the rollouts have begun, and starts again.
     pub leader_crashes_at: Option<u64>,
-    /// Keeps the cluster at format level 4, whose rules violate the laws.
-    pub old_rules: bool,
     pub all: Vec<Fleet>,
 }
 
@@ -156,11 +153,6 @@ impl Fleet {
 }
 
 impl Schedule {
-    /// The newest format level that upgraded nodes read.
-    pub fn level(&self) -> Level {
-        if self.fleets.as_ref().is_some_and(|fleets| fleets.old_rules) { Level::TEAMS } else { Level::NEWEST }
-    }
-
     /// The fewest namespaces with which a stage begins.
     pub fn wave_min(&self) -> usize {
         self.knobs.limits.get(WAVE_LIMIT).copied().unwrap_or(20)

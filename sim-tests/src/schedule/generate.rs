@@ -98,6 +98,7 @@ pub fn with_features(seed: u64, features: &BTreeSet<Feature>) -> Schedule {
             history: history(&mut stream(seed, "schedule/history")),
             limits: limits::draw(&mut stream(seed, "schedule/limits")),
             upgrade_after_ms,
+            data_level: upgrade_after_ms.and_then(|_| members::data_level(seed)),
             silent_at_start: silent_at_start(seed, nodes),
             ..knobs(&mut stream(seed, "schedule/knobs"), outage)
         },

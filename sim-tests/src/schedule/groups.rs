@@ -96,7 +96,7 @@ pub(super) fn add(schedule: &mut Schedule, is_long: bool) {
     schedule.faults.retain(|fault| is_of_operator(&fault.what) || is_damage(&fault.what) || rng.random_bool(share));
     for fault in &mut schedule.faults {
         match fault.what {
-            // A split needs the new formats, so the upgrade comes early.
+            // The upgrade comes early, so that its end can meet a split.
             What::Upgrade | What::PutBack => fault.when = When::AtMs(rng.random_range(0..2_000)),
             _ if is_of_operator(&fault.what) && rng.random_bool(0.5) => {
                 fault.when = When::At(At {

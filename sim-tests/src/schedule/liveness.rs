@@ -217,6 +217,7 @@ pub(super) fn instead_of(usual: Schedule, has_groups: bool) -> Schedule {
         snapshot_log_bytes: *pick(rng, &[128 << 10, 4 << 20]),
         history: History::default(),
         upgrade_after_ms: None,
+        data_level: None,
         silent_at_start: None,
         memory_bytes: Some(64 << 20),
         limits: BTreeMap::new(),

@@ -1,5 +1,6 @@
 //! The operators of a run: they change and move the members, transfer the leadership, and restore backups.
 
+use confman_core::base::Level;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
@@ -91,6 +92,12 @@ pub(super) fn upgrades(seed: u64, nodes: u64, disturbed_ms: u64, faults: &mut Ve
     }
     // A long time shows whether the upgrade waits for the last node.
     if goes_back { NOT_YET_MS } else { *pick(&mut rng, &[0, 0, 2_000, 8_000]) }
+}
+
+/// Two in five upgrades start from data that is older than the previous release.
+pub(super) fn data_level(seed: u64) -> Option<Level> {
+    let mut rng = stream(seed, "schedule/old-data");
+    rng.random_ratio(2, 5).then(|| Level(rng.random_range(Level::FIRST.0..Level::OLDEST_SERVED.0)))
 }
 
 fn fault(rng: &mut StdRng, disturbed_ms: u64, who: Who, what: What) -> Fault {

@@ -30,7 +30,6 @@ mod theme;
 mod topic;
 mod unusual;
 mod vary;
-mod version3;
 mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +37,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub use alone::generate_scene;
+use confman_core::base::Level;
 pub use dense::STEP;
 pub use fault::{At, Damaged, Fault, StoreLoss, What, When, Where, Who, Whose};
 pub use feature::{Feature, GROUP_SEEDS, LIVENESS_SEEDS};
@@ -57,7 +57,7 @@ pub use workload::{Application, FAST_PAUSE_MS, NAMESPACES, Operation, Share, Wor
 use crate::host::files::DiskSettings;
 use crate::host::net::{Lost, NetSettings};
 
-/// The version of the schedule format that this code writes. It also reads version 3.
+/// The version of the schedule format that this code reads and writes.
 pub const VERSION: u32 = 4;
 
 /// The plan of a run.
@@ -141,10 +141,14 @@ pub struct Knobs {
     /// How much of the history is kept.
     #[serde(default, skip_serializing_if = "History::is_usual")]
     pub history: History,
-    /// Starts the cluster with version 0.1.0, whose nodes read format level 1. It uses the next level after all nodes
-    /// have run the new version for this time.
+    /// Starts the cluster with the previous release, whose nodes read [`Level::OLDEST_SERVED`]. It uses the newest level
+    /// after all nodes have run the new version for this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade_after_ms: Option<u64>,
+    /// The upgrade starts from data of this older format level instead. All nodes are stopped, and start with the new
+    /// version before the clients begin.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_level: Option<Level>,
     /// A member that is cut off from the others as soon as the cluster is formed, and for how many milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub silent_at_start: Option<(u64, u64)>,
@@ -175,6 +179,7 @@ impl Default for Knobs {
             follower_writes: FollowerWrites::Auto,
             history: History::default(),
             upgrade_after_ms: None,
+            data_level: None,
             silent_at_start: None,
             memory_bytes: None,
             write_timeout_ms: None,
@@ -239,7 +244,10 @@ impl Schedule {
         let Version { version } = serde_json::from_str(text).map_err(not_one)?;
         let schedule: Schedule = match version {
             VERSION => serde_json::from_str(text).map_err(not_one)?,
-            3 => version3::parse(text).map_err(not_one)?,
+            3 => {
+                let advice = "convert it with the simulator of Confman 0.6.0: `sim schedule --schedule FILE > NEW`";
+                return Err(format!("the schedule has version 3; {advice}, and delete the member `oldRules`"));
+            }
             _ => return Err(format!("the schedule has version {version}, this simulator knows version {VERSION}")),
         };
         schedule.check().map(|()| schedule)

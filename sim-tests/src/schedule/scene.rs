@@ -85,8 +85,8 @@ impl Scene {
         self >= Scene::Settings
     }
 
-    /// The random choices of the scene. Scenes that schedules of version 3 drew together share a stream, and skip the
-    /// numbers of that draw.
+    /// The random choices of the scene. Saved schedules depend on which scenes share a stream, and on the numbers
+    /// that they skip.
     pub fn choices(self, seed: u64) -> StdRng {
         use Scene::*;
         let (name, skipped) = match self {

@@ -14,6 +14,8 @@ fn a_schedule_reads_back_what_it_prints_and_refuses_what_it_does_not_know() {
     assert!(Schedule::parse(&newer.print()).unwrap_err().contains("version 5"));
     let older = r#"{"version": 1, "seed": 1, "unlike": "this one"}"#;
     assert!(Schedule::parse(older).unwrap_err().contains("version 1, this simulator knows version 4"));
+    let previous = Schedule::parse(r#"{"version": 3}"#).unwrap_err();
+    assert!(previous.contains("0.6.0") && previous.contains("sim schedule --schedule FILE"), "{previous}");
     let misspelt = generate_with(1, &[Feature::Damage]).print().replace("\"when\"", "\"forMillis\"");
     assert!(Schedule::parse(&misspelt).unwrap_err().contains("forMillis"));
 }
@@ -86,6 +88,21 @@ fn seeds_bring_any_two_features_together_and_each_can_be_forced() {
             forced.check().unwrap();
         }
     }
+}
+
+#[test]
+fn upgrades_start_from_each_older_level() {
+    let upgrades: Vec<_> = (0..100).map(|seed| generate_with(seed, &[Feature::Upgrade])).collect();
+    let levels: Vec<_> = upgrades.iter().filter_map(|schedule| schedule.knobs.data_level).collect();
+    assert!((25..55).contains(&levels.len()), "{levels:?}");
+    assert_eq!(BTreeSet::from_iter(levels), (1..Level::OLDEST_SERVED.0).map(Level).collect());
+
+    let mut schedule = upgrades[0].clone();
+    schedule.knobs.data_level = Some(Level::OLDEST_SERVED);
+    assert!(schedule.check().unwrap_err().contains("dataLevel is 6"));
+    schedule.faults.clear();
+    (schedule.knobs.data_level, schedule.knobs.upgrade_after_ms) = (Some(Level::FIRST), None);
+    assert!(schedule.check().unwrap_err().contains("needs upgradeAfterMs"));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! What sets a schedule apart, in words.
 
+use confman_core::base::Level;
+
 use super::{GroupChange, History, Schedule};
 
 impl Schedule {
@@ -13,7 +15,8 @@ impl Schedule {
         }
         lines.extend(knobs.write_timeout_ms.map(|ms| format!("a write timeout of {ms} ms")));
         lines.extend(knobs.settings.iter().map(|(name, value)| format!("{name} = {value}")));
-        lines.extend(knobs.upgrade_after_ms.map(|_| "an upgrade from format level 1".to_owned()));
+        let first_level = knobs.data_level.unwrap_or(Level::OLDEST_SERVED);
+        lines.extend(knobs.upgrade_after_ms.map(|_| format!("an upgrade from format level {first_level}")));
         for step in self.groups.iter().flat_map(|plan| &plan.steps) {
             let change = match &step.change {
                 GroupChange::Split(prefix) => format!("a split of {prefix}"),

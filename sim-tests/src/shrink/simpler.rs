@@ -288,7 +288,7 @@ fn simpler_fault(fault: &Fault, nodes: u64) -> Vec<Fault> {
 /// Uses default settings, a reliable network and reliable disks: first all together, then each alone.
 pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
     let usual = Knobs::default();
-    let steps: [&dyn Fn(&mut Schedule); 17] = [
+    let steps: [&dyn Fn(&mut Schedule); 18] = [
         &|to| to.knobs.write_timeout_ms = None,
         &|schedule| schedule.knobs.memory_bytes = None,
         &|to| to.knobs.silent_at_start = None,
@@ -298,8 +298,9 @@ pub fn calmer_settings(schedule: &Schedule) -> Vec<Schedule> {
         &|to| to.knobs.segment_bytes = usual.segment_bytes,
         &|to| to.knobs.snapshot_log_bytes = usual.snapshot_log_bytes,
         &|to| to.knobs.follower_writes = usual.follower_writes,
+        &|to| to.knobs.data_level = None,
         &|to| {
-            to.knobs.upgrade_after_ms = None;
+            (to.knobs.upgrade_after_ms, to.knobs.data_level) = (None, None);
             to.faults.retain(|fault| !matches!(fault.what, What::Upgrade | What::PutBack));
         },
         &|to| to.network = NetSettings { delay_us: (100, 200), ..NetSettings::default() },

@@ -43,7 +43,7 @@ pub struct Drawn {
     pub idempotency_key: Option<String>,
 }
 
-/// The key with this number. Some have a slash, and some need format level 2.
+/// The key with this number. Some have a slash, and some have brackets.
 pub fn key_name(number: u64) -> String {
     match number % 12 {
         2 | 7 => format!("db/k{number}"),

@@ -87,7 +87,7 @@ fn holds(schedule: &Schedule) -> (Vec<Operation>, Events) {
 /// A long run of three nodes, without faults, operators and low limits.
 pub fn ordinary(seed: u64) -> Schedule {
     let text = serde_json::json!({
-        "version": 3, "commit": "unknown", "seed": seed, "nodes": 3, "disturbedMs": 1_000, "faults": [], "expect": "holds",
+        "version": 4, "commit": "unknown", "seed": seed, "nodes": 3, "disturbedMs": 1_000, "faults": [], "expect": "holds",
         "knobs": {
             "heartbeatMs": 100, "electionTimeoutMs": [300, 600], "appendEntriesMax": 2, "logEntriesKept": 1,
             "segmentBytes": 16_384, "snapshotLogBytes": 4_096, "followerWrites": "redirect",
@@ -96,6 +96,7 @@ pub fn ordinary(seed: u64) -> Schedule {
         "workload": { "clients": 2, "patienceMs": 1_000, "namespaces": 1, "keys": 3, "valueBytes": 32, "pauseMs": 200, "mix": { "set": 1 } },
         "network": { "delayUs": [500, 8_000] },
         "disk": { "accessUs": [5, 60], "syncUs": [50, 300], "storeBreaks": 0.15, "storeEmpties": 0.05 },
+        "scenes": ["lost-session", "leftovers", "blackout"],
     });
     Schedule::parse(&text.to_string()).unwrap()
 }

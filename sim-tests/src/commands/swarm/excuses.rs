@@ -42,7 +42,7 @@ mod tests {
         }
         run.count("read Entry".to_owned(), &[Exemption::Damage].into());
         run.count("read List".to_owned(), &[].into());
-        run.count("read List".to_owned(), &[Exemption::Damage, Exemption::Upgrade].into());
+        run.count("read List".to_owned(), &[Exemption::Damage, Exemption::ClockOfNode].into());
         let mut counts = run.clone();
         counts.add(&run);
 
@@ -50,7 +50,7 @@ mod tests {
         write(&mut text, &counts).unwrap();
         assert!(text.starts_with("  excused    4 of 204 responses"), "{text}");
         assert!(text.contains(" 4  Damage\n") && text.contains(" 0  Unavailable\n"), "{text}");
-        assert!(text.ends_with("    often    read List: 50.0 % of 4 (Damage 2, Upgrade 2)\n"), "{text}");
+        assert!(text.ends_with("    often    read List: 50.0 % of 4 (Damage 2, ClockOfNode 2)\n"), "{text}");
         assert!(!text.contains("read Entry"), "{text}");
     }
 }

@@ -21,13 +21,11 @@ const COMMAND: u8 = 1;
 #[derive(Default)]
 pub struct Order {
     entries: BTreeMap<LogId, (Option<LogId>, Logged)>,
-    pub has_raised_level: bool,
 }
 
 impl Order {
     pub fn observe(&mut self, event: &Event) {
         if let Event::Appended { id, before, logged, .. } = event {
-            self.has_raised_level |= matches!(logged.does, Does::RaiseLevel(_));
             self.entries.entry(*id).or_insert_with(|| (*before, Logged::clone(logged)));
         }
     }

@@ -43,24 +43,15 @@ impl Laws {
         self.lock().replicas.may_ask_for_keys = true;
     }
 
-    /// The run has rollouts. For those, a node asks all members for their reports, once the level is raised.
+    /// The run has rollouts. For those, a node asks all members for their reports.
     pub fn expect_rollouts(&self) {
         self.lock().replicas.has_rollouts = true;
     }
 
-    /// Before the first secret, a node asks the voters for their master keys. Secrets need a raised level.
-    pub fn master_keys_requested(&self, node: u64) {
-        let has_raised_level = self.lock().durable.of(GroupId::MAIN).order.has_raised_level;
-        if !has_raised_level {
-            self.frame_of_groups(node, "asks for master keys", true);
-        }
-    }
-
-    /// A node has sent a frame that version 0.1.0 cannot read. `is_question` if it is only one to group 0.
+    /// A node has sent a frame that only groups need. `is_question` if it is only one to group 0.
     pub fn frame_of_groups(&self, node: u64, content: &str, is_question: bool) {
         let is_for_keys = is_question && self.lock().replicas.may_ask_for_keys;
-        let may_be_census = is_question && self.lock().replicas.has_rollouts;
-        let is_census = may_be_census && self.lock().durable.of(GroupId::MAIN).order.has_raised_level;
+        let is_census = is_question && self.lock().replicas.has_rollouts;
         if !is_for_keys && !is_census && !self.may_split() {
             self.judge(
                 elapsed(),

@@ -122,6 +122,6 @@ impl Past<'_> {
     }
 
     fn is_upgraded(&self) -> bool {
-        self.schedule.knobs.upgrade_after_ms.is_some() || self.schedule.level() < confman_core::base::Level::NEWEST
+        self.schedule.knobs.upgrade_after_ms.is_some()
     }
 }

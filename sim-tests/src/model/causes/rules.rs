@@ -54,9 +54,6 @@ impl Model {
             rules.add_floors();
         }
         rules.add_splits(report.contains("group"));
-        if report.contains("upgrade-in-progress") {
-            rules.add_upgrade();
-        }
         rules.found
     }
 
@@ -230,12 +227,6 @@ impl<'a> Rules<'a, '_> {
         });
         if let Some(line) = { begun }.next_back() {
             self.add_fact(line);
-        }
-    }
-
-    fn add_upgrade(&mut self) {
-        if let Some(at) = self.model.executions.level_raised {
-            self.add_fact(format!("{at} raises the format level"));
         }
     }
 }

@@ -93,7 +93,7 @@ impl Reading<'_> {
         } else if message.ends_with("cannot read the entries") {
             is_draft
         } else {
-            // A split or an unfinished upgrade is in its way.
+            // A split is in its way.
             self.logs.has_groups()
         };
         if is_possible { Ok(()) } else { Err(format!("it has no reason to say: {message}")) }

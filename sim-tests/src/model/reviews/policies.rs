@@ -161,7 +161,7 @@ impl Writing<'_> {
     fn retires_namespace(&self, ops: &[(Name, Option<Content>)]) -> bool {
         let (state, now, path) = (&*self.state, &self.now(), ops[0].0.0.as_str());
         let may = |(of, it): (&String, &&Value)| it["required"].is_null() || self.caller.has(Role::Admin, Some(of));
-        (state.has_repairs && self.override_reason.is_some() && self.has_no_children(path).is_ok())
+        (self.override_reason.is_some() && self.has_no_children(path).is_ok())
             && ops.iter().all(|(name, content)| name.0 == path && content.is_none())
             && state.entries(path, now).all(|(name, _)| name.0 != path || ops.iter().any(|op| op.0 == *name))
             && Policies::above(state, now, [path]).0.iter().all(may)

@@ -179,9 +179,8 @@ impl Writing<'_> {
     }
 
     fn must_roll_alone(&self, change: &Value) -> Result<(), Expected> {
-        let blocking = if self.state.has_repairs { some_text() } else { Value::Null };
         require(self.blocker(change).is_null(), 409, "change-conflict")
-            .map_err(|it| it.with("blockingChange", blocking))
+            .map_err(|it| it.with("blockingChange", some_text()))
     }
 
     /// The id of the first rollout that is in the way.

@@ -386,7 +386,7 @@ impl Writing<'_> {
         let first = self.state.changes.len();
         let ops = self.state.published(change, changes::ops(change), &self.now());
         self.write_entries(change, &ops, true)?;
-        if self.state.has_repairs && is_in(change, &["scheduled"]) {
+        if is_in(change, &["scheduled"]) {
             self.state.credit(first, text(&change["author"]));
         }
         let within = humantime::parse_duration(text(&change["confirmWithin"])).ok();

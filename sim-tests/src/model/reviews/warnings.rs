@@ -109,7 +109,7 @@ impl Model {
             return if is_true { Ok(()) } else { Err("it has not skipped the stages of that policy".to_owned()) };
         }
         let may_lack = self.may_lack_warnings(exchange, header.split("; ").count());
-        if !is_direct || may_lack || self.has_older_indexes() || !self.is_upgraded(exchange) {
+        if !is_direct || may_lack {
             return Ok(());
         }
         let namespaces = BTreeSet::from_iter(written.iter().map(|name| name.0.as_str()));

@@ -39,7 +39,7 @@ pub(super) async fn add_learners(cluster: &Cluster, laws: &Laws, learners: &[u64
         }
     }
     cluster.set_members(cluster.members().into_iter().chain(learners.iter().copied()).collect());
-    // A quota moves with its namespace. This fails in a cluster that is not upgraded yet.
+    // A quota moves with its namespace.
     client.set_quota("b/x", &SetQuotaRequest { max_entries: Some(1_000_000), max_bytes: None }).await.ok();
 }
 
@@ -77,7 +77,7 @@ pub(super) async fn perform(cluster: Cluster, laws: Laws, steps: Vec<GroupStep>)
                         laws.judge(elapsed(), undisturbed::NAME, Err(format!("{change:?}: {error}")));
                     }
                 }
-                Err(error) if matches!(error.slug(), Some(Slug::GroupConflict | Slug::UpgradeInProgress)) => {}
+                Err(error) if error.slug() == Some(Slug::GroupConflict) => {}
                 Err(error) => return laws.judge(elapsed(), SETTLES, Err(format!("{change:?} fails: {error:?}"))),
             }
             sleep(PAUSE).await;

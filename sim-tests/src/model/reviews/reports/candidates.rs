@@ -93,11 +93,10 @@ impl<'a> Reports<'a> {
             // Labels must not leave a namespace that requires stages without canaries.
             let is_bound = |namespace: &str| {
                 let policies = |cut| Policies::above(&model.state, cut, [namespace]);
-                model.state.has_repairs && states.iter().any(|cut| !policies(cut).requiring_stages().is_empty())
+                states.iter().any(|cut| !policies(cut).requiring_stages().is_empty())
             };
             let has_one = candidates.iter().any(|it| is_bound(it.namespace) || it.label_matches(&plans).any(|it| it));
-            let has_looked = self.knows_the_level(exchange);
-            return if has_one || !has_looked { Ok(()) } else { Err("no instance could be a canary".to_owned()) };
+            return if has_one { Ok(()) } else { Err("no instance could be a canary".to_owned()) };
         }
         let is_fit = |candidate: &&Candidate<'_>| {
             let mut rows = states.iter().filter_map(|cut| model.state.row(id, cut));
@@ -111,12 +110,6 @@ impl<'a> Reports<'a> {
             Some(fit) => Err(format!("{at} says that no instance can be a canary, but {} can", fit.as_canary())),
             None => Ok(()),
         }
-    }
-
-    /// Whether the node of a request has shown the end of the upgrade. Before that, it takes no reports.
-    fn knows_the_level(&self, exchange: &Exchange) -> bool {
-        let shown = Cut::from_iter(self.model.shown.before(exchange.node, exchange.began));
-        self.model.executions.level_raised.is_some_and(|raised| shown.has(raised))
     }
 
     /// Checks that each new canary has been a candidate during its rollout.
