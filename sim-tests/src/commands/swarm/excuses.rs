@@ -50,7 +50,7 @@ mod tests {
         write(&mut text, &counts).unwrap();
         assert!(text.starts_with("  excused    4 of 204 responses"), "{text}");
         assert!(text.contains(" 4  Damage\n") && text.contains(" 0  Unavailable\n"), "{text}");
-        assert!(text.ends_with("    often    read List: 50.0 % of 4 (Damage 2, ClockOfNode 2)\n"), "{text}");
+        assert!(text.ends_with("    often    read List: 50.0 % of 4 (ClockOfNode 2, Damage 2)\n"), "{text}");
         assert!(!text.contains("read Entry"), "{text}");
     }
 }

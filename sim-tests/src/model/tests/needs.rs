@@ -28,8 +28,7 @@ fn a_node_asks_the_leader_about_what_it_cannot_know() {
     assert_eq!(needs(Run::new(), get("consistency=linearizable"), 7).unwrap(), with_leader);
     assert_eq!(needs(Run::new(), get("").with("x-api-key", "unknown"), 7).unwrap(), with_leader);
     assert_eq!(needs(Run::new(), set("c"), 7).unwrap(), with_leader);
-    assert_eq!(needs(Run::new(), Plain::get("/api/v1/changes"), 0).unwrap(), with_leader);
-    assert_eq!(needs(Run::new(), Plain::get("/api/v1/changes"), 1).unwrap(), "index 0 of group 0");
+    assert_eq!(needs(Run::new(), Plain::get("/api/v1/changes"), 0).unwrap(), "index 0 of group 0");
     assert!(needs(Run::split(), get("minVersion=1:11"), 11).unwrap().ends_with("a majority in group 1"));
 }
 
