@@ -83,6 +83,7 @@ pub mod real {
 
 /// The JSON of the REST API. Requests refuse unknown members; responses may gain members in a later release.
 pub mod wire {
+    pub use confman_core::wire::diagnosis::CallFailure;
     pub use confman_core::wire::{
         AbortRequest, AccessList, AddMemberRequest, AdvanceRequest, Alarm, AlarmKind, ApiKey, ApiKeyList, ApiKeySecret,
         AppliedValues, Approval, AuditBreak, AuditEvent, AuditList, AuditVerification, ChangeState, CheckValue,

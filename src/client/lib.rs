@@ -3,5 +3,5 @@
 #[path = "mod.rs"]
 pub mod client;
 
-use confman_core::{base, host, wire};
+use confman_core::{base, host, model, wire};
 use confman_plans::plan;

@@ -16,7 +16,6 @@ const X_CONFMAN_STALE_MS: HeaderName = HeaderName::from_static("x-confman-stale-
 /// Says that a read has returned data that may be old, because no current node has responded. See
 /// [`Client::take_staleness`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Staleness {
     /// The base URL of the node.
     pub node: String,

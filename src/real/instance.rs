@@ -14,7 +14,7 @@ pub(super) fn of_environment() -> Result<InstanceName, String> {
         _ => Err(format!("invalid {LABELS} {labels:?}: expected a list like zone=a,tier=web")),
     };
     let labels = labels.split(',').filter(|text| !text.trim().is_empty()).map(label).collect::<Result<_, _>>()?;
-    Ok(InstanceName { name: variable(NAME).or_else(host_name), labels, ..InstanceName::default() })
+    Ok(InstanceName { name: variable(NAME).or_else(host_name), labels })
 }
 
 fn variable(name: &str) -> Option<String> {

@@ -4,6 +4,9 @@ const PAGE: &str = include_str!("../../src/docs/client.md");
 
 #[test]
 fn each_example_of_the_page_is_compiled() {
+    use examples::{live_view, stale_data, watch, with_tls, write_a_secret, write_and_list};
+
+    let _compiled = (write_and_list, watch, with_tls, write_a_secret, stale_data, live_view);
     let unindented = |code: &str| code.lines().map(str::trim_start).collect::<Vec<_>>().join("\n");
     let compiled = unindented(include_str!("client_manual.rs"));
     let examples: Vec<&str> = PAGE.split("```rust\n").skip(1).filter_map(|rest| rest.split("```").next()).collect();
@@ -13,14 +16,14 @@ fn each_example_of_the_page_is_compiled() {
     }
 }
 
-#[expect(dead_code, unused_variables)]
+#[expect(unused_variables)]
 #[rustfmt::skip]
 mod examples {
     use confman::client::{Client, ClientConfig};
 
     type Outcome = Result<(), Box<dyn std::error::Error>>;
 
-    async fn write_and_list(key: &str) -> Outcome {
+    pub async fn write_and_list(key: &str) -> Outcome {
         use confman::client::{Client, ClientConfig};
 
         let config = ClientConfig::new(["http://10.0.0.1:7400", "http://10.0.0.2:7400"])?.with_key(key);
@@ -35,7 +38,7 @@ mod examples {
         Ok(())
     }
 
-    async fn watch(client: Client) -> Outcome {
+    pub async fn watch(client: Client) -> Outcome {
         let mut watch = client.watch(Some("payments"), "db.", None).await?;
         loop {
             let change = watch.next().await?;
@@ -43,20 +46,20 @@ mod examples {
         }
     }
 
-    fn with_tls(config: ClientConfig) -> Outcome {
+    pub fn with_tls(config: ClientConfig) -> Outcome {
         let tls = confman::real::TlsOptions { authority: Some("authority.pem".into()), ..Default::default() };
         let client = Client::new(config, confman::real::client_host_with_tls(&tls)?);
         Ok(())
     }
 
-    async fn write_a_secret(client: Client) -> Outcome {
+    pub async fn write_a_secret(client: Client) -> Outcome {
         let mut new = confman::wire::latest::NewValue::new("hunter2", Default::default());
         new.secret = Some(true);
         client.put_entry("payments", "db.password", &new).await?;
         Ok(())
     }
 
-    async fn stale_data(client: Client) -> Outcome {
+    pub async fn stale_data(client: Client) -> Outcome {
         let entry = client.get("payments", "db.url").await?;
         if let Some(staleness) = client.take_staleness() {
             eprintln!("{staleness}"); // It has the fields `node` and `age`.
@@ -64,7 +67,7 @@ mod examples {
         Ok(())
     }
 
-    async fn live_view(client: Client) -> Outcome {
+    pub async fn live_view(client: Client) -> Outcome {
         #[derive(serde::Deserialize)]
         struct Settings {
             #[serde(rename = "db.url")]

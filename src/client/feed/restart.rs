@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::model::key_matches;
-
 use super::{Mark, Update};
+use crate::model::key_matches;
 use crate::wire::{Entry, ValueType};
 
 #[derive(Clone, Default)]

@@ -180,7 +180,7 @@ keySha256 = "9f9f5111f7b27a781f1f1ddde5ebc2dd2b796bfc7365c9c28b548e564176929f"
                 reserve_bytes: 1073741824,
                 memory_bytes: 2097152,
                 newest: Level(
-                    6,
+                    7,
                 ),
             },
             history: HistoryConfig {

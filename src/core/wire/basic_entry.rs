@@ -110,7 +110,6 @@ impl From<Entry> for FullEntry {
             updated_by: entry.updated_by,
             labels: entry.labels,
             from: entry.from,
-            ..FullEntry::default()
         }
     }
 }

@@ -203,7 +203,6 @@ impl Plan {
     /// About the size of [`Plan::into_wire`] as JSON. `None` if that exceeds `max`: steps repeat inherited values and the
     /// names of heirs, so it can be far larger than all that the plan has read.
     #[cfg(feature = "node")]
-    #[doc(hidden)]
     pub fn json_bytes(&self, max: usize) -> Option<usize> {
         fn bytes(part: &impl serde::Serialize) -> usize {
             serde_json::to_vec(part).expect("plain data with string keys").len() + ",".len()

@@ -85,7 +85,7 @@
 <     }
 <   ],
 <   "formats": {
-<     "level": 6
+<     "level": 7
 <   },
 <   "alarms": []
 < }
@@ -220,5 +220,5 @@ The cluster is new, so there is no upgrade to finish.
 < content-type: application/json
 <
 < {
-<   "level": 6
+<   "level": 7
 < }

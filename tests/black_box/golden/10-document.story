@@ -81,7 +81,7 @@
 < PUT /api/v1/hooks/{name} (admin): 200 201 307 400 401 403 406 408 409 412 413 415 422 429 431 500 501 503 504 507
 < POST /api/v1/hooks/{name}/rotate (admin): 200 307 400 401 403 404 406 408 409 413 415 429 431 500 501 503 504 507
 < POST /api/v1/hooks/{name}/skip (admin): 200 307 400 401 403 404 406 408 409 412 413 415 429 431 500 501 503 504 507
-< POST /api/v1/hooks/{name}/test (admin): 200 307 400 401 403 404 406 408 429 431 500 503 504 507
+< POST /api/v1/hooks/{name}/test (admin): 200 307 400 401 403 404 406 408 409 429 431 500 503 504 507
 < GET /api/v1/instances/{namespace} (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < HEAD /api/v1/instances/{namespace} (reader): 200 307 400 401 403 406 408 409 429 431 500 503
 < POST /api/v1/instances/{namespace} (reader): 200 204 307 400 401 403 404 406 408 409 413 415 422 429 431 500 501 503

@@ -184,7 +184,7 @@ Without an instance, it does not roll out.
 < 200 OK
 < cache-control: no-store
 < content-type: application/json
-< x-confman-report-level: 6
+< x-confman-report-level: 7
 < x-confman-version: <r5>
 <
 < {

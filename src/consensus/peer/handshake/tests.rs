@@ -341,8 +341,8 @@ fn reflected_messages_are_refused() {
     assert!(matches!(&step, Step::Refuse { refusal, .. } if refusal.code == RefusalCode::SelfConnection), "{step:?}");
     // Reflected nonces.
     let (mut initiator, _) = Initiator::start(credentials(1), NodeId(2), Lane::Append, [1; 32], Claims::default());
-    let step = initiator
-        .on_frame(&encode(&Message::Challenge { version: Level::NEWEST.0, nonce: [1; 32] }), &members());
+    let step =
+        initiator.on_frame(&encode(&Message::Challenge { version: Level::NEWEST.0, nonce: [1; 32] }), &members());
     assert!(matches!(&step, Step::Refuse { refusal, .. } if refusal.code == RefusalCode::WrongSecret), "{step:?}");
 }
 

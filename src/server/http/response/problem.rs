@@ -266,10 +266,7 @@ impl From<ReadError> for Problem {
                 .retry_later(),
             ReadError::StorageFull { free_bytes } => Problem::new(
                 Slug::StorageFull,
-                format!(
-                    "a node before version 0.5.0 writes its part of a backup to its disk first, and has only \
-                     {free_bytes} bytes free: free disk space there, or upgrade it"
-                ),
+                format!("a node has only {free_bytes} bytes free, too few for this read: free disk space there"),
             )
             .member("freeBytes", free_bytes),
             ReadError::StoreClosed => {

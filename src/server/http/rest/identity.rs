@@ -44,9 +44,12 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
 
 async fn me(state: HttpState, call: Call) -> Result<Response, Problem> {
     let caller = call.caller();
-    let mut me = wire::Identity::default();
-    me.principal = caller.principal.clone();
-    (me.grants, me.secrets) = (roles(&caller.rights), secrets(&caller.rights));
+    let mut me = wire::Identity {
+        principal: caller.principal.clone(),
+        grants: roles(&caller.rights),
+        secrets: secrets(&caller.rights),
+        ..wire::Identity::default()
+    };
     match &caller.proof {
         Proof::KeyInFile { name, .. } => me.key = Some(name.clone()),
         Proof::KeyInCluster { name, .. } => me.key = Some(name.to_string()),

@@ -95,7 +95,7 @@ fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Secrecy), Problem> 
         Ok(match set {
             Some(set) => {
                 secrecy.extend(set.secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
-                let content = content(set.into(), check).map_err(|problem| problem.of_op(n))?;
+                let content = content(set, check).map_err(|problem| problem.of_op(n))?;
                 TxnOp::Set { namespace, key, content }
             }
             None => TxnOp::Delete { namespace, key },

@@ -68,6 +68,10 @@ impl FakeState {
         self.lock().summary.log_time = time;
     }
 
+    pub fn set_level(&self, level: Level) {
+        self.lock().summary.level = level;
+    }
+
     /// Sets the oldest revision that history keeps.
     pub fn set_floor(&self, floor: LogId) {
         self.lock().summary.floor = Some(floor);

@@ -69,6 +69,26 @@ fn the_leader_proposes_and_says_what_came_of_it() {
 }
 
 #[test]
+fn another_group_refuses_reads_below_the_oldest_served_level() {
+    let node = World::new().replica(1, GroupId(1), 100);
+    node.state.set_level(Level::EVIDENCE);
+    assert!(matches!(node.api.readable(), Err(crate::api::ReadError::NotCaughtUp { .. })));
+    node.state.set_level(Level::OLDEST_SERVED);
+    assert_eq!(node.api.readable(), Ok(()));
+}
+
+#[test]
+fn a_leader_below_the_oldest_served_level_only_raises_it() {
+    let world = World::new();
+    let node = world.node(1);
+    node.state.set_level(Level::EVIDENCE);
+    assert_eq!(write(&world, &node, set()).0, Err(WriteError::NoLeader));
+    let raise = set().map(|_| Write::from(crate::api::raise_level(Level::OLDEST_SERVED)));
+    assert_eq!(write(&world, &node, raise).0, Ok(LogId::new(5, 1)));
+    assert_eq!(write(&world, &node, set()).0, Ok(LogId::new(5, 2)));
+}
+
+#[test]
 fn what_was_not_proposed_is_tried_again() {
     let world = World::new();
     let node = world.node(1);

@@ -25,7 +25,6 @@ impl Reader<'_> {
 
     /// The revision that was read, and what each entry got at its revision, for a draft that restores them. Secrets are
     /// encrypted, and no value may be shown.
-    #[doc(hidden)]
     pub async fn earlier_values(
         &self,
         wanted: Vec<(Namespace, Key, LogId)>,
