@@ -37,6 +37,8 @@ fn a_node_of_a_new_cluster_is_not_ready_without_the_secrets() {
     let seen = rest.get("/health/ready");
     assert_eq!(seen.slug().as_deref(), Some("version-not-reached"));
     assert!(seen.whole().contains("the cluster is new"), "{}", seen.whole());
+    let report = r#"{"name":"shop-1","process":"9b1e44d0","sequence":1}"#;
+    assert_eq!(rest.send("POST /api/v1/instances/shop", &[super::READER, super::JSON], report).status, 503);
 }
 
 #[test]

@@ -77,6 +77,15 @@ impl Rollouts {
         self.groups.main().shared.backend.state.view().cursor_key()
     }
 
+    /// Fails while a new cluster has no format level yet. An instance would take its first one for that of an old release.
+    pub(super) fn require_initialized(&self) -> Result<(), ReadError> {
+        if self.groups.main().is_initialized() {
+            return Ok(());
+        }
+        self.groups.main().may_watch()?;
+        Err(ReadError::NoLeader)
+    }
+
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
     pub(in crate::api) fn passes_reports_on(&self, namespace: &Namespace) -> bool {
         matches!(self.groups.main().ready(), Readiness::Ready { .. })

@@ -60,11 +60,13 @@ impl Poll {
 
 impl Rollouts {
     /// Keeps the report of a poll. A node takes it in any state: the leader may still be able to ask for it.
-    pub(in crate::api) fn keep_report(&self, poll: &Poll, mut report: Report) {
+    pub(in crate::api) fn keep_report(&self, poll: &Poll, mut report: Report) -> Result<(), ReadError> {
+        self.require_initialized()?;
         report.course.got_until = self.applied(&poll.followed.namespace);
         let key = poll.key();
         let now = self.host().clock.now();
         self.table().reports().add(key, report, now);
+        Ok(())
     }
 
     /// Drops the report of a process whose selection is too large. It goes on with lists, and would look outdated for ever.

@@ -14,8 +14,7 @@ impl Reader<'_> {
     /// Keeps the report of a poll.
     pub fn report(&self, poll: &Poll, report: Report) -> Result<(), Refusal> {
         self.require(&poll.followed.namespace)?;
-        self.rollouts().keep_report(poll, report);
-        Ok(())
+        Ok(self.rollouts().keep_report(poll, report)?)
     }
 
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.
