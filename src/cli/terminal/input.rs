@@ -17,7 +17,7 @@ pub(in crate::cli) fn file(path: &Path) -> io::Result<String> {
     decode(&bounded(File::open(path)?)?, Encoding::UTF_8, "save it as UTF-8")
 }
 
-/// Like [`file`], for standard input.
+/// Like [`file()`], for standard input.
 pub(in crate::cli) fn stdin() -> io::Result<String> {
     decode(&bounded(io::stdin().lock())?, Encoding::UTF_8, "convert it to UTF-8")
 }
@@ -76,5 +76,20 @@ fn bounded(from: impl Read) -> io::Result<Vec<u8>> {
 }
 
 fn decode(bytes: &[u8], encoding: Encoding, advice: &str) -> io::Result<String> {
-    encoding.decode(bytes).map_err(|why| io::Error::new(io::ErrorKind::InvalidData, format!("{why}: {advice}")))
+    let invalid = |why: String| io::Error::new(io::ErrorKind::InvalidData, format!("{why}: {advice}"));
+    let text = encoding.decode(bytes).map_err(|why| invalid(why.to_string()))?;
+    // No text has one, but UTF-16 without a byte order mark does, and is valid UTF-8.
+    if text.contains('\0') { Err(invalid("it has a zero byte".to_owned())) } else { Ok(text) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn utf16_without_a_byte_order_mark_needs_its_name() {
+        let read = |label: &str| InputOptions { encoding: label.parse().unwrap() }.decode(b"a\0b\0");
+        assert_eq!(read("utf-16le").unwrap(), "ab");
+        assert!(read("utf-8").unwrap_err().to_string().contains("--encoding"));
+    }
 }
