@@ -96,8 +96,8 @@ impl fmt::Display for Refusal {
         match &self.problem {
             Some(problem) => {
                 let slug = problem.slug().map_or(problem.type_uri.as_str(), |slug| slug.as_str());
-                write!(f, "{} {slug}: {}", self.status, problem.cause())?;
-                if is_misunderstood(problem) { write!(f, " ({TOO_OLD})") } else { Ok(()) }
+                let response = format!("{} {slug}: {}", self.status, problem.cause());
+                if is_misunderstood(problem) { write!(f, "{TOO_OLD} ({response})") } else { f.write_str(&response) }
             }
             None => write!(f, "{}, not from a Confman node: check the address", self.status),
         }
@@ -131,6 +131,6 @@ mod tests {
         let current =
             json!({ "docs": "/docs/errors#not-found", "unknownPath": true, "cause": "there is no such path" });
         assert_eq!(text(current), "404 not-found: there is no such path");
-        assert_eq!(text(json!({})), format!("404 not-found: there is no such path. See the list ({TOO_OLD})"));
+        assert_eq!(text(json!({})), format!("{TOO_OLD} (404 not-found: there is no such path. See the list)"));
     }
 }

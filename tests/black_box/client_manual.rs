@@ -85,6 +85,7 @@ mod examples {
         while let Some(new) = settings.changed().await {
             println!("{}", new.db_url);
         }
+        println!("{}", settings.get().pool_size);
         Ok(())
     }
 }

@@ -125,7 +125,7 @@ fn upgrade(formats: &Formats) -> Option<String> {
         Some(ms) => {
             let minutes = ms.div_ceil(60_000);
             format!(
-                "all nodes run the new version. It finishes in {} h {} min, or with `confman cluster finish-upgrade`",
+                "all nodes support it. It finishes in {} h {} min, or with `confman cluster finish-upgrade`",
                 minutes / 60,
                 minutes % 60
             )

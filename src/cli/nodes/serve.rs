@@ -41,7 +41,7 @@ master keys and the log level, and reads the TLS certificates again.";
 /// message between two actors on one thread wakes no other thread.
 const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
 
-/// [`Node::start_with`] on the real runtime. The crate that names the runtime compiles all of Raft, and must be optimised
+/// [`Node::start`] on the real runtime. The crate that names the runtime compiles all of Raft, and must be optimised
 /// for speed. So the root package does that.
 pub type StartNode = fn(Host, NodeConfig, Startup) -> BoxFuture<'static, Result<Node, StartError>>;
 

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{AlarmKind, Cluster, ClusterGroup, ClusterNode, Group, Warning};
-use crate::base::LogId;
+use crate::base::{Level, LogId};
 
 /// The kinds that [`diagnose`] returns.
 pub const KINDS: [&str; 6] =
@@ -241,10 +241,18 @@ fn of_connections(report: &Cluster, views: &[&Cluster]) -> Vec<Warning> {
 
 fn of_upgrade(report: &Cluster) -> Option<Warning> {
     let formats = report.formats.as_ref().filter(|formats| formats.next.is_some() && !report.nodes.is_empty())?;
+    let served = Level::OLDEST_SERVED;
+    let is_served = formats.level >= served.0;
     let step = match formats.finishes_in_ms {
+        Some(_) if !is_served => "Run `confman cluster finish-upgrade`".to_owned(),
         Some(_) => "Wait, or run `confman cluster finish-upgrade`".to_owned(),
         None => format!("Run the new version on all members: {}", formats.waits_for.join("; ")),
     };
-    let detail = format!("writes that need the new version are refused until the upgrade is finished. {step}");
+    let detail = if is_served {
+        format!("writes that need the new version are refused until the upgrade is finished. {step}")
+    } else {
+        let version = env!("CARGO_PKG_VERSION");
+        format!("nodes of version {version} serve no client below format level {served}. {step}")
+    };
     Some(Warning::new("upgrade-unfinished", formats.outdated.iter().copied(), detail))
 }

@@ -10,7 +10,7 @@ use crate::base::limits::limits;
 use crate::base::{Level, RequestId, WallTime};
 use crate::host::Host;
 use crate::model::Command;
-use crate::raft::{RaftHandle, RaftRole};
+use crate::raft::{ChangeRequest, MemberChange, RaftHandle, RaftRole};
 
 limits! {
     /// How often the leader checks whether an upgrade can be finished.
@@ -55,6 +55,8 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 Ok(_) => crate::info!(level = %upgrade.next, "the upgrade is finished: new formats are in use"),
                 Err(error) => crate::debug!(%error, "cannot finish the upgrade yet"),
             }
+        } else {
+            hand_over_if_outdated(&host, &api, &raft).await;
         }
     }
 }
@@ -68,7 +70,22 @@ pub(super) async fn follow(duties: Duties) {
         let level = duties.services.main().level();
         if duties.is_leader() && level > duties.api.level() {
             drop(duties.write(&duties.api, raise_level(level)).await);
+        } else if duties.is_leader() {
+            hand_over_if_outdated(&duties.host, &duties.api, &duties.raft).await;
         }
         duties.host.sleep(CHECK_INTERVAL_MIN.get()).await;
+    }
+}
+
+/// A leader that can neither serve nor raise its level would stop all writes. The previous release serves that level.
+async fn hand_over_if_outdated(host: &Host, api: &ApiHandle, raft: &RaftHandle) {
+    if api.outdated_level().is_none() {
+        return;
+    }
+    let Some(node) = api.older_voter().await else { return };
+    let request = ChangeRequest { change: MemberChange::Lead { node }, force: false };
+    match raft.change_membership(request, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
+        Ok(_) => crate::info!(to = node.0, "transferred the leadership to a node that serves this format level"),
+        Err(error) => crate::debug!(%error, "cannot transfer the leadership yet"),
     }
 }

@@ -218,22 +218,17 @@ fn approvals_and_schemas_hold_for_what_is_inherited() {
     admin.ask("DELETE namespaces/prod%2Fb?override=gone").expect(204);
 }
 
-/// Until an upgrade has finished, an effective list has the cursors of the plain one.
 #[test]
-fn a_plain_cursor_continues_an_effective_list_only_if_nothing_was_inherited() {
+fn a_plain_cursor_continues_no_effective_list() {
     let cluster = Cluster::start(1, "");
     let admin = User::admin(&cluster);
-    admin.put("base/a", "1");
-    let first = admin.get("config/base/a");
+    let first = admin.put("base/a", "1");
     admin.put("app/b", "1");
     admin.put("app/c", "1");
-    let lists = ["config/app?limit=1".to_owned(), format!("diff/app?limit=1&from={}", text(&first["revision"]))];
-    let next =
-        |list: &String| format!("{list}&effective=true&cursor={}", text(&admin.get(list)["pagination"]["nextCursor"]));
-    let before = lists.each_ref().map(next);
     admin.inherit("app", &["base"]).expect(200);
-    for (before, after) in before.iter().zip(lists.each_ref().map(next)) {
-        assert_eq!(admin.get(before)["items"][0]["key"], "c");
-        refused(admin.ask(&format!("GET {after}")), 400, "invalid-cursor");
+    for list in ["config/app?limit=1".to_owned(), format!("diff/app?limit=1&from={}", text(&first["revision"]))] {
+        let next = format!("{list}&cursor={}", text(&admin.get(&list)["pagination"]["nextCursor"]));
+        assert_eq!(admin.get(&next)["items"][0]["key"], "c");
+        refused(admin.ask(&format!("GET {next}&effective=true")), 400, "invalid-cursor");
     }
 }

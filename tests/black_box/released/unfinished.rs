@@ -91,6 +91,31 @@ fn a_cluster_of_version_0_6_at_level_5_is_told_to_finish_that_upgrade() {
 }
 
 #[test]
+fn a_new_leader_that_cannot_raise_the_level_hands_over_to_version_0_6() {
+    let (Some(older), Some(old)) = (Release::of("0.5.0").with_program(), Release::of("0.6.0").with_program()) else {
+        return;
+    };
+    let mut cluster = cluster_of_version_0_5(&older);
+    restart_all(&mut cluster, &[1, 2, 3], old.binary());
+    cluster.wait_ready();
+    cluster.node(2).stop();
+    restart(&mut cluster, 3, &binary());
+    wait_advice(&cluster, 3, "confman cluster finish-upgrade");
+    wait_for("the alarm", || {
+        let status = run_with(&binary(), &cluster, "status");
+        String::from_utf8_lossy(&status.stdout).into_owned().such_that(|text| text.contains("serve no client"))
+    });
+
+    // A leader that stops transfers all its groups to the only other voter.
+    restart(&mut cluster, 1, old.binary());
+    wait_for("writes", || {
+        let writes =
+            |namespace| run_with(old.binary(), &cluster, &format!("set {namespace} second 1")).status.success();
+        NAMESPACES.map(writes).such_that(|written| *written == [true; 2])
+    });
+}
+
+#[test]
 fn a_running_cluster_of_version_0_5_is_told_to_stop_all_nodes() {
     let Some(release) = Release::of("0.5.0").with_program() else { return };
     let mut cluster = cluster_of_version_0_5(&release);

@@ -44,7 +44,10 @@ fn remedy(slug: Slug) -> &'static str {
         Slug::GroupConflict => "`confman group list` shows what the [groups](groups.md) are doing.",
         Slug::UpgradeInProgress => "[Finish the upgrade](upgrade.md).",
         Slug::NotAMember => "Then see [the alarm](alarms.md#not-a-member).",
-        Slug::VersionNotReached => "A node that starts or [catches up](alarms.md#catching-up) responds like this.",
+        Slug::VersionNotReached => {
+            "A node that starts, [catches up](alarms.md#catching-up) or [waits for an \
+             upgrade](upgrade.md#if-the-first-new-node-does-not-become-ready) responds like this."
+        }
         Slug::VersionUnknown => "It is of another cluster, or a backup was restored since. Read again without it.",
         Slug::Compacted => "Use a later revision, or keep [more history](operate.md#how-far-back-history-goes).",
         Slug::NoLeader => "Try again. If it lasts, [a majority may be down](alarms.md#no-majority).",

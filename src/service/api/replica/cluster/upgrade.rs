@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::MemberView;
+use super::{MemberView, NodeReport};
 use crate::api::replica::actor::ApiHandle;
 use crate::base::{Level, NodeId};
 use crate::model::Op;
@@ -110,7 +110,7 @@ pub fn outdated_advice(level: Level) -> String {
     format!(
         "the cluster has format level {level}, and this version serves only from level {served} on. If the other nodes \
          run {previous}, run `confman cluster finish-upgrade`. If they run an older version, stop all nodes, and start \
-         all with this one. `confman status` shows the members that the upgrade waits for"
+         all with this one. Each member must respond: start or remove those that `confman status` names"
     )
 }
 
@@ -139,6 +139,19 @@ impl ApiHandle {
     pub fn outdated_level(&self) -> Option<Level> {
         let view = self.shared.backend.state.view();
         (view.level() < Level::OLDEST_SERVED && view.cursor_key().is_some()).then(|| view.level())
+    }
+
+    /// A voter of an older version that has caught up in this group. It may serve a level that this version does not.
+    pub async fn older_voter(&self) -> Option<NodeId> {
+        let (group, newest) = (self.identity().group, self.formats().newest);
+        let may_lead = |report: &NodeReport| {
+            report.reads.newest < newest && report.groups.iter().any(|own| own.group == group && own.caught_up)
+        };
+        let members = self.ask_members().await;
+        members
+            .iter()
+            .find(|member| member.voter && member.report.as_ref().is_ok_and(may_lead))
+            .map(|member| member.node)
     }
 
     /// The state of the upgrade according to these reports.
