@@ -128,8 +128,8 @@ impl Schemas {
         found.into_iter().map(|(_, pointer, message)| (pointer, message)).collect()
     }
 
-    /// Like [`Schemas::check`] for several policies. It parses and charges the value once. Each violation starts with
-    /// its index in `all`, or with 0 if it concerns no particular schema.
+    /// Like [`Schemas::check_content`] for several policies. It parses and charges the value once. Each violation
+    /// starts with its index in `all`, or with 0 if it concerns no particular schema.
     pub fn check_all(all: &[&Schemas], key: &str, content: &Content, budget: &mut Budget) -> Vec<Violation> {
         let schemas =
             all.iter().enumerate().flat_map(|(index, it)| it.schemas.iter().map(move |schema| (index, schema)));
