@@ -73,4 +73,4 @@ spec:
               persistentVolumeClaim: {claimName: confman-backup}
             - name: access
               secret: {secretName: confman-backup, defaultMode: 0440}
-# Digest: 9c180359866d8c62
+# Digest: d8b9d8973725eea0

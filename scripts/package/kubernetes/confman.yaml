@@ -127,4 +127,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 10Gi}
-# Digest: c7f1daa3ecb58cbf
+# Digest: 9614463440676719

@@ -55,4 +55,4 @@ spec:
       persistentVolumeClaim: {claimName: data-confman-1}
     - name: backups
       persistentVolumeClaim: {claimName: confman-backup}
-# Digest: 91e8f8d74c2aa9a4
+# Digest: ec3f49c0c4cb7a23
