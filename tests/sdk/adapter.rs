@@ -6,6 +6,7 @@ use std::time::Duration;
 use std::{env, fs, io};
 
 use confman::client::{Client, ClientConfig, Error, LiveBuilder, LiveError};
+use confman::wire::Slug;
 use serde_json::{Value, json};
 
 #[derive(serde::Deserialize)]
@@ -25,6 +26,7 @@ impl TryFrom<Value> for Checked {
 
 fn shown(error: &LiveError) -> Value {
     let kind = match error {
+        LiveError::Client(error) if error.slug() == Some(Slug::UpgradeInProgress) => "unsupported",
         LiveError::Client(Error::Refused(_)) => "refused",
         LiveError::NotFound(_) => "not-found",
         LiveError::Misfit(_) | LiveError::Rejected { .. } => "misfit",
