@@ -81,7 +81,9 @@ impl Writing<'_> {
         let required = if row["required"].is_null() { &before["required"] } else { &row["required"] };
         row["required"] = json!(Some(required).filter(|keys| !items(keys).is_empty()));
         let rollout = if row["rollout"].is_null() { &before["rollout"] } else { &row["rollout"] };
-        row["rollout"] = json!(Some(rollout).filter(|it| **it != json!({})));
+        // The client library spells out the defaults.
+        let removals = [json!({}), json!({ "stages": [], "toleratePercent": 0 })];
+        row["rollout"] = json!(Some(rollout).filter(|plan| !removals.contains(plan)));
         for member in ["rolloutRequired", "rolloutMinOutcomes"] {
             let given = if row[member].is_null() { &before[member] } else { &row[member] };
             row[member] = json!(Some(given).filter(|it| **it != false && **it != 0 && row["rollout"].is_object()));
