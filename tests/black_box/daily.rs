@@ -119,7 +119,10 @@ fn an_error_quotes_at_most_a_line() {
     let body = json!({ "value": "1", "x".repeat(100_000): 1 }).to_string();
     let answer =
         cluster.http.put(&format!("{}/api/v1/config/a/k", cluster.url(1)), Some(ADMIN), &body).expect("an answer");
-    assert!(answer.expect(400).body.len() < 800);
+    let mut problem = answer.expect(400).json();
+    let cause = problem.as_object_mut().and_then(|members| members.remove("cause")).expect("a cause");
+    assert!(problem["detail"].as_str().expect("a detail").starts_with(cause.as_str().expect("a text")));
+    assert!(problem.to_string().len() < 800);
     let said = printed(&confman(&["inspect", "\x1b[2J"]), 2) + &printed(&confman(&["\x1b[2J"]), 2);
     assert!(!said.contains('\x1b') && said.contains("u001b[2J"), "{said:?}");
 }
