@@ -3,9 +3,11 @@
 use std::path::Path;
 
 use confman_core::base::Level;
+use serde_json::json;
 
 use super::{Release, converge_all_groups, restart, serve};
 use crate::groups::run_with;
+use crate::members::ask;
 use crate::support::{Cluster, SuchThat, binary, printed, wait_for};
 use crate::user::{User, text};
 
@@ -106,8 +108,11 @@ fn a_new_leader_that_cannot_raise_the_level_hands_over_to_version_0_6() {
         String::from_utf8_lossy(&status.stdout).into_owned().such_that(|text| text.contains("serve no client"))
     });
 
-    // A leader that stops transfers all its groups to the only other voter.
-    restart(&mut cluster, 1, old.binary());
+    wait_for("a hand-over", || {
+        // The request may fail, because the leadership returns at once.
+        ask(&cluster, 1, "POST", "leader", Some(&json!({ "node": 3 })));
+        cluster.node(3).log_text().such_that(|log| log.contains("a node that serves this format level"))
+    });
     wait_for("writes", || {
         let writes =
             |namespace| run_with(old.binary(), &cluster, &format!("set {namespace} second 1")).status.success();
