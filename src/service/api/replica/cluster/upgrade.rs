@@ -143,7 +143,8 @@ impl ApiHandle {
 
     /// A voter of an older version that has caught up in this group. It may serve a level that this version does not.
     pub async fn older_voter(&self) -> Option<NodeId> {
-        let (group, newest) = (self.identity().group, self.formats().newest);
+        let group = self.identity().group;
+        let newest = self.formats().newest;
         let may_lead = |report: &NodeReport| {
             report.reads.newest < newest && report.groups.iter().any(|own| own.group == group && own.caught_up)
         };

@@ -290,6 +290,17 @@ impl Routing {
         }
         let (Routing { host, backend, .. }, mut is_asked) = (self, false);
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
+        // A large write waits for the others once, and keeps its place if it must be prepared again.
+        let bytes = write.op.value_bytes();
+        let _place = if bytes >= LARGE_WRITE_BYTES.get() {
+            let place = self.large.acquire_many((bytes.min(LARGE_WRITES_BYTES.get()) >> 10) as u32);
+            match host.until(deadline, place).await {
+                Some(place) => Some(place.expect("it is never closed")),
+                None => return Attempt::Ended(Err(WriteError::Overloaded)),
+            }
+        } else {
+            None
+        };
         loop {
             let turn = async {
                 match is_asked && write.checked().is_some() {
@@ -382,15 +393,6 @@ impl Routing {
         deadline: Monotonic,
     ) -> Attempt {
         let bytes = write.op.value_bytes();
-        let _place = if bytes >= LARGE_WRITE_BYTES.get() {
-            let place = self.large.acquire_many((bytes.min(LARGE_WRITES_BYTES.get()) >> 10) as u32);
-            match self.host.until(deadline, place).await {
-                Some(place) => Some(place.expect("it is never closed")),
-                None => return Attempt::Ended(Err(WriteError::Overloaded)),
-            }
-        } else {
-            None
-        };
         if let Some(end) = self.pacing.pause(bytes, self.host.clock.now()).filter(|end| *end < deadline) {
             self.host.clock.sleep_until(end).await;
         }
