@@ -90,6 +90,12 @@ impl Writing<'_> {
         let reviewed =
             covered.iter().map(|it| Policies::above(self.state, &self.now(), [*it])).filter(|it| it.approvals() > 0);
         let allow_own = Vec::from_iter(reviewed.map(|policies| policies.allow_self_approval()));
+        // The group of a closed change has the policies of a part that was split off only until its sweep. So such a step
+        // is refused either for the missing role, or for the state.
+        let is_partial = !allow_own.is_empty() && covered.len() < changed(&before).len();
+        if is_partial && role == Role::Publisher && self.must_not_be_split(&before).is_err() && !self.took_effect {
+            return Err(Expected::unsure(Exemption::OrderOfRefusals));
+        }
         require(
             covered.len() == changed(&before).len()
                 || *step == Step::Withdraw
