@@ -83,21 +83,19 @@ fn a_stage_needs_a_majority_and_tolerates_goodbyes() {
     let good = running(BAKE);
     let left = ended(End::Goodbye);
     let crashed = ended(End::Crash);
+    let failed = "1 of 4 canaries failed (1 crashed)";
+    // A canary that is away holds the stage for 35 seconds.
     for (tolerated, others, expected) in [
-        (0, [&good, &left], "pass"),
-        (0, [&left, &left], "wait"),
-        (24, [&good, &crashed], "1 of 4 canaries failed (1 crashed)"),
-        (25, [&good, &crashed], "pass"),
-        (100, [&crashed, &crashed], "wait"),
+        (0, [&good, &left], ["wait", "pass"]),
+        (0, [&left, &left], ["wait", "wait"]),
+        (24, [&good, &crashed], [failed, failed]),
+        (25, [&good, &crashed], ["pass", "pass"]),
+        (100, [&crashed, &crashed], ["wait", "wait"]),
     ] {
         let reports = [&good, &good, others[0], others[1]].map(Report::clone);
         let mut scene = Scene::new(4, tolerated);
-        let mut decision = scene.decide(timing(BAKE), &reports);
-        if decision == "wait" {
-            // A canary that is away holds the stage for 35 seconds.
-            decision = scene.decide(timing(BAKE + 36), &reports);
-        }
-        assert_eq!(decision, expected, "{tolerated}% {others:?}");
+        let decisions = [BAKE, BAKE + 36].map(|time| scene.decide(timing(time), &reports));
+        assert_eq!(decisions, expected, "{tolerated}% {others:?}");
     }
 }
 
