@@ -251,10 +251,11 @@ pub struct PlanValue {
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase")]
 pub struct PlanNote {
-    /// Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`,
-    /// `empty-secret`, `placeholder`, `sops`, `overrides-secret`,
-    /// `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `assignment`,
-    /// `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`.
+    /// Warnings that stop: `empty-secret`, `placeholder`, `sops`, `ciphertext`, `credential`, `overrides-secret`,
+    /// `unpaired-secret`, `broken-reference`, `variable-clash`, `stops-instances`, `changes-meaning`, `no-entries`,
+    /// `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `unresolved-reference`, `round-trip`,
+    /// `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `secret-reference`, `disarms-revert`, `old-values`,
+    /// `unknown-parent`, `unknown-instances`, `layout`, `replaced-keys`, `unchecked`.
     /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`,
     /// `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["type-change"])))]
@@ -270,4 +271,8 @@ pub struct PlanNote {
     /// The line of the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub line: Option<usize>,
+    /// Present only in a warning of known harm. Write nothing unless a person accepts it.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stops: bool,
 }

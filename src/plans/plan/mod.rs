@@ -14,6 +14,7 @@
 //! | `revert/` | what a revert wants |
 //! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
+//! | `kind.rs` | the kinds of notes, and which warnings stop a write |
 //! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
 //! | `types.rs`, `enclosing.rs` | the type of a value without one; keys within an inherited `json` entry |
 //! | `check.rs`, `excerpt.rs` | the warnings of single writes, from few entries |
@@ -32,6 +33,7 @@ mod excerpt;
 mod family;
 #[cfg(feature = "node")]
 mod files;
+pub mod kind;
 mod limits;
 mod make;
 mod nesting;
@@ -68,73 +70,6 @@ use self::state::State;
 pub use self::types::{Overridden, Typing};
 pub use self::warnings::overrides_own_secret;
 use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
-
-/// The values of [`PlanNote::kind`].
-pub mod kind {
-    pub const FILE: &str = "file";
-    pub const EMPTY: &str = "empty";
-    pub const INVALID: &str = "invalid";
-    pub const MISSING: &str = "missing";
-    pub const SECRET: &str = "secret";
-    pub const SETTINGS: &str = "settings";
-    pub const PROMOTE_NEVER: &str = "promote-never";
-    pub const TYPE_CHANGE: &str = "type-change";
-    pub const VARIABLE_CLASH: &str = "variable-clash";
-    pub const BROKEN_REFERENCE: &str = "broken-reference";
-    pub const EMPTY_SECRET: &str = "empty-secret";
-    pub const PLACEHOLDER: &str = "placeholder";
-    pub const SOPS: &str = "sops";
-    pub const OVERRIDES_SECRET: &str = "overrides-secret";
-    pub const CREDENTIAL: &str = "credential";
-    pub const OLD_VALUES: &str = "old-values";
-    pub const UNKNOWN_PARENT: &str = "unknown-parent";
-    pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
-    pub const UNREADABLE_HEIRS: &str = "unreadable-heirs";
-    pub const ROUND_TRIP: &str = "round-trip";
-    pub const LAYOUT: &str = "layout";
-    pub const REPLACED_KEYS: &str = "replaced-keys";
-    pub const NEW_NAMESPACE: &str = "new-namespace";
-    pub const ASSIGNMENT: &str = "assignment";
-    pub const SECRET_REFERENCE: &str = "secret-reference";
-    pub const DISARMS_REVERT: &str = "disarms-revert";
-    pub const UNCHECKED: &str = "unchecked";
-    pub const NO_ENTRIES: &str = "no-entries";
-    pub const CHANGED: &str = "changed";
-    pub const ERASED: &str = "erased";
-    pub const FORBIDDEN: &str = "forbidden";
-    pub const IRREVERSIBLE: &str = "irreversible";
-    pub const OUTSIDE: &str = "outside";
-
-    /// The warnings that `--deny-warnings` refuses. Pipelines depend on it: add a kind only if a value may be wrong.
-    pub const DENIABLE: &[&str] = &[
-        FILE,
-        TYPE_CHANGE,
-        VARIABLE_CLASH,
-        BROKEN_REFERENCE,
-        EMPTY_SECRET,
-        PLACEHOLDER,
-        SOPS,
-        OVERRIDES_SECRET,
-        CREDENTIAL,
-        ROUND_TRIP,
-        NO_ENTRIES,
-        UNKNOWN_HEIRS,
-        UNREADABLE_HEIRS,
-    ];
-    /// The warnings that refuse nothing.
-    const ADVISORY: &[&str] = &[NEW_NAMESPACE, ASSIGNMENT, SECRET_REFERENCE, DISARMS_REVERT];
-    const INFORMATIVE: &[&str] = &[OLD_VALUES, UNKNOWN_PARENT, LAYOUT, REPLACED_KEYS, UNCHECKED];
-
-    /// All kinds of warnings.
-    pub fn warnings() -> Vec<&'static str> {
-        [DENIABLE, ADVISORY, INFORMATIVE].concat()
-    }
-
-    /// Whether a warning only informs. No correction of a plan avoids it.
-    pub fn only_informs(kind: &str) -> bool {
-        INFORMATIVE.contains(&kind)
-    }
-}
 
 /// See the module.
 pub struct Plan {
@@ -226,13 +161,14 @@ impl Step {
     }
 }
 
-fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
-    let (namespace, key) = (Some(namespace.to_owned()), key.map(str::to_owned));
-    PlanNote { kind: kind.to_owned(), message: message.into(), namespace, key, line: None }
+/// A note about a namespace, or about one of its keys.
+pub fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
+    PlanNote { namespace: Some(namespace.to_owned()), key: key.map(str::to_owned), ..general_note(kind, message.into()) }
 }
 
-fn general_note(kind: &str, message: String) -> PlanNote {
-    PlanNote { kind: kind.to_owned(), message, ..PlanNote::default() }
+/// A note about a whole write.
+pub fn general_note(kind: &str, message: String) -> PlanNote {
+    PlanNote { kind: kind.to_owned(), message, stops: kind::stops(kind), ..PlanNote::default() }
 }
 
 /// Whether it is known that a write would not change the entry. A masked secret equals nothing.

@@ -41,6 +41,7 @@ impl Plan {
         found.extend(self.unknown_parents());
         found.extend(self.unknown_heirs());
         self.notes.warnings.append(&mut found);
+        self.notes.warnings.iter_mut().for_each(|warning| warning.stops = kind::stops(&warning.kind));
         // Most files have this note, so it comes after what needs attention.
         self.notes.warnings.sort_by_key(|note| note.kind == kind::LAYOUT);
         self

@@ -146,6 +146,6 @@ impl WarningOptions {
     }
 
     fn denies(&self, note: &PlanNote) -> bool {
-        self.deny_warnings && kind::DENIABLE.contains(&note.kind.as_str()) && !self.allows(note)
+        self.deny_warnings && kind::is_deniable(&note.kind) && !self.allows(note)
     }
 }

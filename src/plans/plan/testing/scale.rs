@@ -27,7 +27,7 @@ fn all_descendants_are_checked_or_counted() {
     model.over_budget.push("s100");
     let plan = model.plan(folder(&[("base", "other: x")]));
     assert_eq!(messages(&plan), ["the plan reaches 121 descendants, of which 96 were checked. The commands check all"]);
-    assert!(kind::DENIABLE.contains(&plan.notes.warnings[0].kind.as_str()));
+    assert!(kind::is_deniable(&plan.notes.warnings[0].kind));
 }
 
 /// The sizes of the change requests, and the number of waiting deletes.
