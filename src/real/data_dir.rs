@@ -2,10 +2,16 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use super::OpenError;
+use super::{OpenError, make_private};
 
 /// The lock file. The process that holds its lock owns the directory. No other part of the node may use this file.
 pub(super) const LOCK_FILE: &str = "LOCK";
+
+/// How the names in a data directory begin, up to their first `.` or `-`.
+const NAMES: [&str; 13] = [
+    LOCK_FILE, "apply", "copy", "erased", "events", "groups", "identity", "log", "oidc", "restore", "served",
+    "snapshot", "stores",
+];
 
 /// A locked file. The operating system also releases the lock after a crash.
 pub(super) struct Locked(pub File);
@@ -24,7 +30,7 @@ pub(super) struct DataDir {
 }
 
 impl DataDir {
-    /// Locks the directory. Creates it if it does not exist.
+    /// Locks the directory, and makes it private. Creates it if it does not exist.
     pub fn open(path: &Path) -> Result<DataDir, OpenError> {
         create_durably(path).map_err(|source| not_usable(path, source))?;
         let path = path.canonicalize().map_err(|source| not_usable(path, source))?;
@@ -41,6 +47,8 @@ impl DataDir {
         }
         // The PID is for error messages. Writing it also proves that the directory is writable.
         lock.set_len(0).and_then(|()| writeln!(lock, "{}", std::process::id())).map_err(failed)?;
+        let is_own = |name: &str| name.split(['.', '-']).next().is_some_and(|start| NAMES.contains(&start));
+        make_private(&path, is_own).map_err(failed)?;
         Ok(DataDir { path, _lock: Locked(lock) })
     }
 

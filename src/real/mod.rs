@@ -39,6 +39,8 @@ mod pool;
 #[cfg(feature = "node")]
 mod priority;
 #[cfg(feature = "node")]
+mod private;
+#[cfg(feature = "node")]
 mod process;
 #[cfg(feature = "node")]
 mod proxy;
@@ -97,6 +99,8 @@ pub use open_files::connections_within_file_limit;
 pub use openraft_rt_tokio::TokioRuntime as Runtime;
 #[cfg(feature = "node")]
 pub use peer_names::watch_resolver;
+#[cfg(feature = "node")]
+pub use private::{create_only_private_files, make_private};
 #[cfg(feature = "node")]
 pub use process::register_process_metrics;
 #[cfg(feature = "node")]

@@ -374,7 +374,17 @@ fn a_login_saves_the_cluster_for_later_commands() {
     run(command(&["set", "app", "k", "w", "--profile", "default"]), 0);
     run(command(&["login"]), 0);
     run(command(&["set", "app", "k", "x"]), 0);
-    // CONFMAN_KEY may belong to another cluster, so the profile ignores it.
+    let with = |name: &str, value: &str, arguments: &[&str]| {
+        let mut command = command(arguments);
+        command.env(name, value);
+        command
+    };
+    // A variable beats the login.
+    run(with("CONFMAN_KEY", READER, &["delete", "app", "k"]), 3);
+    run(with("CONFMAN_KEY_FILE", &reader, &["delete", "app", "k"]), 3);
+    run(with("CONFMAN_ADDRESS", url, &["login", "third", "--key-file", &reader]), 0);
+    assert!(run(with("CONFMAN_PROFILE", "default", &["logout"]), 0).contains("removed profile default"));
+    // An option beats a variable.
     let mut with_other_key = command(&["get", "app", "k", "--profile", "reader"]);
     with_other_key.env("CONFMAN_KEY", "cm_of_another_cluster");
     assert_eq!(run(with_other_key, 0), "x");

@@ -1,8 +1,11 @@
 //! `confman config check`: effective settings and errors.
 
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::support::{Cluster, binary, wait_for};
+use crate::support::{Cluster, binary, confman, printed, wait_for};
 
 fn check(cluster: &Cluster, more: &[&str], environment: &[(&str, &str)]) -> Output {
     let mut command = Command::new(binary());
@@ -60,4 +63,45 @@ fn variables_and_flags_override_the_file() {
     let ready = format!("http://{elsewhere}/health/ready");
     wait_for("the node to serve elsewhere", || cluster.http.get(&ready, None)?.with_status(&[200]));
     assert!(cluster.nodes[0].config.with_file_name("other").exists() && !cluster.nodes[0].data.exists());
+}
+
+/// The files and folders at or below a path that others may use.
+fn open_to_others(path: &Path) -> String {
+    let found = Command::new("find").arg(path).args(["-perm", "/077"]).output().expect("find runs");
+    printed(&found, 0).trim().to_owned()
+}
+
+#[test]
+fn data_is_private_and_no_empty_cluster_starts_beside_it() {
+    let mut cluster = Cluster::start(1, "");
+    cluster.set("app", "k", "v");
+    cluster.node(1).stop();
+    let data = cluster.node(1).data.clone();
+    assert_eq!(open_to_others(&data), "");
+    fs::set_permissions(&data, fs::Permissions::from_mode(0o755)).expect("a folder");
+    cluster.node(1).run();
+    cluster.wait_ready();
+    cluster.node(1).stop();
+    assert_eq!(open_to_others(&data), "");
+
+    let elsewhere = tempfile::tempdir().expect("a folder");
+    let config = cluster.node(1).config.clone();
+    let refused = |words: &[&str], folder: &Path| {
+        let mut command = Command::new(binary());
+        command.args(words).arg("--data").arg(folder).env("CONFMAN_CONFIG", &config).current_dir(&elsewhere);
+        let said = printed(&command.output().expect("the binary runs"), 2);
+        assert!(said.contains("would start an empty cluster"), "{said}");
+    };
+    for folder in
+        [&data.with_file_name("typo"), &data.join("inner"), data.parent().expect("a parent"), Path::new("data")]
+    {
+        refused(&["serve"], folder);
+    }
+    refused(&["dev"], &data);
+
+    let restored = elsewhere.path().join("restored");
+    printed(&confman(&["restore", &data.to_string_lossy(), "--data", &restored.to_string_lossy()]), 0);
+    assert_eq!(open_to_others(&restored), "");
+    fs::remove_dir_all(&data).expect("the data goes away");
+    refused(&["serve"], Path::new("data"));
 }

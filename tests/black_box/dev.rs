@@ -1,6 +1,7 @@
 //! `confman dev`: starts a local cluster.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -114,6 +115,22 @@ fn a_second_dev_in_the_same_folder_is_refused() {
     let status = Command::new(binary()).args(["dev", "--nodes", "2"]).output().expect("the binary runs").status;
     assert_eq!(status.code(), Some(2), "an even number of nodes is invalid");
     assert_eq!(dev.end().code(), Some(0));
+}
+
+#[test]
+fn a_folder_is_private_and_not_forgotten() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let data = folder.path().join("mine");
+    let mut dev = Dev::spawn(&data, 30_600, &["--json", "--nodes", "1"]);
+    dev.json();
+    assert_eq!(data.metadata().expect("a folder").permissions().mode() & 0o777, 0o700);
+    for (within, variable, said) in
+        [(folder.path(), "", "empty cluster"), (&data, "", "empty cluster"), (folder.path(), "mine", "in use")]
+    {
+        let second = Command::new(binary()).arg("dev").current_dir(within).env("CONFMAN_DEV", variable).output();
+        assert!(printed(&second.expect("the binary runs"), 2).contains(said), "{within:?}");
+    }
+    assert!(dev.end().success());
 }
 
 #[test]

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use crate::support::{confman, printed};
+use crate::support::{binary, confman, printed};
 
 #[track_caller]
 fn init(folder: &Path, options: &str, code: i32) -> String {
@@ -77,4 +78,68 @@ fn a_later_host_gets_the_edited_settings_and_an_unused_id() {
     assert!(init(&prod, "--add --host d", 0).contains("cluster add 5 "));
     let settings = &files(&prod)[Path::new("d/node.toml")];
     assert!(settings.contains("\"77d\"") && settings.matches("[[members]]").count() == 4, "{settings}");
+}
+
+/// Runs the `install.sh` of the host `a` in a cluster's folder. The files of that host are below `root`.
+#[track_caller]
+fn install(cluster: &Path, root: &Path, code: i32) -> String {
+    let copy = tempfile::tempdir().expect("a folder");
+    for (path, mut text) in files(cluster).into_iter().filter(|(path, _)| path.starts_with("a")) {
+        for folder in ["/etc/", "/usr/", "/var/"] {
+            if path.extension().is_some_and(|extension| extension == "sh" || extension == "toml") {
+                text = text.replace(folder, &format!("{}{folder}", root.display()));
+            }
+        }
+        fs::write(copy.path().join(path.file_name().expect("a name")), text).expect("a file");
+    }
+    let stand_ins = root.join("usr/local/bin");
+    if !stand_ins.exists() {
+        fs::create_dir_all(&stand_ins).expect("a folder");
+        fs::create_dir_all(root.join("etc/systemd/system")).expect("a folder");
+        symlink(binary(), stand_ins.join("confman")).expect("a link");
+        for name in ["install", "systemctl", "useradd"] {
+            symlink(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/support/hosts.sh"), stand_ins.join(name))
+                .expect("a link");
+        }
+    }
+    let path = format!("{}:{}", stand_ins.display(), std::env::var("PATH").expect("a PATH"));
+    let mut shell = Command::new("sh");
+    shell.arg(copy.path().join("install.sh")).env("PATH", path).env("STAND_INS", stand_ins);
+    printed(&shell.output().expect("a shell"), code)
+}
+
+#[test]
+fn a_host_keeps_its_master_keys_and_its_cluster() {
+    let temporary = tempfile::tempdir().expect("a folder");
+    let [prod, again, renamed, root] =
+        ["prod", "again/prod", "renamed", "root"].map(|name| temporary.path().join(name));
+    let keys = prod.join("a/master.key");
+    let read = |path: &Path| fs::read_to_string(path).expect("a file");
+    let installed = || read(&root.join("etc/confman/master.key"));
+    init(&prod, "--host a", 0);
+    install(&prod, &root, 0);
+    let old = installed();
+    fs::create_dir(temporary.path().join("again")).expect("a folder");
+    init(&again, "--host a", 0);
+    assert!(install(&again, &root, 3).contains("lacks the newest master key"));
+
+    printed(&confman(&["secrets", "new-key", keys.to_str().expect("UTF-8")]), 0);
+    install(&prod, &root, 0);
+    let both = read(&keys);
+    fs::write(&keys, &old).expect("a file");
+    assert!(install(&prod, &root, 3).contains("lacks the newest master key"));
+    fs::write(&keys, both.replace(&old, "")).expect("a file");
+    assert!(install(&prod, &root, 0).contains("keeps older master keys"));
+    assert_eq!(installed(), both);
+
+    fs::write(root.join("var/lib/confman/identity"), r#"{"format":1,"cluster":"prod","node":1,"crc":0}"#)
+        .expect("a file");
+    install(&prod, &root, 0);
+    fs::write(again.join("a/master.key"), &both).expect("a file");
+    assert!(install(&again, &root, 3).contains("another certificate authority"));
+    init(&renamed, &format!("--host a --master-key {}", keys.display()), 0);
+    assert!(install(&renamed, &root, 3).contains("another node or cluster"));
+    let settings = prod.join("a/node.toml");
+    fs::write(&settings, read(&settings).replace("lib/confman", "lib/other")).expect("a file");
+    assert!(install(&prod, &root, 3).contains("empty dataDir"));
 }

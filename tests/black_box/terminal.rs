@@ -6,8 +6,9 @@ use std::os::fd::{FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
+use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::node::{heed_interrupts, wait_end};
-use crate::support::{ADMIN, Cluster, binary, wait_for};
+use crate::support::{ADMIN, Cluster, binary, confman, wait_for};
 
 /// A shell on its own terminal.
 struct Screen {
@@ -157,14 +158,49 @@ fn an_import_asks_before_it_stores_a_password_in_plain_text() {
     std::fs::write(&file, "DB_PASSWORD=lantern-otter-5521\nMAIL_PASSWORD=walnut-heron-7734\n").expect("a file");
     let import = format!("$CONFMAN import {} --namespace app", file.display());
     let script = format!(
-        "{import}; echo \"refused $?\"; $CONFMAN history --namespace app DB_PASSWORD; echo \"history $?\"; {import} < /dev/null"
+        "{import}; echo \"refused $?\"; $CONFMAN history --namespace app DB_PASSWORD; echo \"history $?\"; {import}; \
+         $CONFMAN list app"
     );
     let mut screen = Screen::start(&cluster, &script);
-    screen.wait_for("and 1 more of this kind (MAIL_PASSWORD)");
-    screen.wait_for("Store 2 possible passwords in plain text?");
+    let offer = "Store as secret: DB_PASSWORD, MAIL_PASSWORD?";
+    screen.wait_for(offer);
+    screen.press("\n");
+    screen.wait_for("Write despite 2 warnings (credential)?");
     screen.press("\n");
     screen.wait_for("refused 1");
     screen.wait_for("history 1");
-    screen.wait_for("`confman erase app DB_PASSWORD`, and the same for the other keys");
+    screen.press("y\n");
+    screen.wait_for("2 changes");
+    screen.wait_for("MAIL_PASSWORD  secret");
     assert!(wait_end("the shell", &mut screen.shell).success());
+}
+
+#[test]
+fn a_pasted_secret_is_stored_whole_and_leaves_nothing_for_the_shell() {
+    let mut cluster = Cluster::prepare(1, KEY_FILE);
+    give_keys(&mut cluster, 1, &master_key('1'));
+    let cluster = cluster.run_all();
+    let secret = format!("first\n\n{}\nlast\n", "long".repeat(2000));
+    let paste = secret.replace('\n', "\r");
+    let script = r#"for key in marked plain cancelled; do $CONFMAN set app $key --secret; echo "code $?"; done
+                    read line; echo "the shell got $line.""#;
+    let mut screen = Screen::start(&cluster, script);
+    screen.wait_for("Secret value: ");
+    screen.press(&format!("\x1b[200~{paste}\x1b[201~"));
+    assert!(!screen.wait_for("code 0").contains("first"));
+    screen.wait_for("Secret value: ");
+    screen.press(&paste);
+    screen.wait_for("end with Ctrl-D");
+    screen.press("\x04");
+    screen.wait_for("code 0");
+    screen.wait_for("Secret value: ");
+    screen.press(&format!("\x03{paste}"));
+    screen.wait_for("code 130");
+    screen.press("this\n");
+    screen.wait_for("the shell got this.");
+    for key in ["marked", "plain"] {
+        let words = ["get", "app", key, "--address", cluster.url(1), "--key", ADMIN];
+        assert_eq!(String::from_utf8_lossy(&confman(&words).stdout), secret, "{key}");
+    }
+    wait_end("the shell", &mut screen.shell);
 }

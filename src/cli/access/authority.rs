@@ -49,6 +49,10 @@ impl Authority {
             let text = read(&certificate)?;
             let issuer = Issuer::from_ca_cert_pem(&text, pair).map_err(|error| invalid(&certificate, error))?;
             (issuer, expiry(&text).ok_or_else(|| cannot("use", &certificate, &"it has no valid certificate"))?)
+        } else if key.exists() {
+            let what =
+                format!("{} is missing, and a new authority would replace {}", certificate.display(), key.display());
+            return Err(Failure::invalid(what).advise("Copy it back from a node, or choose another folder"));
         } else {
             fs::create_dir_all(folder).map_err(|error| cannot("create", folder, &error))?;
             let pair = KeyPair::generate().map_err(|error| cannot("create a key for", folder, &error))?;

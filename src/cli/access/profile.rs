@@ -10,8 +10,10 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::sso::{self, Flow, Renewer};
-use crate::cli::connection::target::{ClusterChoice, Target};
-use crate::cli::connection::{self, ConnectionOptions, Endpoints, TlsFiles};
+use crate::cli::connection::choice::{self, Choice, Key, Source};
+use crate::cli::connection::target::ClusterChoice;
+use crate::cli::connection::{ConnectionOptions, Endpoints, TlsFiles};
+use crate::cli::terminal::secret;
 use crate::cli::{Failure, input, output};
 use crate::real::{Readers, replace_file};
 
@@ -21,10 +23,9 @@ const NAME_DEFAULT: &str = "default";
 #[derive(clap::Args)]
 #[command(after_help = LOGIN_EXAMPLES)]
 pub(in crate::cli) struct Login {
-    /// The name of the profile.
-    #[arg(default_value = NAME_DEFAULT)]
-    name: String,
-    /// Node addresses, separated by commas [default: those of the profile].
+    /// The name of the profile [env: CONFMAN_PROFILE] [default: default].
+    name: Option<String>,
+    /// Node addresses, separated by commas [env: CONFMAN_ADDRESS] [default: those of the profile].
     #[arg(long, value_name = "URL", value_delimiter = ',')]
     address: Vec<String>,
     /// A file that contains the API key [default: CONFMAN_KEY, or the key is read from the terminal or standard input].
@@ -63,7 +64,7 @@ Exit codes: 0 success, 1 no such profile, 2 usage, 3 refused, 4 unavailable.";
 #[derive(clap::Args)]
 #[command(after_help = LOGOUT_EXAMPLES)]
 pub(in crate::cli) struct Logout {
-    /// The name of the profile [default: the one in use].
+    /// The name of the profile [env: CONFMAN_PROFILE] [default: that of the last login].
     name: Option<String>,
 }
 
@@ -149,36 +150,42 @@ pub(in crate::cli) fn find(name: Option<&str>) -> Result<Option<(String, Profile
 }
 
 pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
-    let Login { name, address, key_file, sso, device, tls } = arguments;
+    let Login { name: given_name, address, key_file, sso, device, tls } = arguments;
+    let name = &choice::profile_name(given_name.as_deref()).unwrap_or_else(|| NAME_DEFAULT.to_owned());
     let path = path()?;
     let profiles = Profiles::read(&path)?;
     let previous = profiles.profiles.get(name);
-    let known = previous.filter(|_| address.is_empty());
+    let variables = Source::of_variables();
+    let key = key_file.clone().map(Key::File);
+    let mut options = Source { addresses: address.clone(), key, tls: tls.clone(), ..Source::default() };
+    // A name on the command line beats CONFMAN_ADDRESS, like --profile.
+    let known = previous.filter(|_| address.is_empty() && (given_name.is_some() || variables.addresses.is_empty()));
+    if known.is_some() {
+        options.profile = Some(name.clone());
+    } else if address.is_empty() && variables.addresses.is_empty() {
+        return Err(unknown(name, &profiles));
+    }
+    let Choice { addresses, key, tls, .. } = choice::choose(&options, &variables)?;
     let mut profile = match known {
-        Some(known) if key_file.is_none() && tls.is_empty() => known.clone(),
-        Some(known) => Profile { tls: tls.or_environment(&known.tls).absolute(), ..known.clone() },
-        None if address.is_empty() => return Err(unknown(name, &profiles)),
-        None => Profile {
-            addresses: address.iter().map(|it| it.trim().to_owned()).collect(),
-            key: None,
-            tls: tls.or_environment(&TlsFiles::default()).absolute(),
-        },
+        Some(known) if key_file.is_none() && options.tls.is_empty() => known.clone(),
+        _ => Profile { addresses, key: None, tls: tls.absolute() },
     };
+    if !sso {
+        profile.key = key.as_ref().map(Key::read).transpose()?;
+    }
     let cluster = if *sso {
         profile.key = None;
         sso::sign_in(name, &profile, if *device { Flow::Device } else { Flow::Browser })?
-    } else if known.is_some() && key_file.is_none() {
+    } else if known.is_some() && key_file.is_none() && !options.tls.has_certificate() {
         match Renewer::of(name, &profile, &profile.tls, ConnectionOptions::default_timeout()?)? {
             Some(renewer) => sso::check(Endpoints::of(&profile)?.with_renewer(renewer))?,
             None => check_key(&profile)?,
         }
     } else {
-        profile.key = match connection::given_key(key_file.as_deref())? {
-            // A client certificate can replace the key.
-            None if profile.tls.has_certificate() => None,
-            None => Some(read_key()?),
-            given => given,
-        };
+        // A client certificate can replace the key.
+        if profile.key.is_none() && !profile.tls.has_certificate() {
+            profile.key = Some(read_key()?);
+        }
         let cluster = check_key(&profile)?;
         sso::sign_out(name, previous.unwrap_or(&profile))?;
         cluster
@@ -188,9 +195,15 @@ pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
     profiles.profiles.insert(name.clone(), profile);
     profiles.current = Some(name.clone());
     profiles.write(&path)?;
-    match Target::choose(&[], None, None).map(|target| target.choice) {
-        Ok(ClusterChoice::Profile(used, _)) if used == *name => {}
-        Ok(other) => output::note(&format!(
+    match choice::choose(&Source::default(), &variables) {
+        Ok(Choice { cluster: ClusterChoice::Profile(used, _), is_saved_identity, .. }) if used == *name => {
+            if !is_saved_identity {
+                output::note(&format!(
+                    "commands use the key or the certificate of this environment, unless they have --profile {name}"
+                ));
+            }
+        }
+        Ok(Choice { cluster: other, .. }) => output::note(&format!(
             "with this folder and environment, commands still go to {other}, unless they have --profile {name}"
         )),
         Err(_) => {}
@@ -200,15 +213,19 @@ pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
 
 /// Asks the cluster whether it accepts the API key or the certificate. Returns its name.
 fn check_key(profile: &Profile) -> Result<String, Failure> {
-    ConnectionOptions::of(profile).run(async |client| Ok(client.cluster().await?.cluster))
+    Endpoints::of(profile)?.run(async |client| Ok(client.cluster().await?.cluster))
 }
 
 /// The API key for a new profile, from the terminal or standard input.
 fn read_key() -> Result<String, Failure> {
-    let read = if io::stdin().is_terminal() { rpassword::prompt_password("API key: ") } else { input::stdin() };
-    let key = read.map_err(|error| Failure::invalid(format!("cannot read the API key: {error}")))?;
+    let key = if io::stdin().is_terminal() {
+        secret::prompt("API key: ")?
+    } else {
+        input::stdin().map_err(|error| Failure::invalid(format!("cannot read the API key: {error}")))?
+    };
     match key.trim() {
         "" => Err(Failure::invalid("the API key is empty")),
+        key if key.contains('\n') => Err(Failure::invalid("invalid API key: it has several lines")),
         key => Ok(key.to_owned()),
     }
 }
@@ -216,7 +233,8 @@ fn read_key() -> Result<String, Failure> {
 pub(in crate::cli) fn logout(arguments: &Logout) -> Result<(), Failure> {
     let path = path()?;
     let profiles = Profiles::read(&path)?;
-    let name = arguments.name.clone().or(profiles.current.clone()).unwrap_or_else(|| NAME_DEFAULT.to_owned());
+    let name = choice::profile_name(arguments.name.as_deref()).or(profiles.current.clone());
+    let name = name.unwrap_or_else(|| NAME_DEFAULT.to_owned());
     sso::sign_out(&name, profiles.profiles.get(&name).ok_or_else(|| unknown(&name, &profiles))?)?;
     // The provider may have taken seconds, in which another command may have changed the file.
     let mut profiles = Profiles::read(&path)?;

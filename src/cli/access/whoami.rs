@@ -40,7 +40,7 @@ struct Identity {
 
 pub(in crate::cli) fn run(Arguments { connection }: &Arguments) -> Result<(), Failure> {
     let format = connection.format()?;
-    let profile = match connection.target()?.choice {
+    let profile = match connection.cluster()? {
         ClusterChoice::Profile(name, _) => Some(name),
         ClusterChoice::Addresses(_) | ClusterChoice::Dev(_) => None,
     };

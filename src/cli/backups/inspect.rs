@@ -3,6 +3,9 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use serde::Serialize;
+
+use super::master_key;
 use super::offline::{self, Seekable, damage_line, put_line};
 use crate::base::LogId;
 use crate::cli::Failure;
@@ -16,6 +19,9 @@ use crate::real::{self, StoreDamage};
 pub(in crate::cli) struct Arguments {
     /// A data directory, or one file: a backup, a snapshot, a segment of the log. - is standard input.
     path: PathBuf,
+    /// Also check that this file has the master key that the secrets need.
+    #[arg(long, value_name = "FILE")]
+    master_key: Option<PathBuf>,
     /// Output format.
     #[arg(long, value_enum, default_value = "text")]
     output: Format,
@@ -23,7 +29,7 @@ pub(in crate::cli) struct Arguments {
 
 const AFTER_HELP: &str = "\
 Examples:
-  confman inspect prod.backup
+  confman inspect prod.backup --master-key master.key
   confman inspect /var/lib/confman --output json
 
 Verifies all checksums, reads every row, and recomputes the state hash and the audit chain. An error is reported with
@@ -33,14 +39,36 @@ reported as notes.
 Stop the node first: the data directory of a running node is refused. No file in it is changed. The store is copied to
 a temporary folder (TMPDIR), because the storage engine writes to the files that it opens.
 
-Exit codes: 0 no errors, 1 errors found, 2 cannot be read.";
+Exit codes: 0 no errors, 1 errors found or the master key does not fit, 2 cannot be read.";
+
+/// The output as JSON.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Findings<'a> {
+    #[serde(flatten)]
+    report: &'a Report,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    master_key_fits: Option<bool>,
+}
 
 pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
-    let Arguments { path, output } = arguments;
+    let Arguments { path, master_key: key_file, output } = arguments;
+    let keys = key_file.as_deref().map(master_key::read).transpose()?;
     let report = if path.is_dir() { check_directory(&path)? } else { offline::check_file(&Seekable::of(&path)?.path)? };
+    // Damage can hide which key is needed.
+    let fit = match (&keys, &key_file) {
+        (Some(keys), Some(file)) if report.is_whole() => Some(master_key::check(&report, keys, file)?),
+        _ => None,
+    };
+    let master_key_fits = fit.as_ref().map(|fit| fit.fits);
     match output {
-        Format::Json => offline::print(&offline::json(&report))?,
+        Format::Json => offline::print(&offline::json(&Findings { report: &report, master_key_fits }))?,
         Format::Text => offline::print(&text_of(&report))?,
+    }
+    match fit {
+        Some(fit) if !fit.fits => return Err(Failure::failed(fit.sentence)),
+        Some(fit) if output == Format::Text => offline::print(&format!("{}\n", fit.sentence))?,
+        _ => {}
     }
     if report.is_whole() {
         return Ok(());

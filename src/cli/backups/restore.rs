@@ -56,6 +56,7 @@ of each Raft group is used. They are copied to a temporary folder (TMPDIR), and 
 pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { file: sources, with_uncommitted, data, output } = arguments;
     must_be_empty(&data)?;
+    real::create_only_private_files();
     let (seekable, missing) = match &sources[..] {
         _ if sources.iter().all(|source| source.is_dir()) => {
             let (made, entries) =

@@ -1,22 +1,23 @@
 //! The options that client commands share: the cluster, the API key, the timeout, consistency and the output format.
 
+pub(super) mod choice;
 mod failure;
 pub(super) mod target;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use clap::ValueEnum;
 use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 
+use self::choice::{Choice, Key, Source};
 use self::target::{ClusterChoice, Target};
 use crate::cli::access::profile::Profile;
 use crate::cli::access::sso::Renewer;
-use crate::cli::nodes::dev;
 use crate::cli::{Failure, input, output};
 use crate::client::{Client, ClientConfig, Consistency};
 use crate::config::parse_duration;
@@ -44,7 +45,7 @@ const CA: &str = "CONFMAN_CA";
 const CLIENT_CERT: &str = "CONFMAN_CLIENT_CERT";
 const CLIENT_KEY: &str = "CONFMAN_CLIENT_KEY";
 pub(super) const DEV: &str = "CONFMAN_DEV";
-pub(super) const PROFILE: &str = "CONFMAN_PROFILE";
+const PROFILE: &str = "CONFMAN_PROFILE";
 const TIMEOUT: &str = "CONFMAN_TIMEOUT";
 const OUTPUT: &str = "CONFMAN_OUTPUT";
 
@@ -72,7 +73,7 @@ pub(super) struct ConnectionOptions {
     /// Use the `confman dev` cluster in this folder, with its admin key [env: CONFMAN_DEV].
     #[arg(long, value_name = "DIR", conflicts_with = "address")]
     dev: Option<PathBuf>,
-    /// Use a profile of `confman login` [env: CONFMAN_PROFILE].
+    /// Use the cluster and the identity of a profile of `confman login` [env: CONFMAN_PROFILE].
     #[arg(long, value_name = "NAME", conflicts_with_all = ["address", "dev"])]
     profile: Option<String>,
     /// Timeout, like 500ms or 1m [env: CONFMAN_TIMEOUT] [default: 10s; 30s for backups and cluster changes; 60s to begin
@@ -103,19 +104,6 @@ pub(super) struct TlsFiles {
 }
 
 impl TlsFiles {
-    /// The files, or those of the environment, or those of `cluster`.
-    pub fn or_environment(&self, cluster: &TlsFiles) -> TlsFiles {
-        let file = |given: &Option<PathBuf>, name: &str, own: &Option<PathBuf>| {
-            given.clone().or_else(|| variable(name).map(PathBuf::from)).or_else(|| own.clone())
-        };
-        let client_cert = file(&self.client_cert, CLIENT_CERT, &None);
-        let (client_cert, client_key) = match client_cert {
-            Some(certificate) => (Some(certificate), file(&self.client_key, CLIENT_KEY, &None)),
-            None => (cluster.client_cert.clone(), file(&self.client_key, CLIENT_KEY, &cluster.client_key)),
-        };
-        TlsFiles { ca: file(&self.ca, CA, &cluster.ca), client_cert, client_key }
-    }
-
     /// The same files, independent of the working directory.
     pub fn absolute(self) -> TlsFiles {
         let absolute = |file: Option<PathBuf>| file.map(|file| std::path::absolute(&file).unwrap_or(file));
@@ -158,7 +146,9 @@ async fn with_note_if_slow<T>(work: impl Future<Output = T>) -> T {
     match tokio::time::timeout(SLOW_AFTER, work.as_mut()).await {
         Ok(done) => done,
         Err(_) => {
-            output::note("no response yet, still trying (see --timeout)");
+            if !output::has_asked() {
+                output::note("no response yet, still trying (see --timeout)");
+            }
             work.await
         }
     }
@@ -323,16 +313,16 @@ pub(super) struct Endpoints {
 }
 
 impl Endpoints {
-    /// The nodes of a profile that may not be saved yet, without an API key or a token.
+    /// The nodes and the credentials of a profile that may not be saved yet, without its tokens.
     pub fn of(profile: &Profile) -> Result<Endpoints, Failure> {
         Ok(Endpoints {
             addresses: profile.addresses.clone(),
-            key: None,
+            key: profile.key.clone(),
             key_file: None,
             renewer: None,
             tls: profile.tls.clone(),
             timeout: ConnectionOptions::default_timeout()?,
-            target: Target::choose(&profile.addresses, None, None)?,
+            target: Target::new(ClusterChoice::Addresses(profile.addresses.clone()), true),
         })
     }
 
@@ -428,55 +418,37 @@ impl ConnectionOptions {
 
     /// The addresses, API key and timeout, also for requests that do not use the client.
     pub fn endpoints(&self, timeout: Duration) -> Result<Endpoints, Failure> {
-        let target = self.target()?;
-        let (addresses, own_key, own_tls) = match target.choice.clone() {
-            ClusterChoice::Addresses(addresses) => (addresses, None, TlsFiles::default()),
-            ClusterChoice::Dev(folder) => {
-                let dev::Access { addresses, admin_key, authority } = dev::access(&folder)?;
-                (addresses, Some(admin_key), TlsFiles { ca: authority, ..TlsFiles::default() })
-            }
-            // CONFMAN_KEY may belong to another cluster, and must not be sent to this one.
-            ClusterChoice::Profile(name, profile) if self.key.is_none() && self.key_file.is_none() => {
-                let (tls, timeout) = (self.tls.or_environment(&profile.tls), self.timeout(timeout)?);
-                let renewer = Renewer::of(&name, &profile, &tls, timeout)?;
-                let Profile { addresses, key, .. } = profile;
-                return Ok(Endpoints { addresses, key, key_file: None, renewer, tls, timeout, target });
-            }
-            ClusterChoice::Profile(_, Profile { addresses, tls, .. }) => (addresses, None, tls),
+        let options = Source::of_options(self);
+        let variables = Source::of_variables();
+        let Choice { cluster, addresses, key, tls, is_saved_identity, overrides_variables } =
+            choice::choose(&options, &variables)?;
+        let timeout = self.timeout(timeout)?;
+        if overrides_variables {
+            static NOTED: Once = Once::new();
+            NOTED.call_once(|| output::note("--profile overrides the key or the certificate of the environment"));
+        }
+        let renewer = match &cluster {
+            ClusterChoice::Profile(name, profile) if is_saved_identity => Renewer::of(name, profile, &tls, timeout)?,
+            _ => None,
         };
-        let tls = self.tls.or_environment(&own_tls);
-        let addresses: Vec<String> = addresses.iter().map(|address| address.trim().to_owned()).collect();
-        let key = self.key()?.or(own_key);
-        if key.is_none() && !tls.has_certificate() {
+        if key.is_none() && renewer.is_none() && !tls.has_certificate() {
             return Err(Failure::invalid(format!("no API key for {}", addresses.join(", "))).advise(
                 "Run `confman login`, or set CONFMAN_KEY, CONFMAN_KEY_FILE or --key-file. People sign in with \
                  `confman login --sso`. For a `confman dev` cluster, name its folder with --dev",
             ));
         }
-        let key_file = key_file(self.key_file.as_deref()).filter(|_| self.key.is_none());
-        Ok(Endpoints { addresses, key, key_file, renewer: None, tls, timeout: self.timeout(timeout)?, target })
+        let key_file = match &key {
+            Some(Key::File(file)) => Some(file.clone()),
+            Some(Key::Text(_)) | None => None,
+        };
+        let key = key.as_ref().map(Key::read).transpose()?;
+        let target = Target::new(cluster, options.names_cluster() || variables.names_cluster());
+        Ok(Endpoints { addresses, key, key_file, renewer, tls, timeout, target })
     }
 
-    pub fn target(&self) -> Result<Target, Failure> {
-        Target::choose(&self.address, self.dev.as_deref(), self.profile.as_deref())
-    }
-
-    /// The API key. The options `--key` and `--key-file` override both variables.
-    fn key(&self) -> Result<Option<String>, Failure> {
-        match &self.key {
-            Some(key) => Ok(Some(key.clone())),
-            None => given_key(self.key_file.as_deref()),
-        }
-    }
-
-    /// The options for a profile, independent of the command line and the environment.
-    pub fn of(profile: &Profile) -> ConnectionOptions {
-        ConnectionOptions {
-            address: profile.addresses.clone(),
-            key: profile.key.clone(),
-            tls: profile.tls.clone(),
-            ..ConnectionOptions::default()
-        }
+    /// The cluster of the command.
+    pub fn cluster(&self) -> Result<ClusterChoice, Failure> {
+        choice::cluster(&Source::of_options(self), &Source::of_variables())
     }
 
     /// The timeout of a command that lacks these options.
@@ -496,16 +468,6 @@ impl ConnectionOptions {
     }
 }
 
-/// The API key from this file, or from the environment.
-pub(super) fn given_key(file: Option<&Path>) -> Result<Option<String>, Failure> {
-    key_file(file).map_or_else(|| Ok(variable(KEY)), |file| read_key(&file).map(Some))
-}
-
-/// The file with the API key: this one, or that of the environment unless it has the key itself.
-fn key_file(given: Option<&Path>) -> Option<PathBuf> {
-    given.map(Path::to_owned).or_else(|| variable(KEY_FILE).filter(|_| variable(KEY).is_none()).map(PathBuf::from))
-}
-
 pub(super) fn variable(name: &str) -> Option<String> {
     // `CONFMAN_KEY=$(cat FILE)` may leave a carriage return.
     let text = std::env::var(name).ok()?.trim_end_matches(['\r', '\n']).to_owned();
@@ -523,7 +485,7 @@ fn read_key(file: &Path) -> Result<String, Failure> {
 
 /// Prints what the nodes have said about the writes and dry runs since the last call.
 pub(in crate::cli) fn print_warnings(client: &Client) {
-    for warning in client.take_warnings().iter().filter(|warning| *warning != crate::wire::OLD_VALUES_WARNING) {
+    for warning in &client.take_warnings() {
         output::note(&format!("warning: {warning}"));
     }
 }

@@ -1,22 +1,15 @@
-//! Which cluster a command goes to, and how it tells the user.
+//! How a command tells the user which cluster it goes to.
 
 use std::fmt;
 use std::io::{self, IsTerminal};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use super::{ADDRESS, DEV, PROFILE, variable};
 use crate::cli::access::profile::{self, Profile};
-use crate::cli::{Failure, output};
-
-/// The default address of `confman serve`.
-const ADDRESS_DEFAULT: &str = "http://127.0.0.1:7400";
-
-/// The default folder of `confman dev`.
-const DEV_DEFAULT: &str = "confman-data";
+use crate::cli::output;
 
 /// The cluster of a command.
 pub(in crate::cli) struct Target {
-    pub choice: ClusterChoice,
+    choice: ClusterChoice,
     /// The profile of the last login, if the working directory alone has overridden it.
     hidden_login: Option<String>,
 }
@@ -31,33 +24,11 @@ pub(in crate::cli) enum ClusterChoice {
 }
 
 impl Target {
-    /// Precedence: these options, environment variables, a `confman dev` folder, the profile of the last login, the
-    /// default address.
-    pub fn choose(addresses: &[String], dev: Option<&Path>, profile: Option<&str>) -> Result<Target, Failure> {
-        let find = |name: Option<&str>| {
-            Ok::<_, Failure>(profile::find(name)?.map(|(name, it)| ClusterChoice::Profile(name, it)))
-        };
-        let mut hidden_login = None;
-        let choice = if !addresses.is_empty() {
-            Some(ClusterChoice::Addresses(addresses.to_vec()))
-        } else if let Some(folder) = dev {
-            Some(ClusterChoice::Dev(folder.to_owned()))
-        } else if profile.is_some() {
-            find(profile)?
-        } else if let Some(addresses) = variable(ADDRESS) {
-            Some(ClusterChoice::Addresses(addresses.split(',').map(str::to_owned).collect()))
-        } else if let Some(folder) = variable(DEV) {
-            Some(ClusterChoice::Dev(folder.into()))
-        } else if let Some(name) = variable(PROFILE) {
-            find(Some(&name))?
-        } else if Path::new(DEV_DEFAULT).join("dev.json").exists() {
-            hidden_login = profile::find(None).ok().flatten().map(|(name, _)| name);
-            Some(ClusterChoice::Dev(DEV_DEFAULT.into()))
-        } else {
-            find(None)?
-        };
-        let choice = choice.unwrap_or_else(|| ClusterChoice::Addresses(vec![ADDRESS_DEFAULT.to_owned()]));
-        Ok(Target { choice, hidden_login })
+    /// `is_named` says whether an option or a variable has chosen the cluster.
+    pub fn new(choice: ClusterChoice, is_named: bool) -> Target {
+        let hides_login = !is_named && matches!(choice, ClusterChoice::Dev(_));
+        let login = if hides_login { profile::find(None).ok().flatten() } else { None };
+        Target { choice, hidden_login: login.map(|(name, _)| name) }
     }
 
     /// Says where a write went: to a person, and to anybody whose login was not used.

@@ -7,13 +7,11 @@ use std::path::{Path, PathBuf};
 use clap::{CommandFactory, Subcommand};
 use unicode_width::UnicodeWidthStr;
 
-use super::logging;
 use super::serve::Tls;
-use crate::cli::backups::offline;
+use super::{init, logging, nearby};
+use crate::cli::access::keyring;
 use crate::cli::{Failure, connection, input, output};
 use crate::config::{self, ConfigError, Loaded, NodeConfig, Sources};
-use crate::node::identity;
-use crate::real;
 
 /// The configuration options of `serve` and `config check`.
 #[derive(clap::Args, Clone)]
@@ -127,6 +125,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Check(arguments) => {
             let loaded = arguments.load()?;
             check(&loaded)?;
+            check_master_keys(&loaded, &arguments.config)?;
             output::print(&describe(&loaded))?;
             for variable in &loaded.ignored {
                 output::remark(&format!("note: {variable} is not a setting, and is ignored"));
@@ -147,7 +146,7 @@ fn check(loaded: &Loaded) -> Result<(), Failure> {
     let folder = config.data_dir.display();
     if config.data_dir.is_file() {
         warnings.push(format!("dataDir: {folder} is a file"));
-    } else if let Ok(Some(owner)) = offline::block_on(identity::look(&*real::read_only_folder(&config.data_dir)))?
+    } else if let Some(owner) = nearby::owner(&config.data_dir)
         && (&owner.cluster, owner.node) != (&config.cluster, config.node)
     {
         warnings.push(format!("dataDir: {folder} belongs to node {} of cluster {:?}", owner.node, owner.cluster));
@@ -155,6 +154,18 @@ fn check(loaded: &Loaded) -> Result<(), Failure> {
     warnings.iter().for_each(|warning| output::remark(&format!("warning: {warning}")));
     let errors = Vec::from_iter(errors.into_iter().map(|finding| finding.what));
     if errors.is_empty() { Ok(()) } else { Err(Failure::invalid(errors.join("\n"))) }
+}
+
+/// A missing file of master keys is no error, because the configuration may be meant for another machine.
+fn check_master_keys(loaded: &Loaded, config_file: &Path) -> Result<(), Failure> {
+    if !loaded.master_key_file.as_ref().is_some_and(|file| file.is_file() && std::fs::File::open(file).is_ok()) {
+        return Ok(());
+    }
+    let keys = keyring::read_file(loaded).map_err(Failure::invalid)?;
+    if config_file.with_file_name("install.sh").exists() && nearby::owner(&loaded.node.data_dir).is_some() {
+        init::check_keeps_master_keys(&keys, Path::new(init::INSTALLED_MASTER_KEYS))?;
+    }
+    Ok(())
 }
 
 /// One line for each setting: its value and where it comes from.

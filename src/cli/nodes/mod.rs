@@ -7,6 +7,7 @@
 //! | `journal/` | what a node remembers for `confman debug` |
 //! | `dev/` | `confman dev`: a local cluster of child processes |
 //! | `init/` | `confman init`: the files of a cluster for production |
+//! | `nearby.rs` | refuses an empty cluster beside existing data |
 //! | `configuration.rs` | loads the configuration of a node; `confman config` |
 
 pub(super) mod configuration;
@@ -14,5 +15,6 @@ pub(super) mod dev;
 pub(super) mod init;
 pub(super) mod journal;
 mod logging;
+mod nearby;
 mod reload;
 pub(super) mod serve;

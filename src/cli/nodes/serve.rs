@@ -10,9 +10,8 @@ use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle};
 
 use super::configuration::ConfigArguments;
-use super::journal;
-use super::logging;
 use super::reload::{Reloader, detach};
+use super::{journal, logging, nearby};
 use crate::base::limits::THREAD_STACK_BYTES;
 use crate::cli::Failure;
 use crate::cli::signals::{self, Signals};
@@ -48,6 +47,8 @@ pub type StartNode = fn(Host, NodeConfig, Startup) -> BoxFuture<'static, Result<
 pub(in crate::cli) fn run(arguments: &Arguments, on_runtime: StartNode) -> Result<(), Failure> {
     logging::detach()?;
     let loaded = arguments.config.load()?;
+    nearby::check_node(&loaded.node, &arguments.config.config)?;
+    real::create_only_private_files();
     let logging = logging::start(&loaded.log, journal::begin(&loaded))?;
     if !loaded.ignored.is_empty() {
         crate::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");

@@ -1,7 +1,7 @@
 //! Text from files and standard input.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
 use crate::base::Encoding;
@@ -11,6 +11,9 @@ use crate::cli::Failure;
 /// The maximum size of a value, a transaction, a schema, a template or a file of settings: a request in UTF-16, with
 /// as much white space.
 const TEXT_BYTES_MAX: usize = 4 * BODY_BYTES_MAX;
+
+/// The line editor of a terminal drops the rest of a longer line.
+pub(super) const TERMINAL_LINE_BYTES_MAX: usize = if cfg!(target_os = "linux") { 4095 } else { 1023 };
 
 /// Reads a file for which the command has no `--encoding`, like a key file.
 pub(in crate::cli) fn file(path: &Path) -> io::Result<String> {
@@ -25,7 +28,15 @@ pub(in crate::cli) fn stdin() -> io::Result<String> {
 pub(in crate::cli) fn stdin_bytes() -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     io::stdin().lock().read_to_end(&mut bytes)?;
+    refuse_cut_line(io::stdin().is_terminal(), &bytes)?;
     Ok(bytes)
+}
+
+fn refuse_cut_line(is_terminal: bool, bytes: &[u8]) -> io::Result<()> {
+    if is_terminal && bytes.split(|byte| *byte == b'\n').any(|line| line.len() >= TERMINAL_LINE_BYTES_MAX) {
+        return Err(io::Error::other("the terminal has cut a long line: use a file or a pipe"));
+    }
+    Ok(())
 }
 
 /// How a command reads the files that a user gives it.
@@ -51,7 +62,8 @@ impl InputOptions {
         let mut bytes = Vec::new();
         // One byte more than the limit is enough: the node refuses it with an explanation.
         let read = io::stdin().lock().take(BODY_BYTES_MAX as u64 + 1).read_to_end(&mut bytes);
-        read.and_then(|_| self.decode(&bytes)).map_err(|error| {
+        let read = read.and_then(|_| refuse_cut_line(io::stdin().is_terminal(), &bytes));
+        read.and_then(|()| self.decode(&bytes)).map_err(|error| {
             let failure = Failure::invalid(format!("cannot read standard input: {error}"));
             match error.kind() {
                 io::ErrorKind::InvalidData => {
@@ -67,11 +79,13 @@ impl InputOptions {
     }
 }
 
-fn bounded(from: impl Read) -> io::Result<Vec<u8>> {
+fn bounded(from: impl Read + IsTerminal) -> io::Result<Vec<u8>> {
+    let is_terminal = from.is_terminal();
     let mut bytes = Vec::new();
     if from.take(TEXT_BYTES_MAX as u64 + 1).read_to_end(&mut bytes)? > TEXT_BYTES_MAX {
         return Err(io::Error::other(format!("it has more than {} MiB", TEXT_BYTES_MAX >> 20)));
     }
+    refuse_cut_line(is_terminal, &bytes)?;
     Ok(bytes)
 }
 

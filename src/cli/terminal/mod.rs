@@ -8,5 +8,6 @@ pub(super) mod namespace_option;
 pub(super) mod order;
 pub(super) mod output;
 pub(super) mod progress;
+pub(super) mod secret;
 pub(super) mod signals;
 pub(super) mod times;

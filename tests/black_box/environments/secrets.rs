@@ -236,7 +236,13 @@ fn keys_are_rotated_and_a_node_without_one_still_lists_and_deletes() {
     for words in [&["inspect", &file][..], &["restore", &file, "--data", &data]] {
         assert!(printed(&confman(words), 0).contains(text(&rotated["masterKey"])), "{words:?}");
     }
-    give_keys(&mut new, 1, &master_key('2'));
+    let keys = new.node(1).config.with_file_name("master.key").display().to_string();
+    for (digit, code, said) in [('1', 1, "the master key does not fit"), ('2', 0, "the master key fits")] {
+        give_keys(&mut new, 1, &master_key(digit));
+        for path in [&file, &data] {
+            assert!(printed(&confman(&["inspect", path, "--master-key", &keys]), code).contains(said), "{path}");
+        }
+    }
     assert_eq!(User::admin(&new.run_all()).pairs("app"), "k=two");
 }
 

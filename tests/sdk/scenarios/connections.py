@@ -90,8 +90,9 @@ async def it_finds_a_dev_cluster_and_a_profile(t: Trial) -> None:
             await t.fails("invalid", "CONFMAN_PROFILE", env={"CONFMAN_PROFILE": "eu.prod"})
             return
         (t.path / "confman-data/dev.json").unlink()
-        t.env["CONFMAN_KEY"] = "of another cluster"
         assert await t.value() == {"from": "dev"}
+        # A variable beats the key of a login.
+        await t.fails("refused", env={"CONFMAN_KEY": "unknown"})
         t.env["CONFMAN_PROFILE"] = "mistyped"
         await t.fails("invalid", "mistyped")
     finally:

@@ -30,7 +30,8 @@ pub(in crate::cli) use self::renewal::Renewer;
 use self::store::{SignIn, Store};
 use self::tokens::Token;
 use super::profile::{self, Profile};
-use crate::cli::connection::{self, ConnectionOptions, Endpoints};
+use crate::cli::connection::choice::{self, Source};
+use crate::cli::connection::{ConnectionOptions, Endpoints};
 use crate::cli::{Failure, output};
 use crate::client::{Client, Error};
 use crate::config::format_duration;
@@ -161,9 +162,18 @@ Exit codes: 0 success, 2 usage or no such sign-in, 3 the sign-in has ended, 4 th
 
 pub(in crate::cli) fn print_token(arguments: &TokenArguments) -> Result<(), Failure> {
     let advice = "Sign in with `confman login --sso --address URL`";
-    let wanted = arguments.profile.clone().or_else(|| connection::variable(connection::PROFILE));
+    let wanted = choice::profile_name(arguments.profile.as_deref());
     let found = profile::find(wanted.as_deref())?;
     let (name, profile) = found.ok_or_else(|| Failure::invalid("no profile is in use").advise(advice))?;
+    // Whoever reads CONFMAN_ADDRESS would send the token there.
+    let elsewhere = Source::of_variables().addresses;
+    let is_own = |address: &String| {
+        profile.addresses.iter().any(|own| own.trim_end_matches('/') == address.trim().trim_end_matches('/'))
+    };
+    if wanted.is_none() && !elsewhere.is_empty() && !elsewhere.iter().any(is_own) {
+        let what = format!("CONFMAN_ADDRESS has other addresses than the profile {name}");
+        return Err(Failure::invalid(what).advise("Name the profile of that cluster with --profile"));
+    }
     let renewer = Renewer::of(&name, &profile, &profile.tls, ConnectionOptions::default_timeout()?)?;
     let no_token = || Failure::invalid(format!("the profile {name} has an API key or a certificate")).advise(advice);
     let Token { jwt, .. } = renewer.ok_or_else(no_token)?.token(None)?;

@@ -15,7 +15,7 @@ use crate::cli::access::secrets;
 use crate::cli::nodes::configuration::read_config;
 use crate::config::NodeConfig;
 use crate::real::{ClientTls, TlsOptions};
-use crate::real::{Readers, replace_file};
+use crate::real::{Readers, make_private, replace_file};
 
 /// The files of a local cluster. Holds the lock of the folder, and its ports.
 pub(super) struct Cluster {
@@ -75,9 +75,10 @@ impl Cluster {
         let folder = folder.canonicalize().map_err(|error| cannot("find", folder, &error))?;
         let lock = lock(&folder)?;
         let mut ports = Ports::default();
-        if !folder.join("dev.json").exists() {
+        if !is_cluster(&folder) {
             create(&folder, &ports.choose(count.unwrap_or(3), port)?, tls)?;
         }
+        make_private(&folder, is_own).map_err(|error| cannot("protect", &folder, &error))?;
         let dev = read_dev_file(&folder)?;
         if let Some(count) = count.filter(|count| *count != dev.nodes) {
             let what = format!("{} contains a cluster of {} nodes, not {count}", folder.display(), dev.nodes);
@@ -116,6 +117,17 @@ impl Cluster {
     pub fn node(&self, id: u64) -> Option<&DevNode> {
         self.nodes.iter().find(|node| node.id == id)
     }
+}
+
+/// Whether the folder has a local cluster.
+pub(in crate::cli) fn is_cluster(folder: &Path) -> bool {
+    folder.join("dev.json").exists()
+}
+
+/// Whether a file or a folder with this name belongs to a local cluster.
+fn is_own(name: &str) -> bool {
+    let is_node = name.strip_prefix("node-").is_some_and(|id| id.parse::<u64>().is_ok());
+    is_node || ["dev.json", "dev.lock", NEW_FILE, "master.key", "tls"].contains(&name)
 }
 
 fn authority_in(folder: &Path) -> Option<PathBuf> {
@@ -181,6 +193,11 @@ fn lock(folder: &Path) -> Result<File, Failure> {
 fn create(folder: &Path, ports: &[(u16, u16)], tls: bool) -> Result<(), Failure> {
     if let Some(data) = (1..=5).map(|id| folder.join(format!("node-{id}/data"))).find(|data| data.exists()) {
         let what = format!("{} contains the data of a node, but {} has no dev.json", data.display(), folder.display());
+        return Err(Failure::invalid(what).advise(USE_ANOTHER_FOLDER));
+    }
+    // After an interrupted start, the key is ours, and nothing uses it yet.
+    if folder.join("master.key").exists() && !folder.join(NEW_FILE).exists() {
+        let what = format!("{} has a master.key, which a new cluster would replace", folder.display());
         return Err(Failure::invalid(what).advise(USE_ANOTHER_FOLDER));
     }
     let count = ports.len() as u64;

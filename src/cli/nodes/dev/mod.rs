@@ -27,11 +27,14 @@ use std::time::{Duration, Instant};
 use self::children::Children;
 use self::demo::Demo;
 use self::folder::Cluster;
-pub(in crate::cli) use self::folder::{Access, access};
+pub(in crate::cli) use self::folder::{Access, access, is_cluster};
 use self::probe::Probe;
 use self::screen::Screen;
-use crate::cli::{Failure, detached, signals};
+use super::nearby;
+use crate::cli::{Failure, connection, detached, signals};
 
+/// The default of `--data`.
+pub(in crate::cli) const FOLDER_DEFAULT: &str = "confman-data";
 /// How often nodes are checked until all are ready.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How often nodes are checked after that.
@@ -45,9 +48,10 @@ pub(in crate::cli) struct Arguments {
     /// Number of nodes: 1, 3 or 5 [default: that of the existing cluster, or 3].
     #[arg(long, value_parser = ["1", "3", "5"])]
     nodes: Option<String>,
-    /// The folder for the ports, keys and data of the cluster. The next start reuses them.
-    #[arg(long, value_name = "DIR", default_value = "confman-data")]
-    data: PathBuf,
+    /// The folder for the ports, keys and data of the cluster. The next start reuses them [env: CONFMAN_DEV] [default:
+    /// confman-data].
+    #[arg(long, value_name = "DIR")]
+    data: Option<PathBuf>,
     /// The first port to try for a new cluster. Nodes talk to each other on ports that are 100 higher.
     #[arg(long, value_name = "PORT", default_value_t = 7400, value_parser = clap::value_parser!(u16).range(1024..=60_000))]
     port: u16,
@@ -76,7 +80,11 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     detached::start_stdout()?;
     let stops = signals::on_thread().map_err(signals::unhandled)?;
     let count = arguments.nodes.as_ref().and_then(|nodes| nodes.parse().ok());
-    let cluster = Cluster::open(&arguments.data, count, arguments.port, arguments.tls)?;
+    let named = arguments.data.clone().or_else(|| connection::variable(connection::DEV).map(PathBuf::from));
+    let folder = named.clone().unwrap_or_else(|| FOLDER_DEFAULT.into());
+    nearby::check_dev(&folder, named.is_some())?;
+    crate::real::create_only_private_files();
+    let cluster = Cluster::open(&folder, count, arguments.port, arguments.tls)?;
     let probe = Probe::new(cluster.client_tls()?).map_err(|error| Failure::failed(format!("cannot start: {error}")))?;
     let screen = Screen::new(arguments.json);
     let mut dev = Dev { children: Children::start(&cluster)?, probe, cluster: &cluster, screen, leader: None };

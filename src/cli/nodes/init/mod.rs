@@ -17,6 +17,9 @@ use crate::secrets::MasterKeys;
 /// The name of the folder with the files that stay with the operator.
 const OPERATOR: &str = "operator";
 
+/// Where `install.sh` puts the master keys.
+pub(super) const INSTALLED_MASTER_KEYS: &str = "/etc/confman/master.key";
+
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(in crate::cli) struct Arguments {
@@ -141,6 +144,16 @@ fn master_keys(given: Option<&Path>) -> Result<String, Failure> {
     }
 }
 
+/// Fails if these keys lack one that is installed. Each `install.sh` runs `config check` first, so this also protects a
+/// host from a folder whose script makes no check of its own.
+pub(super) fn check_keeps_master_keys(keys: &MasterKeys, installed: &Path) -> Result<(), Failure> {
+    let before = folder::read(installed).ok().and_then(|text| MasterKeys::parse(&text).ok()).unwrap_or_default();
+    let Some(lost) = before.ids().into_iter().find(|id| !keys.ids().contains(id)) else { return Ok(()) };
+    let what = format!("this folder lacks the master key {lost}, and its installation would remove it from this host");
+    Err(Failure::invalid(what)
+        .advise(format!("Use the current folder, or copy that line from {}", installed.display())))
+}
+
 fn first_steps(arguments: &Arguments, name: &str, nodes: &[Member]) -> String {
     let folder = &arguments.folder;
     let file = |name: &str| shell_word(&folder.join(OPERATOR).join(name).display().to_string());
@@ -169,4 +182,20 @@ fn first_steps(arguments: &Arguments, name: &str, nodes: &[Member]) -> String {
          authority.key   signs certificates. Those of the nodes must be renewed within a year\n",
         folder.display(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::secrets::MasterKey;
+
+    #[test]
+    fn a_folder_must_have_all_installed_master_keys() {
+        let installed = tempfile::NamedTempFile::new().expect("a file");
+        let [old, new] = [1, 2].map(|byte| MasterKey::new([byte; 32]).line());
+        std::fs::write(&installed, &old).expect("a file");
+        let check = |text: &str| check_keeps_master_keys(&MasterKeys::parse(text).expect("keys"), installed.path());
+        assert!(check(&format!("{old}{new}")).is_ok());
+        assert!(check(&new).is_err());
+    }
 }

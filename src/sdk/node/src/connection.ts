@@ -31,17 +31,21 @@ export class Connection {
     const { addresses, tls = {}, ...target } = choose(options);
     const given = typeof addresses === "string" ? addresses.split(",") : addresses;
     this.addresses = [...new Set(given.map((address) => baseUrl(address.trim())))];
-    const cert = options.clientCert || variable("CLIENT_CERT");
+    // The option `profile` names an identity too. `dev` replaces the cluster of the variables, with its credentials.
+    const namesCluster = ["ADDRESS", "DEV", "PROFILE"].some((name) => variable(name));
+    const skips = !options.address?.length && (options.dev ? namesCluster : options.profile);
+    const ofEnvironment = (name: string) => (skips ? undefined : variable(name));
+    const cert = options.clientCert || ofEnvironment("CLIENT_CERT");
     this.#tlsFiles = {
-      ca: absolute(options.ca || variable("CA") || tls.ca),
+      ca: absolute(options.ca || ofEnvironment("CA") || tls.ca || variable("CA")),
       cert: absolute(cert || tls.client_cert),
-      key: absolute(options.clientKey || variable("CLIENT_KEY") || cert || tls.client_key || tls.client_cert),
+      key: absolute(options.clientKey || ofEnvironment("CLIENT_KEY") || cert || tls.client_key || tls.client_cert),
     };
     let { key, keyFile } = options;
-    // The variables may belong to another cluster than the profile.
-    if (!key && !keyFile && !target.isProfile) [key, keyFile] = [variable("KEY"), variable("KEY_FILE")];
+    // A node ignores the certificate of a request with a key. So a weaker key must not join a stronger certificate.
+    if (!key && !keyFile && !options.clientCert) [key, keyFile] = [ofEnvironment("KEY"), ofEnvironment("KEY_FILE")];
     this.#keyFile = key ? undefined : absolute(keyFile);
-    key = this.#keyFile ? readText(this.#keyFile) : key || target.key;
+    key = this.#keyFile ? readText(this.#keyFile) : key || (cert ? undefined : target.key);
     if (key === undefined && !this.#tlsFiles.cert) {
       const advice = target.isProfile
         ? "a profile of `confman login --sso` works only for the commands. " +

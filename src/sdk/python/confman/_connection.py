@@ -29,17 +29,25 @@ class Connection:
         target = choose(options)
         given = target.addresses.split(",") if isinstance(target.addresses, str) else target.addresses
         self.addresses = list(dict.fromkeys(base_url(address.strip()) for address in given))
-        self._ca = absolute(options.get("ca") or variable("CA") or target.tls.get("ca"))
-        certificate = options.get("client_cert") or variable("CLIENT_CERT")
+        # The option `profile` names an identity too. `dev` replaces the cluster of the variables, with its credentials.
+        names_cluster = any(variable(name) for name in ["ADDRESS", "DEV", "PROFILE"])
+        skips = not options.get("address") and (names_cluster if options.get("dev") else options.get("profile"))
+
+        def of_environment(name: str) -> str | None:
+            return None if skips else variable(name)
+
+        self._ca = absolute(options.get("ca") or of_environment("CA") or target.tls.get("ca") or variable("CA"))
+        certificate = options.get("client_cert") or of_environment("CLIENT_CERT")
         private_key = None if certificate else target.tls.get("client_key")
         self._certificate = absolute(certificate or target.tls.get("client_cert"))
-        self._private_key = absolute(options.get("client_key") or variable("CLIENT_KEY") or private_key)
+        self._private_key = absolute(options.get("client_key") or of_environment("CLIENT_KEY") or private_key)
         key, file = options.get("key"), options.get("key_file")
-        # The variables may belong to another cluster than the profile.
-        if not key and not file and not target.is_profile:
-            key, file = variable("KEY"), variable("KEY_FILE")
+        # A node ignores the certificate of a request with a key. So a weaker key must not join a stronger certificate.
+        if not key and not file and not options.get("client_cert"):
+            key, file = of_environment("KEY"), of_environment("KEY_FILE")
+        saved_key = None if certificate else target.key
         self._key_file = None if key else absolute(file)
-        key = read_text(self._key_file) if self._key_file else key or target.key
+        key = read_text(self._key_file) if self._key_file else key or saved_key
         if key is None and not self._certificate:
             advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`"
             if target.is_profile:

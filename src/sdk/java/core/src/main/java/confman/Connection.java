@@ -24,19 +24,22 @@ final class Connection {
         if (addresses.isEmpty()) {
             throw new ConfmanException(Kind.INVALID, "no address: expected one like http://10.0.0.1:7400");
         }
-        tlsFiles = target.tls().overriddenBy(options);
+        boolean usesVariables = Target.usesCredentialsOfVariables(options);
+        tlsFiles = target.tls().overriddenBy(options, usesVariables);
 
         String givenKey = options.key;
         Path givenFile = options.keyFile;
-        // The variables may belong to another cluster than the profile.
-        if (givenKey == null && givenFile == null && !target.isProfile()) {
+        // A node ignores the certificate of a request with a key. So a weaker key must not join a stronger certificate.
+        boolean hasGivenCertificate =
+                options.clientCert != null || (usesVariables && options.variable("CONFMAN_CLIENT_CERT") != null);
+        if (givenKey == null && givenFile == null && options.clientCert == null && usesVariables) {
             givenKey = options.variable("CONFMAN_KEY");
             givenFile = options.path(null, "CONFMAN_KEY_FILE");
         }
         keyFile = givenKey == null ? givenFile : null;
         if (keyFile != null) {
             key = checked(TextFiles.read(keyFile));
-        } else if (givenKey != null || target.key() != null) {
+        } else if (givenKey != null || (target.key() != null && !hasGivenCertificate)) {
             key = checked(requireNonNullElse(givenKey, target.key()));
         } else if (tlsFiles.certificate() == null) {
             String advice = "set CONFMAN_KEY or CONFMAN_KEY_FILE, or run `confman login`";

@@ -8,6 +8,7 @@ import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 import org.tomlj.Toml;
 import org.tomlj.TomlParseResult;
 
@@ -37,6 +38,18 @@ record Target(List<String> addresses, String key, Tls tls, boolean isProfile) {
             return ofDev(Path.of("confman-data"));
         }
         return ofProfile(options, profile);
+    }
+
+    /** The option profile names an identity too. The option dev replaces the cluster of the variables. */
+    static boolean usesCredentialsOfVariables(Options options) {
+        if (options.address != null) {
+            return true;
+        }
+        if (options.dev != null) {
+            return Stream.of("CONFMAN_ADDRESS", "CONFMAN_DEV", "CONFMAN_PROFILE")
+                    .allMatch(name -> options.variable(name) == null);
+        }
+        return options.profile == null;
     }
 
     private static Target ofAddresses(String addresses) {

@@ -25,10 +25,11 @@ import javax.net.ssl.TrustManagerFactory;
 
 /** The files for TLS. Each can be null, and the file of the certificate can also have its key. */
 record Tls(Path authority, Path certificate, Path privateKey) {
-    Tls overriddenBy(Options options) {
-        Path givenAuthority = options.path(options.ca, "CONFMAN_CA");
-        Path givenCertificate = options.path(options.clientCert, "CONFMAN_CLIENT_CERT");
-        Path givenKey = options.path(options.clientKey, "CONFMAN_CLIENT_KEY");
+    Tls overriddenBy(Options options, boolean usesVariables) {
+        Path givenAuthority = usesVariables || authority == null ? options.path(options.ca, "CONFMAN_CA") : options.ca;
+        Path givenCertificate =
+                usesVariables ? options.path(options.clientCert, "CONFMAN_CLIENT_CERT") : options.clientCert;
+        Path givenKey = usesVariables ? options.path(options.clientKey, "CONFMAN_CLIENT_KEY") : options.clientKey;
         return new Tls(
                 givenAuthority == null ? authority : givenAuthority,
                 givenCertificate == null ? certificate : givenCertificate,
