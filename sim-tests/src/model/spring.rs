@@ -7,6 +7,7 @@ use confman_core::base::{GroupId, LogId};
 use serde_json::{Map, Value};
 
 use super::environments::is_secret;
+use super::erasure::Applied;
 use super::erasure::Erased;
 use super::layouts::{flatten, unquoted};
 use super::pattern::Variables;
@@ -14,6 +15,7 @@ use super::request::{Op, Read, Role, Source, Spring, is_within};
 use super::reviews::Policies;
 use super::spring_sources::{AT, Layer, merged, property_sources};
 use super::state::{Cut, Id, revision, text};
+use super::veil::Known;
 use super::{Model, files};
 use crate::model::{Answered, Exchange, versions};
 
@@ -265,7 +267,7 @@ impl Model {
     }
 
     /// Whether a revision of an entry reads as a secret, in each state that the node can have had during a request. An old
-    /// plain value does while its entry is a secret.
+    /// plain value does while its entry is a secret, and from level 7 on after that too.
     fn secrecies(&self, entry: &Value, exchange: &Exchange) -> Vec<bool> {
         let Model { state, logs, shown, .. } = self;
         let namespace = text(&entry["namespace"]);
@@ -274,7 +276,15 @@ impl Model {
         let least = known.filter_map(|version| logs.index_in(group, version)).max().unwrap_or(0);
         let id = Id::Entry((namespace.to_owned(), text(&entry["key"]).to_owned()));
         let states = state.states(logs, group, least, exchange.ended());
-        states.iter().map(|cut| is_secret(entry) || state.row(&id, cut).is_some_and(is_secret)).collect()
+        let mut all: Vec<bool> =
+            states.iter().map(|cut| is_secret(entry) || state.row(&id, cut).is_some_and(is_secret)).collect();
+        let applied = Applied { least: shown.before(exchange.node, exchange.began).collect(), until: exchange.ended() };
+        match state.is_veiled(logs, entry, &applied) {
+            Known::No => {}
+            Known::Maybe => all.push(true),
+            Known::Yes => all.fill(true),
+        }
+        all
     }
 
     /// Whether the history can lack the state that a read of a namespace has, which is one of these.

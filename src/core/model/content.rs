@@ -58,7 +58,7 @@ impl Content {
         self.is_sealed && !self.is_resolved && self.value.starts_with(ERASED)
     }
 
-    /// Makes an old plain value of an entry that is now a secret read like a secret. Reads do that: no entry is stored so.
+    /// Makes an old plain value of a secret read like a secret. Reads do that: no entry is stored so.
     pub fn veil(&mut self) {
         if !self.is_sealed {
             self.seal(format!("{VEILED}{}", self.value));

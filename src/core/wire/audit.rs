@@ -2,6 +2,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Pagination;
 
+/// Stands for a digest that needs the right to secrets.
+pub const WITHHELD_DIGEST: &str = "withheld";
+
 /// One effective change, chained to the event before it by its hash.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
@@ -19,16 +22,17 @@ pub struct AuditEvent {
     /// The key of the entry, the name of the API key or the hook, or the id of the change. Absent if the action is on a namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// Absent if there was none, or if history no longer has it.
+    /// Absent if there was none, or if history no longer has it. An earlier value of a secret needs the right to secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_value: Option<String>,
-    /// Absent if there is none, or if history no longer has it.
+    /// Like `oldValue`, after the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_value: Option<String>,
-    /// The digest of the old value, as it enters the hash. Absent if there was none.
+    /// The digest of the old value, as it enters the hash. Absent if there was none. If a guess at a hidden value could
+    /// be tested against it, a key without the right to secrets gets `withheld`, with the revision of the value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_digest: Option<String>,
-    /// The digest of the new value, as it enters the hash. Absent if there is none.
+    /// Like `oldDigest`, of the new value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_digest: Option<String>,
     /// The change that the event belongs to.
@@ -45,9 +49,10 @@ pub struct AuditEvent {
     pub detail: Option<String>,
     pub revision: String,
     pub request_id: String,
-    /// The hash of the event before. Zeros for the first event.
+    /// The hash of the event before. Zeros for the first event. Empty without the right to all secrets.
     pub previous_hash: String,
-    /// SHA-256 of `previousHash` and the event in canonical JSON (RFC 8785) without values and hashes.
+    /// SHA-256 of `previousHash` and the event in canonical JSON (RFC 8785) without values and hashes. Empty without
+    /// the right to all secrets.
     pub hash: String,
 }
 

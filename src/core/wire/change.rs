@@ -205,7 +205,8 @@ pub struct ChangeRequest {
     pub state: ChangeState,
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["Move to the new database"])))]
     pub reason: String,
-    /// Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it.
+    /// Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it. It is
+    /// `withheld` if it covers an erased value or an earlier value of a secret, and the key lacks the right to secrets.
     pub digest: String,
     pub author: String,
     pub created_at: String,

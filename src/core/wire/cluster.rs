@@ -124,7 +124,8 @@ pub struct ClusterGroup {
     pub snapshot: Option<String>,
     /// The last log entry that it has purged.
     pub purged: Option<String>,
-    /// A hash of the state, in hexadecimal. The same on all members at equal `applied`.
+    /// A hash of the state, in hexadecimal. The same on all members at equal `applied`. Empty without the right to all
+    /// secrets.
     #[cfg_attr(feature = "node", schemars(extend("examples" = ["00c9ff3d5f8f1d20a5f4d6ab2c1e9b73"])))]
     pub state_hash: String,
     /// How many log entries it has yet to apply, counted to the highest committed one that any member reported.

@@ -41,6 +41,7 @@ mod plan;
 mod policy;
 pub mod problem;
 mod quota;
+mod reach;
 mod recent;
 pub(crate) mod rollout;
 mod search;
@@ -55,7 +56,7 @@ pub use access::{
     SetGrantRequest,
 };
 pub use api_key::{ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, Grant, NewApiKey, Role, RotateApiKeyRequest};
-pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain};
+pub use audit::{AuditBreak, AuditEvent, AuditList, AuditVerification, GroupChain, WITHHELD_DIGEST};
 pub use basic_entry::{Entry, SetRequest};
 pub use change::{
     Approval, ChangeDiff, ChangeRequest, ChangeState, Comment, CommentRequest, DigestRequest, DraftRequest,
@@ -94,6 +95,7 @@ pub use plan::{
 pub use policy::{Policy, PolicyCheck, ResourceList, SetPolicyRequest, Violation};
 pub use problem::{PROBLEM_CONTENT_TYPE, Problem, TYPE_BASE};
 pub use quota::{Quota, QuotaList, SetQuotaRequest};
+pub use reach::PlanOutline;
 pub use recent::{RecentDiff, RecentList, RecentProblem, RecentRevert, RecentRevision};
 pub use rollout::{AbortRequest, AdvanceRequest, PublishRequest, Rollout, RolloutProgress, RolloutStage};
 pub use search::{SearchItem, SearchList};
@@ -106,11 +108,6 @@ pub use watch::{WatchAction, WatchEvent, WatchMessage, WatchPage, WatchTicket};
 
 pub use crate::syntax::InvalidValue;
 pub use crate::syntax::yaml::parseable_yaml;
-
-/// The warning of a write that makes a plain entry a secret. The commands have one of their own, with its name.
-#[cfg(feature = "node")]
-pub const OLD_VALUES_WARNING: &str =
-    "the old values of this entry remain readable in its history, the audit log and backups: change the password";
 
 #[cfg(test)]
 mod tests {

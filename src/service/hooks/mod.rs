@@ -16,10 +16,11 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 
 use crate::api::{AuditRecord, OpenHook};
+use crate::audit::Recipient;
 use crate::base::limits::limits;
-use crate::base::{LogId, WallTime, sha256};
+use crate::base::{Level, LogId, WallTime, sha256};
 use crate::host::{Host, Receivers};
-use crate::model::{Attempt, HookFormat, HookSecret};
+use crate::model::{Attempt, Grants, HookFormat, HookSecret, Role};
 use crate::wire::AuditEvent;
 
 limits! {
@@ -46,6 +47,8 @@ pub struct Message {
     pub is_trimmed: bool,
     /// The URL of the console, for links to change requests.
     pub console_page: Option<String>,
+    /// The format level of the cluster.
+    pub level: Level,
 }
 
 impl Message {
@@ -88,8 +91,11 @@ fn retry_after(text: &str, now: WallTime) -> Option<Duration> {
 }
 
 fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: WallTime) -> Option<Request<Bytes>> {
-    let Message { revision, records, part, is_trimmed, console_page } = message;
-    let events = &Vec::from_iter(records.into_iter().map(AuditEvent::from));
+    let Message { revision, records, part, is_trimmed, console_page, level } = message;
+    // Only an admin of everything can set a hook without a namespace. Its receiver may keep the chain.
+    let rights = if hook.filter.namespace.is_none() { Grants::everywhere(Role::Secrets) } else { Grants::none() };
+    let recipient = Recipient { rights: &rights, level };
+    let events: &Vec<AuditEvent> = &records.into_iter().map(|record| recipient.show(record)).collect();
     // These only accompany another event.
     let is_own =
         |it: &&AuditEvent| !["policy.override", "change.reason", "change.approval-void"].contains(&&*it.action);

@@ -6,10 +6,10 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use super::verifier::{self, Verification};
 use crate::base::limits::limits;
 use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
-use crate::base::{GroupId, LogId, json_bytes};
+use crate::base::{GroupId, Level, LogId, json_bytes};
 use crate::host::{Direction, Host, StoreError, Work};
 use crate::keys::{StateView, Views};
-use crate::model::{Action, ApiKeyName, AuditEvent, Digest, Entry, EventId, Grants, KeyState, Namespace, Role};
+use crate::model::{Action, ApiKeyName, AuditEvent, Content, Digest, EventId, Grants, KeyState, Namespace, Role};
 
 limits! {
     /// After this many events that the grants hide, a page merges the indexes of their namespaces, unless those are more.
@@ -49,8 +49,42 @@ pub struct AuditStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditRecord {
     pub event: AuditEvent,
-    pub old_value: Option<String>,
-    pub new_value: Option<String>,
+    pub old_value: AuditValue,
+    pub new_value: AuditValue,
+}
+
+/// The value before or after an event. It is sent between nodes: the first two variants have the bytes of an optional
+/// text, and the others exist from [`Level::PRIVATE_PAST`] on.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AuditValue {
+    /// There is none, it was erased, or the history no longer has it.
+    #[default]
+    Absent,
+    Plain(String),
+    /// An earlier plain value of a secret.
+    Veiled(String),
+    /// A secret. Its digest is that of the encrypted form, and allows no guess.
+    Encrypted,
+}
+
+impl AuditValue {
+    fn of(content: Content, level: Level) -> AuditValue {
+        let is_private = level >= Level::PRIVATE_PAST;
+        match content.unveiled() {
+            Some(plain) if is_private => AuditValue::Veiled(plain.to_owned()),
+            Some(plain) => AuditValue::Plain(plain.to_owned()),
+            None if !content.is_sealed => AuditValue::Plain(content.value),
+            None if is_private && !content.is_erased() => AuditValue::Encrypted,
+            None => AuditValue::Absent,
+        }
+    }
+
+    pub(super) fn text(&self) -> Option<&str> {
+        match self {
+            AuditValue::Plain(text) | AuditValue::Veiled(text) => Some(text),
+            AuditValue::Absent | AuditValue::Encrypted => None,
+        }
+    }
 }
 
 /// A page of the audit log, newest events first.
@@ -199,6 +233,21 @@ fn page(
 }
 
 impl AuditRecord {
+    /// An event without values.
+    pub fn bare(event: AuditEvent) -> AuditRecord {
+        AuditRecord { event, old_value: AuditValue::Absent, new_value: AuditValue::Absent }
+    }
+
+    /// Keeps only the kinds of the values, which decide who gets their digests.
+    pub fn without_texts(mut self) -> AuditRecord {
+        for value in [&mut self.old_value, &mut self.new_value] {
+            if let AuditValue::Plain(text) | AuditValue::Veiled(text) = value {
+                *text = String::new();
+            }
+        }
+        self
+    }
+
     /// The maximum length of the record as JSON.
     pub fn bytes(&self) -> usize {
         let value = |value: &Option<String>| value.as_deref().map_or(0, json_bytes);
@@ -212,8 +261,8 @@ impl AuditRecord {
             + notes.sum::<usize>()
             + names
             + request_id
-            + value(&self.old_value)
-            + value(&self.new_value)
+            + self.old_value.text().map_or(0, json_bytes)
+            + self.new_value.text().map_or(0, json_bytes)
     }
 }
 
@@ -225,14 +274,11 @@ pub fn with_values(view: &StateView, event: AuditEvent) -> Result<AuditRecord, S
     if !matches!(event.action, Action::ConfigSet | Action::ConfigDelete) {
         return Ok(with_api_key(view, event));
     }
-    let value_at = |revision: Option<LogId>| -> Result<Option<String>, StoreError> {
-        let Some(revision) = revision else { return Ok(None) };
+    let value_at = |revision: Option<LogId>| -> Result<AuditValue, StoreError> {
+        let Some(revision) = revision else { return Ok(AuditValue::Absent) };
         let state = view.read_key_state_of(namespace, key, revision.index)?;
         let state = state.filter(|state| state.revision() == revision).and_then(KeyState::live);
-        Ok(state.and_then(|Entry { content, .. }| match content.is_sealed {
-            true => content.unveiled().map(str::to_owned),
-            false => Some(content.value),
-        }))
+        Ok(state.map_or(AuditValue::Absent, |entry| AuditValue::of(entry.content, view.level())))
     };
     // In the order in which a page reads ahead.
     let (new_value, old_value) =
@@ -246,8 +292,10 @@ fn with_api_key(view: &StateView, event: AuditEvent) -> AuditRecord {
     let name = event.key.as_ref().filter(|_| is_of_api_key).and_then(|key| ApiKeyName::parse(key.as_str()).ok());
     let key = name.and_then(|name| view.api_keys().get(&name));
     // A later key may have the same name.
-    let described =
-        |digest: Option<Digest>| key.filter(|key| digest == Some(Digest::of_api_key(key))).map(|key| key.describe());
+    let described = |digest: Option<Digest>| {
+        let same = key.filter(|key| digest == Some(Digest::of_api_key(key)));
+        same.map_or(AuditValue::Absent, |key| AuditValue::Plain(key.describe()))
+    };
     let (old_value, new_value) = (described(event.old_digest), described(event.new_digest));
     AuditRecord { event, old_value, new_value }
 }

@@ -9,5 +9,6 @@ mod verifier;
 #[cfg(test)]
 mod tests;
 
-pub use actor::{AuditError, AuditHandle, AuditPage, AuditRecord, AuditStatus, with_values};
+pub use actor::{AuditError, AuditHandle, AuditPage, AuditRecord, AuditStatus, AuditValue, with_values};
+pub use json::Recipient;
 pub use verifier::{Break, Verification};

@@ -59,7 +59,7 @@ fn tamper(host: &FakeHost, key: Bytes, value: Option<Bytes>) {
 
 fn words(page: &AuditPage) -> Vec<String> {
     let word = |record: &AuditRecord| {
-        let value = |value: &Option<String>| value.clone().unwrap_or("-".into());
+        let value = |value: &super::AuditValue| value.text().unwrap_or("-").to_owned();
         let (event, old, new) = (&record.event, value(&record.old_value), value(&record.new_value));
         format!("{} {} {old}>{new}", event.id, event.action)
     };

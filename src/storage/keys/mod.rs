@@ -69,6 +69,7 @@ pub mod split;
 mod superseded;
 pub mod terms;
 mod tree;
+mod veil;
 mod view;
 
 pub use api_keys::ApiKeys;
@@ -88,4 +89,5 @@ pub use since::{Changed, ChangedPage, KeyChange};
 pub use space::{Space, everything, space_of};
 pub use superseded::Superseded;
 pub use tree::{Branch, Detail, EntryIndexes, Scope, TREE_BYTES_MAX};
+pub(crate) use veil::SecretSearch;
 pub use view::{ListPage, NamespacePage, Selection, StateView, Views, namespace_bytes};

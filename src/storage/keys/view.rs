@@ -7,6 +7,7 @@ use super::ahead::ReadAhead;
 use super::audit::Position;
 use super::current::{Closed, Layered, MemoryOnly};
 use super::meta::{self, Summary};
+use super::veil::Searches;
 use super::{
     ApiKeys, CurrentRows, RowError, Space, Steps, audit, config, history, lists, namespace_history, namespaces, quotas,
     resources, terms,
@@ -37,6 +38,7 @@ struct State {
     summary: Summary,
     current: Option<CurrentRows>,
     api_keys: ApiKeys,
+    searches: Searches,
 }
 
 /// Returns a view of the current state, for readers that do not depend on the Apply actor.
@@ -98,7 +100,8 @@ impl StateView {
             Some(current) => Arc::new(Layered { current: current.clone(), on_disk: stored.clone() }),
             None => stored.clone(),
         };
-        let state = State { store_name: store_name.to_owned(), stored, summary, current, api_keys };
+        let searches = Searches::default();
+        let state = State { store_name: store_name.to_owned(), stored, summary, current, api_keys, searches };
         StateView { group, view, state: Arc::new(state) }
     }
 
@@ -212,8 +215,8 @@ impl StateView {
             .transpose()
     }
 
-    /// A key's state at the revision with this index, if history still has it. If the entry is a secret now, its plain
-    /// values count as sealed too.
+    /// A key's state at the revision with this index, if history still has it. If the entry has been a secret since, a
+    /// plain value counts as sealed too.
     pub fn read_key_state_at(
         &self,
         namespace: &Namespace,
@@ -327,14 +330,12 @@ impl StateView {
     fn superseded(&self, current: &KeyState, row: &[u8]) -> Result<KeyState, StoreError> {
         let (namespace, key) = name_of(current);
         let mut state = history::decode_state(namespace.clone(), key.clone(), row).map_err(|e| self.unreadable(e))?;
-        let is_secret = matches!(current, KeyState::Live(entry) if entry.content.is_sealed);
-        if let KeyState::Live(old) = &mut state
-            && is_secret
-            && self.level() >= Level::TEAMS
-        {
-            old.content.veil();
-        }
+        self.veil(current, &mut state)?;
         Ok(state)
+    }
+
+    pub(super) fn searches(&self) -> &Searches {
+        &self.state.searches
     }
 
     /// The current state of a namespace.
@@ -500,7 +501,7 @@ impl StateView {
     }
 }
 
-fn name_of(state: &KeyState) -> (&Namespace, &Key) {
+pub(super) fn name_of(state: &KeyState) -> (&Namespace, &Key) {
     match state {
         KeyState::Live(entry) => (&entry.namespace, &entry.key),
         KeyState::Deleted(tombstone) => (&tombstone.namespace, &tombstone.key),

@@ -12,7 +12,7 @@ use super::watcher::Watcher;
 use super::{Ended, Filter, Revision, Since, Source};
 use crate::base::limits::limits;
 use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
-use crate::base::{LogId, LogIndex};
+use crate::base::{Level, LogId, LogIndex};
 use crate::host::{Host, StoreError, Work};
 use crate::keys::{Changed, ChangedPage, KeyChange};
 use crate::model::{Entry, Key, Namespace};
@@ -125,6 +125,7 @@ impl Shared {
 
     /// Reads new changes into memory as long as there are watchers.
     async fn read_new_changes(self: Arc<Self>) {
+        let mut level = self.source.level();
         loop {
             let next = self.recent().upto().index.next();
             if !self.source.wait_applied(next).await {
@@ -139,7 +140,14 @@ impl Shared {
                     return;
                 }
             }
-            let read = self.read_store(Shared::read_next_changes).await;
+            let read = self.read_store(move |hub| hub.read_next_changes(level)).await;
+            if self.source.level() != level {
+                // The events in memory may have values that the new level veils.
+                level = self.source.level();
+                let upto = self.recent().upto();
+                let woken = self.recent().reset(upto);
+                wake(&woken);
+            }
             if let Ok(Some(budget)) = read {
                 self.fetch_next_changes(budget).await;
             } else if let Err(error) = read {
@@ -187,8 +195,9 @@ impl Shared {
         }
     }
 
-    /// Reads the next changes into memory. Returns the budget for them if they have to be fetched.
-    fn read_next_changes(&self) -> Result<Option<OwnedSemaphorePermit>, StoreError> {
+    /// Reads the next changes into memory. Returns the budget for them if they have to be fetched. It keeps none once
+    /// the cluster has left `level`.
+    fn read_next_changes(&self, level: Level) -> Result<Option<OwnedSemaphorePermit>, StoreError> {
         let upto = self.recent().upto();
         // If slow clients use the whole budget, each watcher reads for itself.
         let woken = match self.new_budget.clone().try_acquire_many_owned(units(READ_BYTES_MAX.get())) {
@@ -197,6 +206,7 @@ impl Shared {
                 self.recent().reset(last)
             }
             Ok(budget) => match self.source.changed_since(upto.index, &|_, _| true, WATCH_BYTES.get())? {
+                Since::Changed(_) if self.source.level() != level => return Ok(None),
                 Since::Changed(page) => {
                     if self.hides_old_values(upto, &page)? {
                         let woken = self.recent().reset(upto);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Ended, Filter};
-use crate::base::{LogId, LogIndex};
+use crate::base::{Level, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError};
 use crate::keys::ChangedPage;
 use crate::model::{Key, Namespace};
@@ -24,6 +24,10 @@ pub trait Source: Send + Sync {
     /// The revision of the last erasure.
     fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         Ok(None)
+    }
+    /// The format level, which decides which earlier values are veiled.
+    fn level(&self) -> Level {
+        Level::FIRST
     }
     /// Up to which index the applied changes may be of entries that other groups or nodes have. The hub does not learn
     /// in time that those were erased, or have become secrets.

@@ -42,6 +42,8 @@ fn an_erased_value_leaves_all_responses_the_data_directories_and_new_backups() {
         format!("config/app?at={first}"),
         format!("diff/app?from={first}"),
         format!("watch?namespace=app&from={start}"),
+        "config/app/password/history".to_owned(),
+        "audit/app".to_owned(),
     ];
     let shows = |user: &User<'_>, path: &str| {
         user.send_with(&format!("GET {path}"), &[("X-Confman-Consistency", "linearizable")], json!(null))
@@ -51,15 +53,15 @@ fn an_erased_value_leaves_all_responses_the_data_directories_and_new_backups() {
     for path in &past {
         assert!(shows(&admin, path) && !shows(&reader, path), "{path}");
     }
-    assert!(shows(&reader, "config/app/password/history") && shows(&reader, "audit/app") && !shows(&reader, "changes"));
+    assert!(!shows(&reader, "changes"));
 
     reader.says("erase app password --yes", 3, "admin");
     admin.says("erase app passwrod --yes", 1, "nothing was erased");
     // The split may still remove its old rows.
     wait_for("the end of the split", || admin.ask("POST config/app/password/erase?dryRun=true").with_status(&[200]));
     admin.says("erase app password", 2, "--yes");
-    admin.says("erase app password --yes", 0, "can still be guessed");
-    for path in past.iter().map(String::as_str).chain(["config/app/password/history", "audit", "changes"]) {
+    admin.says("erase app password --yes", 0, "old backups");
+    for path in past.iter().map(String::as_str).chain(["audit", "changes"]) {
         wait_for(path, || shows(&admin, path).such_that(|shows| !shows));
     }
     assert_eq!(refused(admin.ask(&format!("GET {}", past[1])), 410, "compacted")["erased"], "app/-/password");

@@ -51,7 +51,6 @@
 <   "revision": "<r2>",
 <   "warnings": [
 <     "the current value is plain, and stays. If it must go too, make the entry a secret or delete it, and erase again",
-<     "the audit log keeps the digests of the values, so a weak value can still be guessed",
 <     "old backups still have the values, and so may clients and the receivers of hooks",
 <     "if it was a password, you must change the password"
 <   ]

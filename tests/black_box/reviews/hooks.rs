@@ -133,9 +133,9 @@ fn a_hook_gets_all_events_in_order_despite_a_failing_receiver_and_a_killed_leade
     receiver.wait_event("last");
 
     let log = cluster.pages(leader, "/audit/app");
-    let expected = Vec::from_iter(log.iter().rev().filter(|it| it["action"] == "config.set").map(|it| &it["hash"]));
+    let expected = Vec::from_iter(log.iter().rev().filter(|it| it["action"] == "config.set").map(|it| &it["id"]));
     wait_for("all events", || {
-        receiver.events().such_that(|events| events.iter().map(|it| &it["hash"]).eq(expected.iter().copied()))
+        receiver.events().such_that(|events| events.iter().map(|it| &it["id"]).eq(expected.iter().copied()))
     });
     assert!(receiver.events().iter().all(|event| event.get("newValue").is_none()));
     let messages = receiver.messages();

@@ -12,6 +12,7 @@ use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
 use crate::model::reads::Reading;
 use crate::model::state::{Cut, Id};
+use crate::model::veil::Known;
 
 /// The namespaces of a plan, with their parents in one state.
 #[derive(PartialEq)]
@@ -188,6 +189,11 @@ impl<'a> Snapshots<'a> {
             _ => past.map(Cow::Borrowed),
         };
         let mut then = Choices::from_iter(entries[self.wish.namespace.as_str()].iter().map(form));
+        match past.map(|past| (past, self.reading.is_veiled(past))) {
+            Some((past, Known::Yes)) => then = vec![Some(as_secret(past))],
+            Some((past, Known::Maybe)) => then.push(Some(as_secret(past))),
+            _ => {}
+        }
         // An erased value reads as a secret too.
         if let Some(past) = past.filter(|past| self.reading.is_erased(past, || true)) {
             then.retain(|_| !self.reading.is_erased(past, || false));

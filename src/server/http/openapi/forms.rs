@@ -40,6 +40,7 @@ const TEXTS: &[(&str, &[&str], &str, &str)] = &[
 
 /// All shared schemas.
 pub(super) fn all() -> Vec<Form> {
+    const DIGEST: &str = "^(sha256:[0-9a-f]{64}|withheld(:[0-9]+:[0-9]+)?)$";
     const HASH: &str = "2e1f0d3c4b5a69788796a5b4c3d2e1f00f1e2d3c4b5a69788796a5b4c3d2e1f0";
     let text = |example: &str, about: &str| json!({ "type": "string", "examples": [example], "description": about });
     let limited = |example: &str, bytes_max: usize| text(example, &format!("At most {bytes_max} bytes of UTF-8."));
@@ -60,8 +61,8 @@ pub(super) fn all() -> Vec<Form> {
         form("Consistency", &[], one_of(consistency::MODES)),
         form("OnStale", &[], one_of(&["redirect"])),
         form("Url", &["url", "leader"], url()),
-        form("Hash", &["previousHash", "hash", "lastHash"], hexadecimal("", HASH)),
-        form("Digest", &["oldDigest", "newDigest", "digest"], hexadecimal("sha256:", HASH)),
+        form("Hash", &["previousHash", "hash", "lastHash"], matching("^([0-9a-f]{64})?$", HASH)),
+        form("Digest", &["oldDigest", "newDigest", "digest"], matching(DIGEST, &format!("sha256:{HASH}"))),
     ];
     all.extend(TEXTS.iter().map(|(name, members, example, about)| form(name, members, text(example, about))));
     all
@@ -109,8 +110,7 @@ fn url() -> Value {
     })
 }
 
-fn hexadecimal(prefix: &str, example: &str) -> Value {
-    let (pattern, example) = (format!("^{prefix}[0-9a-f]{{64}}$"), format!("{prefix}{example}"));
+fn matching(pattern: &str, example: &str) -> Value {
     json!({ "type": "string", "pattern": pattern, "examples": [example] })
 }
 

@@ -4,6 +4,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 
 use crate::api::{EventFilter, Verification};
+use crate::audit::Recipient;
 use crate::base::GroupId;
 use crate::host::Work;
 use crate::http::HttpState;
@@ -129,13 +130,17 @@ pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
 
 async fn page(state: HttpState, call: Call, namespace: Option<Namespace>) -> Result<Response, Problem> {
     let page = call.query.page()?;
-    let (revisions, value, until) = call.reader(&state).events(namespace, &filter(&call.query)?, page).await?;
+    let reader = call.reader(&state);
+    let (revisions, value, until) = reader.events(namespace, &filter(&call.query)?, page).await?;
+    let rights = reader.rights().clone();
+    let level = reader.recipient().level;
     let (applied, limit) = (revisions.get(GroupId::MAIN), page.limit);
     let revision = applied.map(|_| revisions.to_string());
     // Serializing a long page here would block other tasks.
     let list = state.host().offload(Work::Compute, move || {
+        let recipient = Recipient { rights: &rights, level };
         shape::to_json(&AuditList {
-            items: value.records.into_iter().map(Into::into).collect(),
+            items: value.records.into_iter().map(|record| recipient.show(record)).collect(),
             revision,
             complete_until: until.map(|until| until.to_string()),
             pagination: shape::pagination(limit, value.next_cursor),

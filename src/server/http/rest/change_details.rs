@@ -3,15 +3,17 @@
 use std::collections::BTreeMap;
 
 use super::rollouts::{shown_plan, shown_progress};
-use crate::base::WallTime;
+use crate::audit::Recipient;
+use crate::base::{Level, WallTime};
 use crate::config::format_duration;
 use crate::model::{
-    ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Grants, Key, Namespace, Role, RolloutSummary,
-    TxnOp,
+    ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Key, Namespace, Role, RolloutSummary, TxnOp,
 };
 use crate::wire::{self, InheritedValue, MissingApprovals};
 
-pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest {
+pub(super) fn details(shown: ChangeView, recipient: Recipient<'_>) -> wire::ChangeRequest {
+    let digest = digest(&shown, recipient);
+    let grants = recipient.rights;
     let ChangeView { id, revision, updated_at, change, approvals_needed, moved, reach, .. } = shown;
     let missing = shown.missing_approvals.into_iter();
     let approvals_missing =
@@ -65,7 +67,7 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
     wire::ChangeRequest {
         id,
         state: wire::ChangeState::ALL[change.state as usize],
-        digest: change.digest.to_string(),
+        digest,
         author: change.author,
         created_at: change.created_at.to_string(),
         updated_at: updated_at.to_string(),
@@ -100,6 +102,21 @@ pub(super) fn details(shown: ChangeView, grants: &Grants) -> wire::ChangeRequest
         warnings: Vec::new(),
         editors,
         self_approval_in: shown.self_approval.iter().map(Namespace::to_string).collect(),
+    }
+}
+
+/// The digest covers the proposed values, so a guess at a hidden one could be tested against it.
+fn digest(shown: &ChangeView, Recipient { rights, level }: Recipient<'_>) -> String {
+    let is_hidden = |op: &TxnOp| match op {
+        TxnOp::Set { namespace, content, .. } => {
+            (content.is_erased() || content.unveiled().is_some()) && !rights.allow(Role::Secrets, namespace)
+        }
+        TxnOp::Delete { .. } => false,
+    };
+    if level >= Level::PRIVATE_PAST && shown.change.draft.txn.ops().iter().any(is_hidden) {
+        wire::WITHHELD_DIGEST.to_owned()
+    } else {
+        shown.change.digest.to_string()
     }
 }
 

@@ -10,6 +10,7 @@ use super::change_details::details;
 use super::resources::{self, Served};
 use super::{checks, restore, rollouts, txn};
 use crate::api::{Found, Keys, ResourceFilter, plain_over_secret};
+use crate::audit::Recipient;
 use crate::base::{LogId, WallTime};
 use crate::config::parse_duration;
 use crate::http::HttpState;
@@ -20,7 +21,7 @@ use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
-use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, execute, note, on_follower, submission};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, execute, note, on_follower, submission};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{
@@ -179,8 +180,9 @@ impl Served for ChangeRequest {
         if is_valid { Ok(id.to_owned()) } else { Err(resources::absent::<ChangeRequest>(None)) }
     }
 
-    fn show(_: &HttpState, _: &Keys, grants: &Grants, found: Found) -> Option<wire::ChangeRequest> {
-        if let Found::Change(_, change) = found { Some(details(*change, grants)) } else { None }
+    fn show(state: &HttpState, _: &Keys, rights: &Grants, found: Found) -> Option<wire::ChangeRequest> {
+        let recipient = Recipient { rights, level: state.main().level() };
+        if let Found::Change(_, change) = found { Some(details(*change, recipient)) } else { None }
     }
 }
 
@@ -189,7 +191,7 @@ async fn get(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let Found::Change(_, change) = found else { return Err(resources::absent::<ChangeRequest>(version)) };
     let revision = change.revision;
     let disarmed = state.services().warnings.warnings_of_draft(&change.change, &call.caller().rights);
-    let mut shown = details(*change, &call.caller().grants);
+    let mut shown = details(*change, call.reader(&state).recipient());
     // Clients poll a change in its other states, and nobody reviews it then.
     if shown.state == wire::ChangeState::Draft {
         let reader = call.reader(&state);
@@ -213,15 +215,15 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
 
 const EXAMPLE: &str = r#"{"reason":"...","ops":[{"set":{"namespace":"a","key":"k","value":"..."}}]}"#;
 
-async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<(Draft, Secrecy), Problem> {
+async fn draft(state: &HttpState, query: &Query, asked: DraftRequest) -> Result<(Draft, Intent), Problem> {
     let DraftRequest { reason, ops, compare, publish_at, confirm_within, .. } = asked;
     let time = |text: String| {
         WallTime::parse(&text).ok_or_else(|| Problem::invalid("publishAt is a time like 2030-01-02T03:04:05Z"))
     };
     let (publish_at, confirm_within) = (publish_at.map(time).transpose()?, duration("confirmWithin", confirm_within)?);
-    let (reason, (txn, secrecy)) =
+    let (reason, (txn, intent)) =
         (note("reason", reason)?, txn::checked(state, query, TxnRequest { compare, ops }).await?);
-    Ok((Draft { reason, txn, publish_at, confirm_within }, secrecy))
+    Ok((Draft { reason, txn, publish_at, confirm_within }, intent))
 }
 
 pub(super) fn duration(member: &str, text: Option<String>) -> Result<Option<Duration>, Problem> {
@@ -250,14 +252,14 @@ async fn create(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     asked
         .ops
         .extend(secrets.iter().map(|it| wire::TxnOp::Delete { namespace: it.namespace.clone(), key: it.key.clone() }));
-    let (mut draft, mut secrecy) = draft(&state, &call.query, asked).await?;
+    let (mut draft, mut intent) = draft(&state, &call.query, asked).await?;
     let mut copied_at = None;
     if !secrets.is_empty() {
         let (reader, caller) = (call.reader(&state), call.caller());
-        copied_at = Some(restore::fill(&reader, caller, &secrets, &mut draft, &mut secrecy).await?);
+        copied_at = Some(restore::fill(&reader, caller, &secrets, &mut draft, &mut intent).await?);
     }
     let op = Review { qualifier: plan, ..Review::create(draft) }.into();
-    send_with_copies(&state, call, op, secrecy, copied_at).await
+    send_with_copies(&state, call, op, intent, copied_at).await
 }
 
 async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -270,7 +272,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     // They hold the places of the kept operations while names and limits are checked.
     ops.extend(keep.into_iter().map(|EntryName { namespace, key, .. }| wire::TxnOp::Delete { namespace, key }));
     let asked = DraftRequest { reason, ops, compare, publish_at, confirm_within, ..DraftRequest::default() };
-    let (mut draft, secrecy) = draft(&state, &call.query, asked).await?;
+    let (mut draft, intent) = draft(&state, &call.query, asked).await?;
     if draft.txn.ops().len() > sent {
         call.wanted.linearizable = true;
     }
@@ -280,7 +282,7 @@ async fn edit(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         *op = kept(&old.change.draft, op.name())?;
     }
     draft.txn = Txn::new(draft.txn.compare().to_vec(), ops).map_err(|error| Problem::invalid(error.to_string()))?;
-    send(&state, call, Review { home, id: old.id, step: Step::Edit(draft), qualifier: plan }.into(), secrecy).await
+    send(&state, call, Review { home, id: old.id, step: Step::Edit(draft), qualifier: plan }.into(), intent).await
 }
 
 fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Problem> {
@@ -298,6 +300,10 @@ fn kept(old: &Draft, (namespace, key): (&Namespace, &Key)) -> Result<TxnOp, Prob
 const DIGEST_EXAMPLE: &str = r#"{"digest":"sha256:..."}"#;
 
 fn digest(text: &str) -> Result<Digest, Problem> {
+    if text.starts_with(wire::WITHHELD_DIGEST) {
+        // No change has this digest. Apply says why the step is refused.
+        return Ok(Digest([0; 32]));
+    }
     Digest::parse(text).ok_or_else(|| Problem::invalid("digest is that of the change, like sha256:..."))
 }
 
@@ -312,7 +318,7 @@ async fn publish(state: HttpState, mut call: Call) -> Result<Response, Problem> 
         body::json(state.host(), &call.headers, std::mem::take(&mut call.body), DIGEST_EXAMPLE).await?;
     let (step, (home, change)) = (Step::Publish(digest(&asked.digest)?), locate(&state, &mut call).await?);
     let op = Review { home, id: change.id, step, qualifier: asked.no_rollout.then_some(Qualifier::NoRollout) }.into();
-    send(&state, call, op, Secrecy::new()).await
+    send(&state, call, op, Intent::default()).await
 }
 
 async fn reject(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -322,7 +328,7 @@ async fn reject(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let reason = reason.map(|reason| note("reason", reason)).transpose()?;
     let (home, change) = locate(&state, &mut call).await?;
     let review = Review { home, id: change.id, step: Step::Reject, qualifier: reason.map(Qualifier::Reason) };
-    send(&state, call, review.into(), Secrecy::new()).await
+    send(&state, call, review.into(), Intent::default()).await
 }
 
 async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> {
@@ -334,7 +340,7 @@ async fn comment(state: HttpState, mut call: Call) -> Result<Response, Problem> 
 async fn make(state: HttpState, mut call: Call, step: Step) -> Result<Response, Problem> {
     body::none(std::mem::take(&mut call.body), "add a comment to say why").await?;
     let (home, change) = locate(&state, &mut call).await?;
-    send(&state, call, Review::new(home, change.id, step).into(), Secrecy::new()).await
+    send(&state, call, Review::new(home, change.id, step).into(), Intent::default()).await
 }
 
 /// The change request, and its home.
@@ -352,8 +358,8 @@ pub(super) async fn locate(state: &HttpState, call: &mut Call) -> Result<(Namesp
     Ok((home, change))
 }
 
-pub(super) async fn send(state: &HttpState, call: Call, op: Op, secrecy: Secrecy) -> Result<Response, Problem> {
-    send_with_copies(state, call, op, secrecy, None).await
+pub(super) async fn send(state: &HttpState, call: Call, op: Op, intent: Intent) -> Result<Response, Problem> {
+    send_with_copies(state, call, op, intent, None).await
 }
 
 /// `copied_at` is the revision at which secrets of the draft were read from the history.
@@ -361,13 +367,13 @@ async fn send_with_copies(
     state: &HttpState,
     call: Call,
     op: Op,
-    secrecy: Secrecy,
+    intent: Intent,
     copied_at: Option<LogId>,
 ) -> Result<Response, Problem> {
     let compares = op.draft().map(|draft| draft.txn.compare().to_vec()).unwrap_or_default();
-    let (grants, hop) = (call.caller().grants.clone(), call.query.hop()?);
+    let hop = call.query.hop()?;
     let mut submission = submission(&call.headers, &call.context, call.caller(), op)?;
-    submission.secrecy = secrecy;
+    submission.intent = intent;
     submission.set_copied_at(copied_at);
     let caller = call.caller.clone().expect("a write is on no open route");
     let sender = (&*caller, &*call.headers, hop);
@@ -381,7 +387,8 @@ async fn send_with_copies(
                 let secret = inherited.as_ref().filter(|entry| is_plain && entry.content.is_sealed);
                 call.context.warn(secret.map(|secret| plain_over_secret(op.name().0, secret)));
             }
-            let response = resources::respond(state, status, version, details(*change, &grants)).await;
+            let shown = details(*change, Recipient { rights: &caller.rights, level: state.main().level() });
+            let response = resources::respond(state, status, version, shown).await;
             Ok(resources::tagged(response, applied.revision))
         }
         Outcome::CompareFailed { failed } => Err(txn::compare_failed(&compares, &failed).version(version)),

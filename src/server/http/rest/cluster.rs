@@ -54,6 +54,9 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
         alarms: view.alarms.iter().map(alarm).collect(),
         warnings: state.api().warnings(&view.members, &state.services().status.describe(&view.members), &health),
     };
+    if !call.reader(&state).recipient().may_see_hashes() {
+        body.nodes.iter_mut().flat_map(|node| &mut node.groups).for_each(|group| group.state_hash.clear());
+    }
     let of_connections = diagnose(&body, &[&body], "This node may be cut off: `confman status` asks the others too");
     body.warnings.splice(..0, of_connections);
     Ok(shape::json(StatusCode::OK, None, &body))

@@ -23,8 +23,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {
         id: "listHistory",
         summary: "Show the revision history of an entry",
-        description: "Newest first, including deletions. A key that was never set is 404. A secret has no `value`, unless the key may \
-                      read it.",
+        description: "Newest first, including deletions. A key that was never set is 404. A secret and its earlier plain values have no \
+                      `value`, unless the key may read it.",
         parameters: &[REVEAL, LIMIT, CURSOR],
         answers: &[answer(200, "A page.", &[json::<HistoryList>()])],
         problems: &[Slug::InvalidCursor, Slug::CursorExpired, Slug::NotFound],
@@ -36,7 +36,8 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "rollbackEntry",
         summary: "Roll an entry back to a revision",
         description: "Writes the value and type that the entry had at a revision of its history, as a new revision. If \
-                      that revision deleted the entry, it is deleted again. History keeps all revisions. The old value \
+                      that revision deleted the entry, it is deleted again. History keeps all revisions. An earlier plain \
+                      value of a secret returns as a secret. The old value \
                       is looked up when the write is applied, so that no other write comes between.",
         has_etag: true,
         body: &[json::<RollbackRequest>()],
@@ -179,7 +180,6 @@ async fn erase(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         call.reader(&state).entry(&namespace, &key, ReadOptions::default()).await.ok().and_then(|it| it.value);
     let stays = "the current value is plain, and stays. If it must go too, make the entry a secret or delete it, and erase again";
     let warnings = current.filter(|entry| !entry.content.is_sealed).map(|_| stays).into_iter().chain([
-        "the audit log keeps the digests of the values, so a weak value can still be guessed",
         "old backups still have the values, and so may clients and the receivers of hooks",
         "if it was a password, you must change the password",
     ]);

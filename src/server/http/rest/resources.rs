@@ -24,7 +24,7 @@ pub(crate) trait Served: Resource {
     /// The name in the path.
     fn name(call: &Call) -> Result<String, Problem>;
 
-    fn show(state: &HttpState, keys: &Keys, grants: &Grants, found: Found) -> Option<Self::Wire>;
+    fn show(state: &HttpState, keys: &Keys, rights: &Grants, found: Found) -> Option<Self::Wire>;
 }
 
 /// A resource that the request may read, and the version in which it was found.
@@ -51,7 +51,7 @@ pub(crate) async fn get<R: Served>(state: HttpState, mut call: Call) -> Result<R
     };
     let keys = state.main().vault().current_keys().await?;
     Ok(tagged(
-        respond(&state, StatusCode::OK, version, R::show(&state, &keys, &call.caller().grants, found)).await,
+        respond(&state, StatusCode::OK, version, R::show(&state, &keys, &call.caller().rights, found)).await,
         revision,
     ))
 }
@@ -78,10 +78,11 @@ pub(crate) async fn page<R: Served>(state: HttpState, call: Call, only: Resource
     let keys = state.main().vault().current_keys().await?;
     let revision = (!versions.is_empty()).then(|| versions.to_string());
     let pagination = shape::pagination(asked.limit, page.next.map(hex::encode));
-    let (node, grants) = (state.clone(), call.caller().grants.clone());
+    let node = state.clone();
+    let rights = call.caller().rights.clone();
     let encode = move || {
         // One at a time: as a tree, a schema can need a hundred times its size.
-        let shown = page.found.into_iter().filter_map(|found| R::show(&node, &keys, &grants, found));
+        let shown = page.found.into_iter().filter_map(|found| R::show(&node, &keys, &rights, found));
         let items = shown.map(|item| to_raw_value(&item).expect("plain data with string keys")).collect();
         shape::to_json(&ResourceList { items, revision, pagination })
     };

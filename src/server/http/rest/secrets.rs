@@ -5,15 +5,14 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::api::{Hidden, KeyStatus, ReadOptions, Reader};
+use crate::api::{Hidden, KeyStatus};
 use crate::base::{LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
-use crate::http::request::write::{Secrecy, refused, write};
-use crate::http::response::answer::Context;
+use crate::http::request::write::{refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Keyring, Op, Outcome, Role};
@@ -85,22 +84,6 @@ pub(crate) fn locked(master_key: &str) -> Problem {
          and send SIGHUP. `confman secrets status` shows the keys of all nodes"
     );
     Problem::new(Slug::SecretUnavailable, detail).retry_later()
-}
-
-/// Whether one of the entries that a write makes secrets is plain now. False if this node cannot tell.
-pub(super) async fn any_is_plain(reader: &Reader<'_>, secrecy: &Secrecy) -> bool {
-    for ((namespace, key), _) in secrecy.iter().filter(|(_, is_secret)| **is_secret) {
-        let Ok(found) = reader.entry(namespace, key, ReadOptions::default()).await else { break };
-        if found.value.is_some_and(|entry| !entry.content.is_sealed) {
-            return true;
-        }
-    }
-    false
-}
-
-/// Adds the warning that an entry has become a secret.
-pub(super) fn warn_of_old_values(context: &Context, was_plain: bool) {
-    context.warn(was_plain.then(|| wire::OLD_VALUES_WARNING.to_owned()));
 }
 
 async fn get(state: HttpState, call: Call) -> Result<Response, Problem> {

@@ -104,10 +104,11 @@ impl Courier {
             self.checkpoint().await?;
             let (records, is_trimmed) = match has_values {
                 true => services.hooks.with_public_values(api, events).await.ok()?,
-                false => (events.iter().map(bare).collect(), self.hook.has_values),
+                false => (events.iter().cloned().map(AuditRecord::bare).collect(), self.hook.has_values),
             };
             let sizes = Vec::from_iter(records.iter().map(AuditRecord::bytes));
-            let message = Message { revision, records, part, is_trimmed, console_page: services.hooks.console_page() };
+            let console_page = services.hooks.console_page();
+            let message = Message { revision, records, part, is_trimmed, console_page, level: api.level() };
             let is_large = message.bytes() > PART_BYTES.get() && self.hook.format == HookFormat::Json;
             let hook = services.hook_credentials.open_hook(&self.record).await;
             let (attempt, retry_after) = hooks::send_message(host, services.hooks.receivers(), hook, message).await;
@@ -148,10 +149,6 @@ impl Courier {
         let is_overtaken = record.body::<Hook>().position(duties.apply.group()) > self.position;
         (record.revision == self.record.revision && !is_overtaken && duties.leads()).then_some(())
     }
-}
-
-pub(super) fn bare(event: &AuditEvent) -> AuditRecord {
-    AuditRecord { event: event.clone(), old_value: None, new_value: None }
 }
 
 /// Each part has at least one event.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use super::courier::{BACKOFF_MIN, bare};
+use super::courier::BACKOFF_MIN;
+use crate::api::AuditRecord;
 use crate::base::limits::limits;
 use crate::base::{LogIndex, Pauses};
 use crate::hooks::{self, Message};
@@ -48,7 +49,8 @@ async fn end(duties: Duties, ended: Arc<Record>) {
         (&duties, ended.revision, ended.body());
     let (view, before) = (main.view(), (LogIndex(revision.index.0 - 1), u32::MAX));
     let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
-    let message = Message { revision, records: events.iter().map(bare).collect(), ..Message::default() };
+    let records = events.into_iter().map(AuditRecord::bare).collect();
+    let message = Message { revision, records, level: api.level(), ..Message::default() };
     // A restore fires nothing.
     let attempts =
         if Hook::is_paused(&ended, services.hooks.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS.get() as u32 };

@@ -128,12 +128,12 @@ impl AuditLog {
         Ok((revisions, AuditAnswer { records, next_cursor }, until))
     }
 
-    /// All events of one revision, in their order. An unknown revision has none.
+    /// All events of one revision, in their order, with empty values. An unknown revision has none.
     pub(in crate::api) async fn events_of(
         &self,
         revision: LogId,
         wanted: &Wanted,
-    ) -> Result<Vec<AuditEvent>, ReadError> {
+    ) -> Result<Vec<AuditRecord>, ReadError> {
         let group = revision.group();
         let is_known = || group == GroupId::MAIN || self.groups.registry().groups.contains_key(&group);
         let mut events = Vec::new();
@@ -156,7 +156,8 @@ impl AuditLog {
             let Some(oldest) = records.last() else { break };
             before = oldest.event.id;
             limit = before.n as usize;
-            events.extend(records.into_iter().map(|record| record.event));
+            self.add_moved_values(&self.groups.registry(), &mut records).await?;
+            events.extend(records.into_iter().map(AuditRecord::without_texts));
         }
         events.reverse();
         Ok(events)

@@ -17,6 +17,7 @@ use crate::api::groups::read::EntryReads;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::{ApiHandle, AuditRecord, Moment, ReadError, Reader, ResourceFilter};
 use crate::apply::model_view;
+use crate::audit::AuditValue;
 use crate::base::limits::limits;
 use crate::base::{GroupId, LogId, LogIndex};
 use crate::host::{Receivers, StoreError, Work};
@@ -279,7 +280,7 @@ impl Hooks {
         Ok(try_join_all(registry.ids().map(ask)).await?.into_iter().sum())
     }
 
-    /// Like [`Hooks::with_values`], without any value of an entry that is a secret now. Also returns whether other
+    /// Like [`Hooks::with_values`], without any earlier value of a secret. Also returns whether other
     /// values are missing.
     pub async fn with_public_values(
         &self,
@@ -292,16 +293,18 @@ impl Hooks {
                 continue;
             };
             let is_secret = |entry: Entry| entry.content.is_sealed && !entry.content.is_erased();
-            if self.entries.entry(name, (None, false), &any).await?.value.is_some_and(is_secret) {
-                (*old_value, *new_value) = (None, None);
-                continue;
-            }
+            let is_secret_now = self.entries.entry(name, (None, false), &any).await?.value.is_some_and(is_secret);
             for (revision, value) in
                 [(event.old_revision, old_value), (event.new_digest.map(|_| event.id.revision), new_value)]
             {
-                if let (Some(revision), None, false) = (revision, value, is_trimmed) {
-                    let then = self.entries.entry(name, (Some(Moment::Revision(revision)), false), &any).await;
-                    is_trimmed = !then.is_ok_and(|then| then.value.is_some_and(is_secret));
+                match (revision, &*value) {
+                    (_, AuditValue::Veiled(_)) => *value = AuditValue::Absent,
+                    (_, AuditValue::Plain(_)) if is_secret_now => *value = AuditValue::Absent,
+                    (Some(revision), AuditValue::Absent) if !is_secret_now && !is_trimmed => {
+                        let then = self.entries.entry(name, (Some(Moment::Revision(revision)), false), &any).await;
+                        is_trimmed = !then.is_ok_and(|then| then.value.is_some_and(is_secret));
+                    }
+                    _ => {}
                 }
             }
         }
@@ -313,7 +316,7 @@ impl Hooks {
         let mut records = audit_values(replica, events.to_vec()).await?;
         self.audit.add_moved_values(&self.groups.registry(), &mut records).await?;
         let rest = events[records.len()..].iter().cloned();
-        records.extend(rest.map(|event| AuditRecord { event, old_value: None, new_value: None }));
+        records.extend(rest.map(AuditRecord::bare));
         Ok(records)
     }
 

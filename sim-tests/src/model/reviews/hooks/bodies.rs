@@ -13,6 +13,7 @@ use crate::model::environments::is_secret;
 use crate::model::erasure::Applied;
 use crate::model::pattern::{Variables, any, brief, optional, some_text};
 use crate::model::state::{Change, Cut, Id, text};
+use crate::model::veil::{Known, Recipient};
 use crate::receiver::Message;
 
 /// These actions are the type of a message only if it has no other.
@@ -138,6 +139,10 @@ impl Model {
                 _ if hook["values"] == false => event[member] = Value::Null,
                 None => {}
                 Some(_) if is_secret_now => event[member] = Value::Null,
+                Some(entry) if state.is_veiled(logs, entry, &sender.applied) == Known::Yes => {
+                    event[member] = Value::Null;
+                    trimmed.raise(Trimmed::Maybe);
+                }
                 // A secret that is erased or no longer kept counts like any other value.
                 Some(entry) if is_secret(entry) => trimmed.raise(Trimmed::Maybe),
                 Some(entry) => {
@@ -150,6 +155,14 @@ impl Model {
                 }
             }
         }
+        let is_of_cluster = text(&hook["namespace"]).is_empty();
+        let recipient = Recipient {
+            has_right: is_of_cluster,
+            has_all_rights: is_of_cluster,
+            group: change.stamp.at.group(),
+            gets_all_values: hook["values"] == true && !sender.was_refused && !self.is_large(change),
+        };
+        audit.withhold(number, &mut event, &recipient, sent);
         event
     }
 

@@ -93,7 +93,8 @@ impl ApiHandle {
         };
         let (namespace, key, limit) = (namespace.clone(), key.clone(), page.limit);
         let page = self.look(&view, move |view| {
-            let found = view.read_history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
+            let mut found = view.read_history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
+            view.veil_history(&mut found.states)?;
             let last = found.states.last().filter(|_| found.more);
             let next = last.map(|last| Position::BeforeIndex(last.revision().index));
             let next_cursor = Cursor::of_next_page(view, revision, next, &query)?;

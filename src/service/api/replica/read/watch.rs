@@ -6,7 +6,7 @@ use super::past::kept;
 use super::{ReadAnswer, ReadError};
 use crate::api::replica::actor::{ApiHandle, WeakApi};
 use crate::api::replica::backend::State;
-use crate::base::{GroupId, LogId, LogIndex};
+use crate::base::{GroupId, Level, LogId, LogIndex};
 use crate::host::{BoxFuture, StoreError};
 use crate::keys::{KeyChange, StateView};
 use crate::model::{Key, KeyState, Namespace};
@@ -70,6 +70,10 @@ impl Source for Changes {
 
     fn last_erasure(&self) -> Result<Option<LogId>, StoreError> {
         self.0.view().last_erasure()
+    }
+
+    fn level(&self) -> Level {
+        self.0.view().level()
     }
 
     fn elsewhere_upto(&self, _: LogIndex) -> Option<LogIndex> {

@@ -189,7 +189,8 @@ impl Reader<'_> {
         self.confirmed(self.services.lists.quotas(self.grants().clone(), &self.wanted).await)
     }
 
-    /// A page of the audit log, and after a split the log time up to which it is complete.
+    /// A page of the audit log, and after a split the log time up to which it is complete. A protocol shows its records
+    /// through [`Reader::recipient`].
     pub async fn events(
         &self,
         namespace: Option<Namespace>,
@@ -197,12 +198,14 @@ impl Reader<'_> {
         page: PageRequest<'_>,
     ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), Refusal> {
         namespace.iter().try_for_each(|namespace| self.require(namespace))?;
-        self.confirmed(
-            self.services
-                .audit_search
-                .matching_events(namespace, self.grants().clone(), filter, page, &self.wanted)
-                .await,
-        )
+        let search = &self.services.audit_search;
+        let found = search.matching_events(namespace, self.grants().clone(), filter, page, &self.wanted).await;
+        let (revisions, answer, until) = self.confirmed(found)?;
+        let recipient = self.recipient();
+        if answer.records.iter().any(|record| recipient.gets_secret(record)) {
+            self.disclosed.mark();
+        }
+        Ok((revisions, answer, until))
     }
 
     /// A page of the recent revisions. A grant below the namespace of the filter is enough.

@@ -14,7 +14,7 @@ impl Reader<'_> {
     /// Keeps the report of a poll.
     pub fn report(&self, poll: &Poll, report: Report) -> Result<(), Refusal> {
         self.require(&poll.followed.namespace)?;
-        Ok(self.rollouts().keep_report(poll, report)?)
+        Ok(self.rollouts().keep_report(poll, report, self.rights())?)
     }
 
     /// Whether the leader of a namespace can be expected to get the reports that this node keeps.

@@ -14,6 +14,7 @@
 
 mod anywhere;
 mod instances;
+mod reach;
 mod revision;
 mod routed;
 
@@ -23,6 +24,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::caller::{Caller, Credentials, Ended, Proof};
 use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Hidden, Keys, ReadError, Services, Tree, Wanted};
+use crate::audit::Recipient;
 use crate::base::GroupId;
 use crate::model::{Entry, Grants, Key, Missing, Namespace, Role};
 use crate::wire;
@@ -149,6 +151,11 @@ impl<'a> Reader<'a> {
             Client::Own(caller, _) => &caller.rights,
             Client::Relayed(audience) => &audience.rights,
         }
+    }
+
+    /// What the client may see of audit events, and of other hashes.
+    pub fn recipient(&self) -> Recipient<'a> {
+        Recipient { rights: self.rights(), level: self.services.main().level() }
     }
 
     /// Fails if the client may not read the namespace. Each read checks that itself: this is for a refusal before a wait.

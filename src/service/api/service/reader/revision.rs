@@ -1,22 +1,22 @@
 //! What one revision did, whichever group and namespaces it is of.
 
 use super::{Reader, Refusal};
-use crate::api::AuditRecord;
 use crate::api::service::repairs::{EarlierValue, Repairs};
 use crate::base::LogId;
 use crate::model::{Action, Key, Namespace, Role};
-use crate::wire::PlanEvents;
+use crate::wire::{AuditEvent, PlanEvents};
 
 impl Reader<'_> {
     /// The events of a revision, without values. If the client may read none, it looks like an unknown one.
     pub async fn events_of(&self, revision: LogId) -> Result<PlanEvents, Refusal> {
         let mut found = PlanEvents::default();
-        for event in self.confirmed(self.services.audit.events_of(revision, &self.wanted).await)? {
+        for record in self.confirmed(self.services.audit.events_of(revision, &self.wanted).await)? {
+            let event = &record.event;
             if self.grants().require(Role::Reader, event.namespace.as_ref()).is_err() {
                 found.incomplete |= matches!(event.action, Action::ConfigSet | Action::ConfigDelete);
             } else if event.namespace.is_some() || self.grants().allow_somewhere(Role::Admin) {
                 // Only the audit log of all namespaces has the events of the cluster, and that is for admins.
-                found.events.push(AuditRecord { event, old_value: None, new_value: None }.into());
+                found.events.push(AuditEvent { old_value: None, new_value: None, ..self.recipient().show(record) });
             }
         }
         found.incomplete &= !found.events.is_empty();

@@ -1,0 +1,26 @@
+//! The reads for the warnings that only a node can find.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+
+use super::{Client, Reader, Refusal};
+use crate::api::Audience;
+use crate::api::rollouts::Followers;
+use crate::model::{Grants, Namespace, Role};
+
+/// Reads all namespaces, and no secret.
+static ANY_READER: LazyLock<Audience> =
+    LazyLock::new(|| Audience::new(String::new(), Arc::new(Grants::everywhere(Role::Reader)), false));
+
+impl<'a> Reader<'a> {
+    /// A reader of all namespaces, whatever the client may read. No response may show what it reads.
+    pub fn unrestricted(&self) -> Reader<'a> {
+        Reader { client: Client::Relayed(&ANY_READER), reveal: false, replica: None, ..self.clone() }
+    }
+
+    /// The running processes of these namespaces.
+    pub async fn followers(&self, namespaces: BTreeSet<Namespace>) -> Result<Followers, Refusal> {
+        namespaces.iter().try_for_each(|namespace| self.require(namespace))?;
+        self.confirmed(Ok(self.services.rollouts.followers(namespaces).await))
+    }
+}
