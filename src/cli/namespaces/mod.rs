@@ -7,13 +7,14 @@ use clap::Subcommand;
 use serde_json::json;
 
 use crate::cli::Failure;
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::bulk::plan::{self, Made, PlanOptions};
 use crate::cli::connection::{ConnectionOptions, Format, ReadOptions};
 use crate::cli::output::{self, Cell, Listing, Screen, plain};
 use crate::cli::review::change::ReviewOptions;
 use crate::cli::review::staged::Purpose;
 use crate::client::{Client, Deleted, Error, Written};
-use crate::plan::{Pace, Wish};
+use crate::plan::{Pace, Unplanned, Wish};
 use crate::wire::{Namespace, NamespaceSettings, Slug};
 
 #[derive(clap::Args)]
@@ -72,6 +73,8 @@ enum Command {
         #[arg(long = "override", value_name = "REASON", requires = "inheritance")]
         override_reason: Option<String>,
         #[command(flatten)]
+        warnings: WarningOptions,
+        #[command(flatten)]
         connection: ConnectionOptions,
     },
     /// Delete a namespace.
@@ -103,10 +106,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             })?;
             show(found, format)
         }
-        Command::Set { namespace, owner, description, parents, no_parents, override_reason, connection } => {
+        Command::Set { namespace, owner, description, parents, no_parents, override_reason, warnings, connection } => {
             let format = connection.format()?;
             let written = connection.run_linearizable(async |client| match (owner, description) {
                 _ if *no_parents || !parents.is_empty() => {
+                    check_parents(&client, namespace, parents, warnings).await?;
                     let new = NamespaceSettings {
                         description: description.clone(),
                         owner: owner.clone(),
@@ -136,6 +140,21 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let text = format!("deleted namespace {namespace}: revision {revision}\n");
             output::print_result(format, &json!({ "path": namespace, "revision": revision }), &text)
         }
+    }
+}
+
+/// Prints the warnings of new parents, and fails if one of them stops the command.
+async fn check_parents(
+    client: &Client,
+    namespace: &str,
+    parents: &[String],
+    options: &WarningOptions,
+) -> Result<(), Failure> {
+    match crate::plan::make(client, Wish::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
+        Ok(plan) if plan.notes.problems.is_empty() => options.check(&plan.notes.warnings),
+        Err(Unplanned::Unread(error)) if error.slug() != Some(Slug::Forbidden) => Err(error.into()),
+        // The cluster refuses the write, and says why.
+        _ => Ok(()),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::heirs::check_call;
+use super::reach::check_call;
 use crate::client::exchange::Round;
 use crate::client::operations::{found, parse};
 use crate::client::{Client, Error};

@@ -4,14 +4,14 @@
 //! |---|---|
 //! | here | the client as the source of a plan, and the requests of its writes |
 //! | `check.rs` | the warnings of a single write |
-//! | `heirs.rs` | the warning of descendants that the client may not read |
+//! | `reach.rs` | the warnings of a plan that only a node can find |
 //! | `rehearsal.rs` | dry runs, which decide what is written and what is proposed |
 //! | `execution.rs` | the writes, one after the other |
 
 #[cfg(feature = "program")]
 mod check;
 mod execution;
-mod heirs;
+mod reach;
 mod rehearsal;
 
 use std::collections::BTreeSet;
@@ -30,7 +30,7 @@ use crate::base::LogId;
 use crate::plan::{Events, Listed, Source};
 use crate::wire::{
     self, AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
-    PlanRequest, PlanRevert, SetNamespaceRequest, Settings, Slug, TxnOp,
+    PlanRequest, PlanRevert, SetNamespaceRequest, Settings, Slug,
 };
 
 /// How long a list over groups may take before the client asks whether all of them work.
@@ -55,8 +55,8 @@ impl Source for Client {
         self.across_groups(pages.all()).await
     }
 
-    async fn unreadable_heirs(&self, deletes: Vec<TxnOp>) -> Result<Vec<PlanNote>, Error> {
-        self.warnings_of_unreadable_heirs(&deletes).await
+    async fn reach(&self, outline: Vec<wire::PlanOutline>) -> Result<Vec<PlanNote>, Error> {
+        self.warnings_of_node(outline).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Error> {

@@ -1,6 +1,6 @@
 //! Reads what a wish needs, and makes its plan.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use futures_util::future::try_join_all;
 
@@ -8,7 +8,9 @@ use super::state::{State, Stored};
 use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
 use crate::base::LogId;
 use crate::model;
-use crate::wire::{AuditEvent, Entry, Namespace, PlanEdit, PlanNote, PlanPromotion, PlanRollback, TxnOp};
+use crate::wire::{
+    AuditEvent, Entry, Namespace, PlanEdit, PlanNote, PlanOutline, PlanPromotion, PlanRollback, Settings,
+};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -56,11 +58,8 @@ pub trait Source: Sync {
     /// The revision that published a change request. `None` unless it is live.
     fn live_since(&self, change: &str) -> impl Future<Output = Result<Option<LogId>, Self::Error>> + Send;
 
-    /// The warnings of the kind `unreadable-heirs` for these deletes. Each is in another namespace.
-    fn unreadable_heirs(
-        &self,
-        _deletes: Vec<TxnOp>,
-    ) -> impl Future<Output = Result<Vec<PlanNote>, Self::Error>> + Send {
+    /// The warnings that only a node can find for a plan with this outline.
+    fn reach(&self, _outline: Vec<PlanOutline>) -> impl Future<Output = Result<Vec<PlanNote>, Self::Error>> + Send {
         async { Ok(Vec::new()) }
     }
 
@@ -98,6 +97,8 @@ pub enum Wish {
     Promotion(String, PlanPromotion),
     Rollback(String, PlanRollback),
     Revert(Revert),
+    /// These parents.
+    Parents(String, Vec<String>),
     /// No entries.
     Emptiness(String),
     /// The same, for a caller that deletes the namespace afterwards.
@@ -122,11 +123,7 @@ impl<E> From<E> for Unplanned<E> {
 /// Makes the plan of a wish.
 pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan, Unplanned<S::Error>> {
     let (state, wanted) = want(source, wish).await?;
-    let mut plan = source.compute(move || Plan::new(state, wanted, pace)).await;
-    let deletes = plan.one_delete_per_namespace();
-    if !deletes.is_empty() {
-        plan.notes.warnings.extend(source.unreadable_heirs(deletes).await?);
-    }
+    let mut plan = source.compute(move || Plan::new(state, wanted, pace).with_secret_overrides()).await;
     source.begin_descendants();
     for part in plan.unread_heirs().chunks(READS_MAX) {
         match load(source, &mut plan.state, part.to_vec()).await {
@@ -134,17 +131,17 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
             loaded => loaded?,
         }
     }
-    Ok(source.compute(move || plan.with_warnings()).await)
-}
-
-impl Plan {
-    fn one_delete_per_namespace(&self) -> Vec<TxnOp> {
-        let deletes = self.steps.iter().filter(|step| step.new.is_none());
-        let keys = BTreeMap::from_iter(deletes.map(|step| (&step.namespace, &step.key)));
-        keys.into_iter()
-            .map(|(namespace, key)| TxnOp::Delete { namespace: namespace.clone(), key: key.clone() })
-            .collect()
+    let (mut plan, outline) = source
+        .compute(move || {
+            let outline = plan.outline();
+            (plan.with_warnings(), outline)
+        })
+        .await;
+    // Without the list of namespaces, the plan already says that it has not checked the descendants.
+    if plan.state.is_listed && !outline.is_empty() {
+        plan.notes.warnings.splice(..0, source.reach(outline).await?);
     }
+    Ok(plan)
 }
 
 impl Wish {
@@ -155,6 +152,7 @@ impl Wish {
             Wish::Files(files) => files.iter().flat_map(super::File::namespaces).map(str::to_owned).collect(),
             Wish::Promotion(to, promotion) => [to.clone(), promotion.from.clone()].into(),
             Wish::Edits(of, _) | Wish::Rollback(of, _) | Wish::Emptiness(of) | Wish::Removal(of) => [of.clone()].into(),
+            Wish::Parents(of, parents) => parents.iter().chain([of]).cloned().collect(),
             Wish::Revert(_) => BTreeSet::new(),
         }
     }
@@ -220,6 +218,17 @@ async fn want<S: Source>(source: &S, wish: Wish) -> Result<(State, Wanted), Unpl
             }
             (state, wanted)
         }
+        Wish::Parents(namespace, parents) => {
+            let mut needed = vec![namespace.clone()];
+            for parent in &parents {
+                if find(source, &mut state, parent).await? {
+                    needed.push(parent.clone());
+                }
+            }
+            load(source, &mut state, needed).await?;
+            let old = state.namespaces.get(&namespace).map(Settings::from).unwrap_or_default();
+            (state, Wanted { settings: [(namespace, Settings { parents, ..old })].into(), ..Wanted::default() })
+        }
         Wish::Emptiness(namespace) | Wish::Removal(namespace) => {
             load(source, &mut state, vec![namespace.clone()]).await?;
             must_exist(&state, &namespace)?;
@@ -251,7 +260,7 @@ async fn want_files<S: Source>(
     load(source, &mut state, parents).await?;
     let read_again = move |state: &State| {
         let files = Vec::from_iter(files.into_iter().map(|file| file.fitted(state)));
-        (masked(state, files.iter().flat_map(super::File::secrets_to_set)), files)
+        (masked(state, files.iter().flat_map(|file| file.secrets_to_set(state))), files)
     };
     let (mut state, (secrets, files)) = with(source, state, read_again).await;
     reveal(source, &mut state, secrets).await?;

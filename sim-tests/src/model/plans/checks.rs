@@ -7,15 +7,36 @@ use confman_core::wire::TxnOp;
 use confman_plans::plan::{self, Excerpt, Secrets};
 use serde_json::json;
 
+use super::reach::is_of_node;
 use super::{items, warnings_of};
 use crate::model::pattern::Variables;
 use crate::model::pure;
 use crate::model::reads::Reading;
 use crate::model::request::{Ops, Read};
-use crate::model::state::{Cut, Id, text};
+use crate::model::state::{Cut, Id, State, text};
 
 /// A node waits a second for the warnings of a draft, by a clock that may run fast.
 const DRAFT_WAIT_MIN: Duration = Duration::from_millis(500);
+
+pub(super) fn operations(ops: &Ops) -> Vec<TxnOp> {
+    let operations = ops.iter().cloned().map(|((namespace, key), content)| match content {
+        Some(content) => TxnOp::set(namespace, key, pure::new_value(&content)),
+        None => TxnOp::Delete { namespace, key },
+    });
+    operations.collect()
+}
+
+/// The written namespaces and their relatives, as far as they are readable. A node reads only some of the keys.
+pub(super) fn family_of(state: &State, reads: &dyn Fn(&str) -> bool, written: &BTreeSet<&str>, cut: &Cut) -> Excerpt {
+    let is_known = |path: &&str| reads(path) && state.row(&Id::Namespace(path.to_string()), cut).is_some();
+    let known = state.namespaces().filter(is_known).map(|path| pure::namespace(path, &state.parents(path, cut)));
+    let mut excerpt = Excerpt::of_family(known.collect(), written);
+    for namespace in &excerpt.namespaces {
+        let entries = state.effective(&namespace.path, cut).into_values();
+        excerpt.entries.extend(entries.map(|row| pure::masked(row, &namespace.path)));
+    }
+    excerpt
+}
 
 impl Reading<'_> {
     /// The warnings must fit one of these states.
@@ -30,50 +51,26 @@ impl Reading<'_> {
         }
         // `reviews/disarming.rs` checks this kind, which the node reads from another state.
         let found = items(&body["warnings"]).iter().filter(|note| !is_draft || note["kind"] != "disarms-revert");
-        let found = found.filter(|note| note["kind"] != "unreadable-heirs").cloned().collect();
-        self.check_unreadable_heirs(ops, cuts)?;
-        let operations = Vec::from_iter(ops.iter().cloned().map(|((namespace, key), content)| match content {
-            Some(content) => TxnOp::set(namespace, key, pure::new_value(&content)),
-            None => TxnOp::Delete { namespace, key },
-        }));
-        let secrets = if is_draft { Secrets::Masked } else { Secrets::Given };
+        let found = found.filter(|note| !is_of_node(note)).cloned().collect();
+        let operations = operations(ops);
+        let is_upgraded = !self.state.private_since.is_empty();
+        let forms = [
+            (Secrets::Masked, is_draft),
+            (Secrets::Given, !is_draft && is_upgraded),
+            (Secrets::GivenBeforeUpgrade, !is_draft && self.logs.has_served_without_kept_kinds()),
+        ];
+        let forms = forms.into_iter().filter(|(_, is_possible)| *is_possible).map(|(secrets, _)| secrets);
         let written = BTreeSet::from_iter(ops.iter().map(|((namespace, _), _)| namespace.as_str()));
-        let checks = cuts.iter().map(|cut| {
+        let checks = forms.flat_map(|secrets| cuts.iter().map(move |cut| (cut, secrets))).map(|(cut, secrets)| {
             let expected = plan::check(operations.clone(), self.family_of(&written, cut), secrets);
             Variables::default().check("its warnings", &json!(expected), &found)
         });
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }
 
-    /// The node reads the descendants that the caller may not read from a state of their own.
-    fn check_unreadable_heirs(&self, ops: &Ops, cuts: &[Cut]) -> Result<(), String> {
-        let mut named =
-            BTreeSet::from_iter(warnings_of(&self.told.body, "unreadable-heirs").map(|it| text(&it["namespace"])));
-        let deleting =
-            ops.iter().filter(|(_, content)| content.is_none()).map(|((namespace, _), _)| namespace.as_str());
-        for namespace in BTreeSet::from_iter(deleting) {
-            let is_named = named.remove(namespace);
-            let has_hidden = |cut| self.state.descendants(namespace, cut).iter().any(|it| !self.caller.reads(it));
-            if !cuts.iter().any(|cut| has_hidden(cut) == is_named) {
-                return Err(format!(
-                    "it must warn exactly if {namespace} has descendants that its caller may not read"
-                ));
-            }
-        }
-        named.first().map_or(Ok(()), |namespace| Err(format!("it deletes nothing in {namespace}")))
-    }
-
-    /// All that the caller may read of the written namespaces and their relatives. A node reads only some of the keys.
+    /// All that the caller may read of the written namespaces and their relatives.
     fn family_of(&self, written: &BTreeSet<&str>, cut: &Cut) -> Excerpt {
-        let Reading { state, caller, .. } = self;
-        let is_known = |path: &&str| caller.reads(path) && state.row(&Id::Namespace(path.to_string()), cut).is_some();
-        let known = state.namespaces().filter(is_known).map(|path| pure::namespace(path, &state.parents(path, cut)));
-        let mut excerpt = Excerpt::of_family(known.collect(), written);
-        for namespace in &excerpt.namespaces {
-            let entries = state.effective(&namespace.path, cut).into_values();
-            excerpt.entries.extend(entries.map(|row| pure::masked(row, &namespace.path)));
-        }
-        excerpt
+        family_of(self.state, &|path| self.caller.reads(path), written, cut)
     }
 
     /// The namespaces that the only page of a list with `related` lacks, and may lack.

@@ -10,11 +10,13 @@
 //! | `steps.rs` | what a plan says about one key |
 //! | `revert.rs` | the plan of a revert |
 //! | `checks.rs` | the warnings of a transaction or a draft |
+//! | `reach.rs` | the warnings that only a node can find |
 //! | `warnings.rs` | the warnings of steps |
 
 mod checks;
 mod file;
 mod items;
+mod reach;
 mod reads;
 mod revert;
 mod steps;
@@ -41,8 +43,9 @@ fn in_transactions<'a>(plan: &'a Value, member: &'a str) -> impl Iterator<Item =
     items(&plan["transactions"]).iter().flat_map(move |txn| items(&txn[member]))
 }
 
+/// `reach.rs` checks those that only a node can find.
 fn warnings_of<'a>(plan: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {
-    items(&plan["warnings"]).iter().filter(move |warning| warning["kind"] == kind)
+    items(&plan["warnings"]).iter().filter(move |warning| warning["kind"] == kind && !reach::is_of_node(warning))
 }
 
 impl Reading<'_> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::reach::{self, Extent};
 use crate::api::{Excerpt, ExcerptKeys, ReadError, Reader};
 use crate::base::limits::limits;
 use crate::host::Work;
@@ -29,22 +30,18 @@ pub(super) async fn warnings(
     let bytes = ops.iter().filter_map(TxnOp::value).map(|(value, _)| value.len()).sum();
     let Subject { ops, namespaces, keys } = state.host().compute(bytes, move || Subject::parse(ops)).await?;
     let excerpt = reader.excerpt(namespaces, keys).await?;
-    let mut hidden = unreadable_heirs(reader, &ops).await?;
     let turn = state.checks().clone().acquire_owned().await;
     let check = move || {
         let _turn = turn;
-        plan::check(ops, masked(excerpt), secrets)
+        plan::check_with_outline(ops, masked(excerpt), secrets)
     };
-    let mut warnings = state.host().offload(Work::Compute, check).await;
-    warnings.append(&mut hidden);
+    let (mut warnings, outline) = state.host().offload(Work::Compute, check).await;
+    for warning in Box::pin(reach::warnings(state, reader, outline, Extent::Excerpt)).await? {
+        if !warnings.contains(&warning) {
+            warnings.push(warning);
+        }
+    }
     Ok(warnings)
-}
-
-/// A warning for each namespace with a delete that reaches a descendant which the reader may not read.
-pub(super) async fn unreadable_heirs(reader: &Reader<'_>, ops: &[TxnOp]) -> Result<Vec<PlanNote>, Problem> {
-    let deleting = ops.iter().filter(|op| op.value().is_none()).filter_map(|op| Namespace::parse(op.name().0).ok());
-    let found = reader.with_hidden_descendants(deleting.collect()).await?;
-    Ok(found.iter().map(|namespace| plan::unreadable_heirs(namespace.as_str())).collect())
 }
 
 /// The warnings of a draft. They are computed from what the response shows, so they tell nothing about a secret.
@@ -76,7 +73,11 @@ fn operation(item: &ChangeDiff) -> TxnOp {
     let key = item.key.clone();
     let Some(new) = item.proposed.clone() else { return TxnOp::Delete { namespace, key } };
     let value = new.value.unwrap_or_default();
-    TxnOp::set(namespace, key, NewValue { value, value_type: new.value_type, labels: new.labels, secret: new.secret })
+    TxnOp::set(
+        namespace,
+        key,
+        NewValue { labels: new.labels, secret: new.secret, ..NewValue::new(value, new.value_type) },
+    )
 }
 
 /// Operations, and what must be read for them.
@@ -99,7 +100,7 @@ impl Subject {
             }
             match op.value() {
                 None => keys.delete(key),
-                Some(_) if matches!(op, TxnOp::SetSecret { secret: true, .. }) => keys.set_secret(key),
+                Some(_) if op.makes_secret() => keys.set_secret(key),
                 Some((text, _)) => keys.set(key, text),
             }
         }
@@ -107,7 +108,7 @@ impl Subject {
     }
 }
 
-fn masked(excerpt: Excerpt) -> plan::Excerpt {
+pub(super) fn masked(excerpt: Excerpt) -> plan::Excerpt {
     let mut entries = Vec::new();
     for (namespace, shown) in excerpt.entries {
         entries.extend(shown.into_iter().map(|entry| Reader::masked(entry, &namespace)));

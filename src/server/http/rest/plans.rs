@@ -7,9 +7,11 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use tokio::sync::SemaphorePermit;
 
 use super::checks;
 use super::past::parse_moment;
+use super::reach::{self, Extent};
 use crate::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
 use crate::base::LogId;
 use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
@@ -21,7 +23,7 @@ use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ChangeRequest, ChangeState, Key, Labels, Namespace, Role};
+use crate::model::{ChangeRequest, ChangeState, Key, Labels, Namespace, PARENTS_MAX, Role};
 use crate::plan::{self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind};
 use crate::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
 
@@ -51,7 +53,7 @@ limits! {
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "plan",
     summary: "Plan a change of many entries",
-    description: "Compares a file, edits, a promotion, a rollback or a revert with the latest state. It returns the effective \
+    description: "Compares a file, edits, a promotion, a rollback, a revert or new parents with the latest state. It returns the effective \
                   entries before and after, warnings, and the transactions to send. It writes nothing, and requires \
                   reader on the namespaces in the request. A plan reads at most 100,000 entries or 64 MiB.",
     // Its transactions have the secrets of the request.
@@ -77,7 +79,13 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         body::json_within(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE, BODY_NODES_MAX.get()).await?;
     let reader = call.reader(&state).linearizable().await?;
     if let Some(ops) = take_check(&mut request)? {
-        let warnings = checks::warnings(&state, &reader, ops, Secrets::Given).await?;
+        let is_upgraded = state.main().level() >= crate::base::Level::KEPT_KINDS;
+        let secrets = if is_upgraded { Secrets::Given } else { Secrets::GivenBeforeUpgrade };
+        let warnings = checks::warnings(&state, &reader, ops, secrets).await?;
+        return Ok(shape::json(StatusCode::OK, None, &wire::Plan { warnings, ..wire::Plan::default() }));
+    }
+    if let Some(outline) = take_outline(&mut request)? {
+        let warnings = Box::pin(reach::warnings(&state, &reader, outline, Extent::AfterTurn)).await?;
         return Ok(shape::json(StatusCode::OK, None, &wire::Plan { warnings, ..wire::Plan::default() }));
     }
     for namespace in request.namespace.iter().chain(request.promote.iter().map(|promotion| &promotion.from)) {
@@ -90,9 +98,7 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
             return Ok(shape::json(StatusCode::OK, None, &plan));
         }
     }
-    let turn = host.until(host.clock.now().after(TURN_TIMEOUT.get()), state.plans().acquire()).await;
-    let _turn =
-        turn.ok_or_else(|| Problem::new(Slug::Overloaded, "this node is busy with other plans").retry_later())?;
+    let _turn = turn(&state).await?;
     let wish = match host.offload(Work::Compute, move || wish(request)).await? {
         Ok(wish) => wish,
         Err(unreadable) => return Ok(shape::json(StatusCode::OK, None, &of_unreadable(unreadable))),
@@ -110,6 +116,31 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     Ok(shape::json_bytes(StatusCode::OK, None, json))
 }
 
+/// Waits until this node makes fewer than [`PLANS_MAX`] plans.
+pub(super) async fn turn(state: &HttpState) -> Result<SemaphorePermit<'_>, Problem> {
+    let host = state.host();
+    let turn = host.until(host.clock.now().after(TURN_TIMEOUT.get()), state.plans().acquire()).await;
+    let busy = || Problem::new(Slug::Overloaded, "this node is busy with other plans").retry_later();
+    turn.and_then(Result::ok).ok_or_else(busy)
+}
+
+fn take_outline(request: &mut PlanRequest) -> Result<Option<Vec<wire::PlanOutline>>, Problem> {
+    let Some(outline) = request.outline.take() else { return Ok(None) };
+    let namespaces: BTreeSet<_> = outline.iter().map(|part| &part.namespace).collect();
+    if *request != PlanRequest::default() || namespaces.len() < outline.len() {
+        return Err(Problem::invalid("`outline` has each namespace once, and is the only member"));
+    }
+    outline.iter().filter_map(|part| part.parents.as_deref()).try_for_each(check_parents)?;
+    Ok(Some(outline))
+}
+
+fn check_parents(parents: &[String]) -> Result<(), Problem> {
+    if parents.len() > PARENTS_MAX {
+        return Err(Problem::invalid(format!("a namespace has at most {PARENTS_MAX} parents")));
+    }
+    parents.iter().try_for_each(|parent| namespace_of(parent).map(drop))
+}
+
 /// The operations of a request that asks only for warnings.
 fn take_check(request: &mut PlanRequest) -> Result<Option<Vec<TxnOp>>, Problem> {
     let Some(ops) = request.check.take() else { return Ok(None) };
@@ -123,14 +154,14 @@ fn take_check(request: &mut PlanRequest) -> Result<Option<Vec<TxnOp>>, Problem> 
 }
 
 fn reverted_revision(request: &PlanRequest, revert: &PlanRevert) -> Result<LogId, Problem> {
-    if !matches!(request, PlanRequest { file: None, edits: None, promote: None, rollback: None, .. }) {
+    if !matches!(request, PlanRequest { file: None, edits: None, promote: None, rollback: None, parents: None, .. }) {
         return Err(not_one_wish());
     }
     revert.revision.parse().map_err(|_| Problem::invalid("`revision` is one revision, like 5:42"))
 }
 
 fn not_one_wish() -> Problem {
-    Problem::invalid(format!("send one of file, edits, promote, rollback, revert and check, like {EXAMPLE}"))
+    Problem::invalid(format!("send one of file, edits, promote, rollback, revert, parents and check, like {EXAMPLE}"))
 }
 
 fn encode(plan: plan::Plan) -> Result<Vec<u8>, Problem> {
@@ -159,8 +190,13 @@ fn wish(request: PlanRequest) -> Result<Result<Wish, Unreadable>, Problem> {
             ..Revert::default()
         })));
     }
-    let PlanRequest { namespace, file, edits, promote, rollback, check: _, revert: _, .. } = request;
+    let PlanRequest { namespace, file, edits, promote, rollback, parents, .. } = request;
     let target = || namespace.clone().ok_or_else(|| Problem::invalid("invalid body: missing field `namespace`"));
+    if let Some(parents) = parents {
+        check_parents(&parents)?;
+        let is_alone = file.is_none() && edits.is_none() && promote.is_none() && rollback.is_none();
+        return if is_alone { Ok(Ok(Wish::Parents(target()?, parents))) } else { Err(not_one_wish()) };
+    }
     Ok(Ok(match (file, edits, promote, rollback) {
         (Some(file), None, None, None) => return Ok(read(file, namespace)?.map(|file| Wish::Files(vec![file]))),
         (None, Some(edits), None, None) if edits.len() > ENTRIES_MAX.get() => return Err(too_large()),
@@ -250,7 +286,7 @@ fn of_unreadable(Unreadable { what, advice, .. }: Unreadable) -> wire::Plan {
     wire::Plan { problems: vec![problem], ..wire::Plan::default() }
 }
 
-fn namespace_of(path: &str) -> Result<Namespace, Problem> {
+pub(super) fn namespace_of(path: &str) -> Result<Namespace, Problem> {
     Namespace::parse(path).map_err(|error| Problem::invalid(error.to_string()))
 }
 
@@ -262,7 +298,7 @@ fn too_large() -> Problem {
 }
 
 /// This node as the source of one plan.
-struct Node<'a> {
+pub(super) struct Node<'a> {
     state: &'a HttpState,
     reader: Reader<'a>,
     left: Mutex<Budget>,
@@ -275,7 +311,14 @@ struct Budget {
     bytes: usize,
 }
 
-impl Node<'_> {
+impl<'a> Node<'a> {
+    /// A source for a whole family, which may read as much as a plan with its descendants.
+    pub(super) fn of_family(state: &'a HttpState, reader: Reader<'a>) -> Node<'a> {
+        let reads = READS_MAX.get() + DESCENDANT_READS_MAX.get();
+        let entries = ENTRIES_MAX.get() + DESCENDANT_ENTRIES_MAX.get();
+        Node { state, reader, left: Mutex::new(Budget { reads, entries, bytes: BYTES_MAX.get() }) }
+    }
+
     /// Counts one read.
     fn spend(&self, entries: usize, bytes: usize) -> Result<(), Problem> {
         let mut left = self.left.lock().expect("no holder of this lock can panic");
@@ -316,8 +359,8 @@ impl Source for Node<'_> {
         }
     }
 
-    async fn unreadable_heirs(&self, deletes: Vec<wire::TxnOp>) -> Result<Vec<wire::PlanNote>, Problem> {
-        checks::unreadable_heirs(&self.reader, &deletes).await
+    async fn reach(&self, outline: Vec<wire::PlanOutline>) -> Result<Vec<PlanNote>, Problem> {
+        Box::pin(reach::warnings(self.state, &self.reader, outline, Extent::InTurn)).await
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<wire::Namespace>, Problem> {
