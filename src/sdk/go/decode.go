@@ -284,7 +284,9 @@ func (d *decoder) fillStruct(s *schema, target reflect.Value, parts []part, path
 			byField[claim.field] = append(byField[claim.field], claim.parts...)
 		}
 	}
-	d.warnOfAliases(s, unused)
+	if err := d.checkAliases(s, unused); err != nil {
+		return err
+	}
 	if path == "" {
 		d.unusedAtRoot = append(d.unusedAtRoot, unused...)
 	}

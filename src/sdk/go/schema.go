@@ -173,8 +173,11 @@ func parseTags(declared reflect.StructField, foreignName string) (field, error) 
 	}
 	name, option, _ := strings.Cut(tags.Get("confman"), ",")
 	jsonName, _, _ := strings.Cut(tags.Get("json"), ",")
-	f := field{index: declared.Index[0], aliases: aliasesOf(declared), required: option == "required"}
+	f := field{index: declared.Index[0], required: option == "required"}
 	f.defaultText, f.hasDefault = tags.Lookup("default")
+	if name == "" {
+		f.aliases = aliasesOf(declared)
+	}
 	if jsonName == "-" && (f.required || f.hasDefault) {
 		jsonName = "" // The field is a setting that is only hidden from output.
 	}
@@ -187,6 +190,10 @@ func parseTags(declared reflect.StructField, foreignName string) (field, error) 
 		return f, errors.New(`a required field needs the tag confman:",required"`)
 	case f.required && f.hasDefault:
 		return f, errors.New("it is required, and has a default")
+	}
+	if !f.required && !f.hasDefault && declared.IsExported() {
+		f.defaultText, f.required = ruleOfVariable(tags)
+		f.hasDefault = f.defaultText != ""
 	}
 	return f, nil
 }

@@ -15,8 +15,7 @@ var foreignTags = []string{"mapstructure", "koanf", "yaml", "toml", "env", "envc
 // alias is a name that the tag of another library gives to a field.
 type alias struct {
 	tag      string
-	name     string
-	segments []string
+	segments []string // None if the tag makes a struct inline.
 }
 
 // nameInTags returns the name in the first of the tags that has one. A struct that is inline has none.
@@ -39,12 +38,23 @@ func nameInTags(declared reflect.StructField, tags []string) (name string, isInl
 func aliasesOf(declared reflect.StructField) []alias {
 	var aliases []alias
 	for _, tag := range foreignTags {
-		name, _, _ := strings.Cut(declared.Tag.Get(tag), ",")
+		name, isInline := nameInTags(declared, []string{tag})
 		if segments := segmentsOf(name); !slices.Contains(segments, "") {
-			aliases = append(aliases, alias{tag, name, segments})
+			aliases = append(aliases, alias{tag, segments})
+		} else if isInline && tag != "env" {
+			aliases = append(aliases, alias{tag: tag})
 		}
 	}
 	return aliases
+}
+
+// ruleOfVariable returns what caarlos0/env and cleanenv do without the variable of a field.
+func ruleOfVariable(tags reflect.StructTag) (defaultText string, isRequired bool) {
+	if text := cmp.Or(tags.Get("envDefault"), tags.Get("env-default")); text != "" {
+		return text, false
+	}
+	_, options, _ := strings.Cut(tags.Get("env"), ",")
+	return "", slices.Contains(splitList(options), "required") || tags.Get("env-required") == "true"
 }
 
 func segmentsOf(name string) []string {
@@ -55,24 +65,28 @@ func segmentsOf(name string) []string {
 	return segments
 }
 
-// warnOfAliases warns of the parts that no field takes, although a tag of s names them.
-func (d *decoder) warnOfAliases(s *schema, unused []part) {
+// checkAliases fails if no field takes a part, although a tag of s names it. That field would silently stay zero.
+func (d *decoder) checkAliases(s *schema, unused []part) error {
 	for _, f := range s.fields {
 		if f.isEmbedded() {
-			d.warnOfAliases(f.schema.pointee(), unused)
+			if err := d.checkAliases(f.schema.pointee(), unused); err != nil {
+				return err
+			}
 		}
 		for _, a := range f.aliases {
 			candidates := unused
 			if strings.HasPrefix(a.tag, "env") {
 				candidates = slices.Concat(unused, d.unusedAtRoot)
 			}
+			named := field{schema: f.schema, segments: a.segments}
 			for _, p := range candidates {
-				if len(follow(p, a.segments, f.schema.pointee())) > 0 {
-					const format = "%s is not used, although the field %s has the tag %s:%q: add the option confman.Tags(%[3]q)"
-					field := cmp.Or(s.typ.Name(), "struct") + "." + s.typ.Field(f.index).Name
-					d.warnings = append(d.warnings, errorf(ErrInvalid, format, p.key, field, a.tag, a.name).withKey(p.key))
+				if parts, _ := named.take(p); len(parts) > 0 {
+					const format = "%s is not used, although the tag %s of the field %s names it: add the option confman.Tags(%[2]q)"
+					name := cmp.Or(s.typ.Name(), "struct") + "." + s.typ.Field(f.index).Name
+					return errorf(ErrMisfit, format, p.key, a.tag, name).withKey(p.key)
 				}
 			}
 		}
 	}
+	return nil
 }

@@ -1,14 +1,13 @@
 package confman
 
 import (
-	"bytes"
-	"log/slog"
+	"errors"
 	"strings"
 	"testing"
 )
 
 type database struct {
-	Address string `env:"DATABASE_URL,required"`
+	Address string `env:"DATABASE_URL,notEmpty"`
 }
 
 type migrated struct {
@@ -20,22 +19,48 @@ type migrated struct {
 	Inline struct{ Zone string } `mapstructure:",squash"`
 }
 
-var migratedValues = map[string]any{"require_tls": true, "limits.rate_limit": 5, "DATABASE_URL": "db", "zone": "a"}
-
-func TestTagsOfOtherLibrariesWarnOnce(t *testing.T) {
-	var log bytes.Buffer
-	fixed := must(Fixed[migrated](migratedValues, Logger(slog.New(slog.NewTextHandler(&log, nil)))))
-	equal(t, fixed.Set("other", 1), nil)
-	equal(t, *fixed.Get(), migrated{})
-	for _, key := range []string{"require_tls", "limits.rate_limit", "DATABASE_URL"} {
-		equal(t, strings.Count(log.String(), key+" is not used"), 1)
+// failsWith checks that a value for the key stops the start, and that the error names the option.
+func failsWith[T any](t *testing.T, key, tag string) {
+	t.Helper()
+	_, err := Fixed[T](map[string]any{key: "1"})
+	if !errors.Is(err, ErrMisfit) || !strings.Contains(err.Error(), `confman.Tags("`+tag+`")`) {
+		t.Errorf("%s: %v", key, err)
 	}
 }
 
+func TestAKeyThatOnlyAnotherLibraryWouldBindStopsTheStart(t *testing.T) {
+	failsWith[migrated](t, "require_tls", "mapstructure")
+	failsWith[migrated](t, "limits.rate_limit", "koanf")
+	failsWith[migrated](t, "DATABASE_URL", "env")
+	failsWith[migrated](t, "zone", "mapstructure")
+	failsWith[parsed](t, "listen_port", "yaml")
+	failsWith[parsed](t, "title", "toml")
+	failsWith[parsed](t, "VERBOSE", "envconfig")
+	failsWith[parsed](t, "DB_HOST", "env")
+}
+
+func TestOurTagEndsTheDoubt(t *testing.T) {
+	type settings struct {
+		Name string `confman:"name" toml:"title"`
+	}
+	equal(t, must(Fixed[settings](map[string]any{"name": "a", "title": "b"})).Get().Name, "a")
+}
+
 func TestAnOptionBindsTagsOfOtherLibraries(t *testing.T) {
-	value := must(Fixed[migrated](migratedValues, Tags("mapstructure", "koanf"))).Get()
+	values := map[string]any{"require_tls": true, "limits.rate_limit": 5, "zone": "a"}
+	value := must(Fixed[migrated](values, Tags("mapstructure", "koanf"))).Get()
 	equal(t, []any{value.Secure, value.Limits.Max, value.Inline.Zone}, []any{true, 5, "a"})
-	equal(t, must(Fixed[migrated](migratedValues, Tags("env"))).Get().Store.Address, "db")
+	equal(t, must(Fixed[migrated](map[string]any{"DATABASE_URL": "db"}, Tags("env"))).Get().Store.Address, "db")
+}
+
+func TestDefaultsAndRequiredOfVariablesCount(t *testing.T) {
+	type settings struct {
+		Port int    `env:"PORT" envDefault:"8080"`
+		Host string `env:"HOST,required"`
+	}
+	equal(t, *must(Fixed[settings](map[string]any{"HOST": "a"})).Get(), settings{8080, "a"})
+	_, err := Fixed[settings](map[string]any{"PORT": 1})
+	equal(t, errors.Is(err, ErrMisfit), true)
 }
 
 type listener struct {
@@ -50,17 +75,7 @@ type parsed struct {
 	Store  struct{ Host string } `envPrefix:"DB_"`
 }
 
-var parsedValues = map[string]any{"listen_port": 80, "title": "a", "VERBOSE": true, "zone": "b", "DB_HOST": "c"}
-
-func TestTagsOfParsersWarnAlsoInAnEmbeddedStruct(t *testing.T) {
-	var log bytes.Buffer
-	must(Fixed[parsed](parsedValues, Logger(slog.New(slog.NewTextHandler(&log, nil)))))
-	for _, key := range []string{"listen_port", "title", "VERBOSE"} {
-		equal(t, strings.Count(log.String(), key+" is not used"), 1)
-	}
-}
-
 func TestTagsCanInlineOrPrefixAStruct(t *testing.T) {
-	equal(t, must(Fixed[parsed](parsedValues, Tags("yaml"))).Get().Inline.Zone, "b")
-	equal(t, must(Fixed[parsed](parsedValues, Tags("env"))).Get().Store.Host, "c")
+	equal(t, must(Fixed[parsed](map[string]any{"zone": "b"}, Tags("yaml"))).Get().Inline.Zone, "b")
+	equal(t, must(Fixed[parsed](map[string]any{"DB_HOST": "c"}, Tags("env"))).Get().Store.Host, "c")
 }
