@@ -98,7 +98,8 @@ impl<T: DeserializeOwned> Pages<T> {
     }
 
     /// Those of an effective list, if it has several.
-    pub(super) fn ancestors(&self) -> &[String] {
+    #[doc(hidden)]
+    pub fn ancestors(&self) -> &[String] {
         &self.ancestors
     }
 

@@ -13,6 +13,9 @@ use super::state::text;
 /// The label that lists the separators of a key that do not divide it.
 pub const JOINED: &str = "nested.joined";
 
+/// The label with which a key is its own variable.
+pub const VARIABLE_NAME: &str = "env.name";
+
 /// The parameters that shape a file.
 #[derive(Clone, Debug, Default)]
 pub struct Layout {
@@ -60,6 +63,9 @@ impl Layout {
             }
             "json" | "yaml" => vec![(vec![key.to_owned()], typed(entry))],
             "properties" => vec![(vec![key.to_owned()], as_text(entry).into())],
+            _ if entry["labels"][VARIABLE_NAME] == "keep" && is_variable_name(key) => {
+                vec![(vec![key.to_owned()], as_text(entry).into())]
+            }
             _ => vec![(vec![variable(key)], as_text(entry).into())],
         }
     }
@@ -124,6 +130,11 @@ pub fn divided(entry: &Value, separator: &str) -> Vec<String> {
 /// The name of the environment variable for a key.
 pub fn variable(key: &str) -> String {
     key.to_uppercase().replace(|c: char| !c.is_alphanumeric(), "_")
+}
+
+/// Whether a shell has a variable with this name.
+pub fn is_variable_name(key: &str) -> bool {
+    variable(key) == key.to_uppercase()
 }
 
 /// The value of an entry in JSON.

@@ -70,6 +70,9 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
     let secret = secret.or(ticket.map(|_| ""))?;
     let session = http.header("x-confman-session").map(|text| session(text).0).unwrap_or_default();
     let least = versions(http.header("x-confman-min-version").or(http.parameter("minVersion")).unwrap_or_default());
+    let is_default_of_file = |name| matches!(op, Op::Read(Read::File(..))) && http.parameter(name).is_none();
+    let implies_effective = is_default_of_file("effective");
+    let implies_namespace = is_default_of_file("required");
     Some(Request {
         op,
         credential: if secret == ADMIN_KEY { Credential::Admin } else { Credential::Secret(secret.to_owned()) },
@@ -89,7 +92,11 @@ pub fn parse(request: &HttpRequest<Bytes>) -> Option<Request> {
         is_head: request.method() == "HEAD",
         is_dry_run: http.parameter("dryRun") == Some("true"),
         override_reason: http.parameter("override").filter(|_| !request.method().is_safe()).map(str::to_owned),
-        is_effective: http.parameter("effective") == Some("true"),
+        uses_default_stages: http.header("x-confman-rollout") == Some("default"),
+        is_effective: implies_effective || http.parameter("effective") == Some("true"),
+        implies_effective,
+        implies_namespace,
+        is_in_upgrade: false,
         is_masked: http.parameter("reveal") == Some("false"),
         resolves: http.parameter("resolve") == Some("true"),
         needs_namespace: resource == "config" && http.parameter("required") == Some("true"),
@@ -198,6 +205,7 @@ impl Http<'_> {
                     "approvals": or("approvals", json!(0)), "selfApproval": or("selfApproval", json!(false)),
                     "schemas": or("schemas", json!({})), "required": body["required"], "rollout": body["rollout"],
                     "rolloutRequired": body["rolloutRequired"], "rolloutMinOutcomes": body["rolloutMinOutcomes"],
+                    "rolloutAcceptUnchecked": body["rolloutAcceptUnchecked"], "spring": body["spring"],
                 });
                 Write::SetPolicy {
                     path: (*path).to_owned(),
@@ -329,6 +337,7 @@ pub fn content(of: &Value) -> Content {
     Content {
         value: text(&of["value"]).to_owned(),
         value_type: of["type"].as_str().unwrap_or("string").to_owned(),
+        keeps_type: of["type"].is_null(),
         labels: serde_json::from_value(of["labels"].clone()).ok(),
         secret: of["secret"].as_bool(),
     }

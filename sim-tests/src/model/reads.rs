@@ -32,6 +32,13 @@ pub struct Reading<'a> {
 impl Reading<'_> {
     pub fn check(&mut self, read: &Read) -> Result<(), String> {
         let group = self.request.op.namespaces().first().map_or(GroupId::MAIN, |namespace| self.logs.owner(namespace));
+        if self.request.implies_effective || self.request.implies_namespace {
+            return self.check_at_levels(read, group);
+        }
+        self.check_read(read, group)
+    }
+
+    pub(super) fn check_read(&mut self, read: &Read, group: GroupId) -> Result<(), String> {
         if self.is_explained(read, group)? {
             return Ok(());
         }
@@ -196,7 +203,12 @@ impl Reading<'_> {
             }
             Read::List { filter, fields } => self.check_list(filter, fields.as_deref(), position),
             Read::File(filter, format) => {
-                self.check_etag(&filter.namespace, cut)?;
+                if self.lacks_implied_namespace(filter, &self.logs.cut(group, applied), cut) {
+                    return self.check_all(&Expected::absent());
+                }
+                if !self.request.is_in_upgrade {
+                    self.check_etag(&filter.namespace, cut)?;
+                }
                 let entries = self.resolved(&filter.namespace, &self.selected(filter, cut), cut);
                 self.check_file(format, &entries, &self.sources(&filter.namespace, cut))
             }
@@ -308,6 +320,12 @@ impl Reading<'_> {
             self.is_erased(entry, || self.told.items().iter().any(is_hidden))
         };
         let erased = Vec::from_iter(changes[..kept].iter().map(|it| it.after.as_deref().is_some_and(is_erased)));
+        let is_veiled = |entry: &Value| {
+            let is_hidden = |item: &Value| item["revision"] == entry["revision"] && is_secret(item);
+            self.is_veiled(entry).or_else(|| self.told.items().iter().any(is_hidden))
+        };
+        let veiled: Vec<bool> =
+            changes[..kept].iter().map(|change| change.after.as_deref().is_some_and(is_veiled)).collect();
         let items = changes[..kept].iter().enumerate().skip(position.next).map(|(number, change)| {
             let Change { stamp, before, after, .. } = change;
             let mut item = after.as_deref().cloned().unwrap_or_else(|| {
@@ -318,6 +336,9 @@ impl Reading<'_> {
                 })
             });
             item["deleted"] = after.is_none().into();
+            if veiled[number] {
+                item["secret"] = true.into();
+            }
             if erased[number] {
                 item["erased"] = true.into();
                 item["secret"] = true.into();

@@ -41,6 +41,8 @@ pub struct Request {
     pub is_dry_run: bool,
     /// Why it writes without approvals.
     pub override_reason: Option<String>,
+    /// It must not skip the default stages of a policy.
+    pub uses_default_stages: bool,
     /// It reads a namespace with what it inherits.
     pub is_effective: bool,
     /// It reads secrets without their values.
@@ -49,6 +51,12 @@ pub struct Request {
     pub resolves: bool,
     /// It reads a list or a file only if the namespace exists.
     pub needs_namespace: bool,
+    /// It reads a file, and `is_effective` is only the default from level 7 on.
+    pub implies_effective: bool,
+    /// It reads a file, whose namespace must exist by the default from level 7 on.
+    pub implies_namespace: bool,
+    /// Its node can have had either level, so it is not known which entries its ETag stands for.
+    pub is_in_upgrade: bool,
     /// Its values may have duplicate keys.
     pub takes_duplicates: bool,
     pub layout: Layout,
@@ -312,6 +320,8 @@ pub type Name = (String, String);
 pub struct Content {
     pub value: String,
     pub value_type: String,
+    /// Whether it was sent without a type. `value_type` is then `string`.
+    pub keeps_type: bool,
     /// `None` leaves the labels of the entry.
     pub labels: Option<BTreeMap<String, String>>,
     /// `None` keeps a secret a secret.

@@ -55,7 +55,9 @@ impl Draw<'_> {
                 let has_namespace =
                     if of == "watch" { path.contains("namespace=") } else { !path.contains("/history") };
                 let (is_effective, is_masked) = (has_namespace && self.has(Share::Effective), self.has(Share::Masked));
-                drawn.plain = drawn.plain.asking("effective", is_effective.then_some(true));
+                // A file is effective by default, from level 7 on.
+                let is_own = !is_effective && of == "config" && path.contains("format=") && self.one_in(3);
+                drawn.plain = drawn.plain.asking("effective", (is_effective || is_own).then_some(is_effective));
                 drawn.plain = drawn.plain.asking("reveal", is_masked.then_some(false));
             }
             Some("namespaces") if !is_read => {

@@ -17,6 +17,20 @@ const DEPTH_MAX: usize = 64;
 const EXPANDED_BYTES_MAX: usize = 32 << 20;
 /// Spring reads properties with their exact names from this variable.
 const SPRING_JSON: &str = "SPRING_APPLICATION_JSON";
+/// The variables with which the system finds programs, libraries and files. Only a key with that very name sets one.
+const OF_SYSTEM: [&str; 11] = [
+    "BASH_ENV",
+    "DYLD_INSERT_LIBRARIES",
+    "DYLD_LIBRARY_PATH",
+    "HOME",
+    "IFS",
+    "LD_AUDIT",
+    "LD_LIBRARY_PATH",
+    "LD_PRELOAD",
+    "PATH",
+    "PWD",
+    "SHELL",
+];
 /// The number of keys that a warning names.
 const NAMED_MAX: usize = 10;
 
@@ -61,6 +75,9 @@ impl Names {
                 continue;
             }
             for (name, value) in style.variables_of(entry, &mut bytes_left)? {
+                if is_taken(&name, key) {
+                    continue;
+                }
                 // .NET ignores the case of names.
                 let folded = if self == Names::Dotnet { name.to_lowercase() } else { name.clone() };
                 if name.is_empty() || name.contains(['=', '\0']) {
@@ -84,6 +101,18 @@ impl Names {
         }
         wrong.dedup();
         if wrong.is_empty() { Ok(variables) } else { Err(wrong.join("\n")) }
+    }
+
+    /// Names the keys that set no variable, because theirs belongs to the system.
+    pub fn left_out(self, entries: &[Entry]) -> Vec<String> {
+        let note = |entry: &Entry| {
+            let key = &entry.key;
+            let name = self.name(entry).ok().filter(|name| is_taken(name, key))?;
+            Some(format!(
+                "left out the key {key:?}, which would replace {name}. To set that variable, name the key {name}"
+            ))
+        };
+        entries.iter().filter_map(note).collect()
     }
 
     /// Names the keys that the program may get under another name. A variable cannot show which names are keys of a map.
@@ -122,7 +151,7 @@ impl Names {
     fn name(self, entry @ Entry { key, labels, .. }: &Entry) -> Result<String, String> {
         Ok(match self {
             Names::Keep | Names::SpringJson => key.to_owned(),
-            Names::Upper => wire::Variables::name(key)?,
+            Names::Upper => wire::Variables::name_of(key, wire::Variables::keeps_name(labels.as_ref()))?,
             // With .NET's own separators, a dot belongs to a name: `Logging:LogLevel:Microsoft.AspNetCore`.
             Names::Dotnet if key.contains(':') || key.contains("__") => key.replace(':', "__"),
             Names::Dotnet => {
@@ -164,6 +193,11 @@ impl Names {
         }
         Some(())
     }
+}
+
+/// Whether a key would set a variable of the system only because it is renamed.
+fn is_taken(name: &str, key: &str) -> bool {
+    name != key && OF_SYSTEM.contains(&name)
 }
 
 /// A path like `db/host` has slashes between its names. After a dot, and in a key of a nested file, they belong to a name.
@@ -252,6 +286,19 @@ mod tests {
         ] {
             assert_eq!(names.warning(&[entry(key, json)]).is_some_and(|it| it.contains(key)), warns, "{key}");
         }
+    }
+
+    #[test]
+    fn only_a_key_with_its_very_name_sets_a_variable_of_the_system() {
+        let entries = ["PATH", "home", "ld.preload", "ld.sdk-key", "path", "user"].map(|key| entry(key, "1"));
+        for (names, expected, left_out) in
+            [(Names::Upper, "LD_SDK_KEY PATH USER", 3), (Names::Spring, "LD_SDKKEY PATH USER", 3)]
+        {
+            let variables: Vec<String> = names.variables(&entries).unwrap().into_keys().collect();
+            assert_eq!(variables.join(" "), expected);
+            assert_eq!(names.left_out(&entries).len(), left_out);
+        }
+        assert_eq!(Names::Keep.variables(&entries).unwrap().len(), entries.len());
     }
 
     #[test]

@@ -45,10 +45,13 @@ pub(in crate::cli) struct Arguments {
 
 const EXAMPLES: &str = "\
 Sets an environment variable for each entry. The key db.pool-size becomes DB_POOL_SIZE (upper), db.pool-size (keep),
-db__pool-size (dotnet) or DB_POOLSIZE (spring). The command is not started if a key has no valid variable name, if two
-keys have the same one, or if your key may not read one of the secrets. The command replaces the confman process. With
---watch, confman keeps running, forwards signals and reaps orphaned processes. It then reports as the instance
-$CONFMAN_INSTANCE, or the host name. If the command dies on the values of a rollout, it is started with the published ones.
+db__pool-size (dotnet) or DB_POOLSIZE (spring). A key with the label env.name:keep keeps its case. Variables of the
+system, like PATH, HOME and LD_PRELOAD, are set only by a key with that very name.
+
+The command is not started if a key has no valid variable name, if two keys have the same one, or if your key may not
+read one of the secrets. The command replaces the confman process. With --watch, confman keeps running, forwards signals
+and reaps orphaned processes. It then reports as the instance $CONFMAN_INSTANCE, or the host name. If the command dies
+on the values of a rollout, it is started with the published ones.
 
 Examples:
   confman run --namespace payments -- ./payments --port 8080
@@ -92,8 +95,8 @@ impl Arguments {
             Err(failure) if update.mark.is_overlay() => self.published(feed.reporter()).ok_or(failure)?,
             accepted => accepted?,
         };
-        if let Some(warning) = self.names.warning(&update.entries) {
-            crate::cli::output::note(&warning);
+        for note in self.names.left_out(&update.entries).into_iter().chain(self.names.warning(&update.entries)) {
+            crate::cli::output::note(&note);
         }
         Ok(configuration)
     }

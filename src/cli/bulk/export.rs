@@ -9,7 +9,7 @@ use clap::builder::PossibleValuesParser;
 
 use super::formats::LayoutOptions;
 use crate::cli::connection::ConnectionOptions;
-use crate::cli::entries::{completed, read_all, references, resolving};
+use crate::cli::entries::{completed, inheriting, references, resolving};
 use crate::cli::namespaces::below;
 use crate::cli::progress::Progress;
 use crate::cli::terminal::times;
@@ -19,6 +19,7 @@ use crate::formats::export::StoreFormat;
 use crate::formats::layout::Layout;
 use crate::formats::{Line, ini_writer};
 use crate::wire::Entry;
+use crate::wire::layers::{self, Target};
 
 #[derive(clap::Args)]
 #[command(after_help = EXPORT_EXAMPLES)]
@@ -29,9 +30,12 @@ pub(in crate::cli) struct Export {
     /// the names of the namespaces.
     #[arg(long, value_name = "REVISION|TIME", value_parser = times::revision_or_time, requires = "namespaces")]
     at: Option<String>,
-    /// Write one namespace as a file of this format [default: lines of JSON].
+    /// Write one namespace with what it inherits as a file of this format [default: lines of JSON].
     #[arg(long, value_name = "FORMAT", value_parser = PossibleValuesParser::new(format_names()))]
     format: Option<String>,
+    /// Leave the inherited entries out of the file.
+    #[arg(long, requires = "format")]
+    own: bool,
     #[command(flatten)]
     layout: LayoutOptions,
     /// Replace references like ${db.host} with those entries.
@@ -50,8 +54,8 @@ namespace and key. `confman import` reads these lines. Inherited entries, the se
 quotas, versions and the history are not exported. A note names what there is of them.
 
 The formats env, dotenv, properties, yaml, json and toml are for programs; ini, consul, etcd, azure and kubernetes for
-other configuration stores. `confman import` reads all of them. Notes on standard error name the keys, types and
-labels that an import would not restore.
+other configuration stores. Such a file also has the inherited entries. `confman import` reads all of them. Notes on
+standard error name the keys, types and labels that an import would not restore.
 
 Examples:
   confman export > all.ndjson
@@ -67,11 +71,11 @@ fn format_names() -> Vec<&'static str> {
 }
 
 /// Takes the masked secrets out, and names them.
-fn without_secrets(entries: Vec<Entry>) -> Vec<Entry> {
+fn without_secrets(namespace: &str, entries: Vec<Entry>) -> Vec<Entry> {
     let (secrets, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.masked);
-    if let Some(first) = secrets.first() {
+    if !secrets.is_empty() {
         let keys = Vec::from_iter(secrets.iter().map(|entry| entry.key.as_str())).join(", ");
-        output::note(&format!("left out the secrets of {}: {keys}. Add --reveal to export them", first.namespace));
+        output::note(&format!("left out the secrets of {namespace}: {keys}. Add --reveal to export them"));
     }
     others
 }
@@ -82,11 +86,33 @@ impl Export {
     }
 }
 
+/// All entries of a namespace that exists, and the namespaces that it inherits them from.
+async fn read_layers(client: &Client, namespace: &str, at: &str) -> Result<(Vec<Entry>, Vec<String>), Failure> {
+    let mut pages = client.list_at(namespace, "", at)?;
+    let mut entries = Vec::new();
+    let mut progress = Progress::of("entries", None);
+    while let Some(page) = pages.next_page().await? {
+        entries.extend(completed(client, namespace, page).await?);
+        progress.show(entries.len());
+    }
+    if entries.is_empty() {
+        below::note(client, namespace).await;
+        client.namespace(namespace).await?.ok_or_else(|| namespaces::not_found(namespace))?;
+    }
+    Ok((entries, pages.ancestors().to_vec()))
+}
+
 fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -> Result<(), Failure> {
     let store = StoreFormat::ALL.into_iter().find(|(name, store)| *name == format && arguments.layout.suit(*store));
     let layout = if let Some((_, store)) = store { Err(store) } else { Ok(arguments.layout.of(format)?) };
     let text = arguments.connection.run(async |client| {
-        let entries = without_secrets(read_all(&arguments.client(client.clone()), namespace, "", at).await?);
+        let reader = inheriting(arguments.client(client.clone()), arguments.own);
+        let (entries, ancestors) = read_layers(&reader, namespace, at).await?;
+        let entries = match &layout {
+            Ok(layout) => layout.merged(&entries, &ancestors),
+            Err(_) => layers::merge(&entries, &ancestors, Target::Flat),
+        };
+        let entries = without_secrets(namespace, entries.into_owned());
         if arguments.resolve {
             references::note_left(&entries);
         }
@@ -97,8 +123,12 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
             Err(store) => store.write(namespace, &entries),
         };
         let text = text.map_err(|why| Failure::refused(format!("cannot export {namespace} as {format}: {why}")))?;
-        losses::note_settings(&client, &[client.namespace(namespace).await?].into_iter().flatten().collect::<Vec<_>>())
-            .await;
+        let mut settings = client.namespace(namespace).await?;
+        if let Some(settings) = settings.as_mut().filter(|_| !arguments.own) {
+            // The file has what they contribute.
+            settings.parents.clear();
+        }
+        losses::note_settings(&client, settings.as_slice()).await;
         losses::notes((format, separator), namespace, &text, &entries).iter().for_each(|note| output::note(note));
         Ok(text)
     })?;
@@ -150,7 +180,7 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
                     progress.iter_mut().for_each(Progress::hide);
                     references::note_left(&entries);
                 }
-                for line in without_secrets(entries).into_iter().map(Line::from) {
+                for line in without_secrets(&name, entries).into_iter().map(Line::from) {
                     text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
                     text.push('\n');
                 }

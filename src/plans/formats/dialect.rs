@@ -134,7 +134,7 @@ pub(super) fn documents(text: &str) -> Result<Vec<Rc<Node>>, Unreadable> {
 }
 
 /// The booleans that only YAML 1.1 has.
-fn old_boolean(text: &str) -> Option<&'static str> {
+pub(super) fn old_boolean(text: &str) -> Option<&'static str> {
     match text {
         "yes" | "Yes" | "YES" | "on" | "On" | "ON" => Some("true"),
         "no" | "No" | "NO" | "off" | "Off" | "OFF" => Some("false"),

@@ -6,12 +6,15 @@ use std::rc::Rc;
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
 use super::fingerprint::Fingerprint;
 use super::problems::refuse;
-use super::{Budget, Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, toml};
+use super::{Budget, Destination, Doubt, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, spelling, toml};
 use crate::syntax::tree::{Kind, Member, Node};
 use crate::wire::ValueType;
 
 /// Maximum number of entries that aliases add to a file.
 pub(super) const ALIAS_ENTRIES_MAX: usize = 100_000;
+
+const MODERNIZED: &str =
+    "imported as a boolean or a number, but YAML 1.2 reads a string: put it in quotes if it is one";
 
 /// The type and value of the entry for a node, which has this key.
 type Value<'a> = &'a dyn Fn(&str, &Node) -> Result<(ValueType, String), String>;
@@ -32,6 +35,15 @@ impl Notation {
             (Notation::Yaml, Kind::Scalar { text, .. }, Some("!!timestamp")) => dialect::doubt(text),
             (Notation::Yaml, _, Some("!")) => Some("imported as a string, but PyYAML ignores the tag !: use quotes"),
             (Notation::Toml, _, Some(_)) => Some("a date, a time, inf or nan is imported as a string"),
+            _ => None,
+        }
+    }
+
+    /// The label that gives a value back as it is written, if it needs one.
+    fn spelling(self, node: &Node) -> Option<(&'static str, &'static str)> {
+        match self {
+            Notation::Yaml => spelling::of_yaml(node).map(|label| (spelling::YAML, label)),
+            Notation::Toml if node.tag.is_some() => Some((spelling::TOML, spelling::PLAIN)),
             _ => None,
         }
     }
@@ -70,6 +82,8 @@ pub(super) struct Walk<'a> {
     ends: Vec<usize>,
     /// What programs read from that path, and from the value at its end.
     fingerprint: Fingerprint,
+    /// Whether that path has a name like `404` without quotes.
+    has_plain_name: bool,
     leaves: Vec<Leaf>,
     is_nested: bool,
     /// Whether the file declares the types of `to.objects`. Then no program has to guess the type of such a scalar.
@@ -90,6 +104,7 @@ impl<'a> Walk<'a> {
             key,
             ends: Vec::new(),
             fingerprint: Fingerprint::default(),
+            has_plain_name: false,
             leaves,
             is_nested: false,
             has_types: false,
@@ -120,9 +135,11 @@ impl<'a> Walk<'a> {
         by_name.retain(|_, all| all.len() > 1 && all.iter().any(|it| matches!(it.value.kind, Kind::Map(_))));
         let start = self.key.len();
         let outer = self.fingerprint;
+        let is_in_plain_name = self.has_plain_name;
         for member in members {
             let Member { name, line, value: node, .. } = member;
             self.fingerprint = outer.within(member);
+            self.has_plain_name = is_in_plain_name || (member.is_plain && !dialect::is_always_text(name));
             let is_repeated = is_repeated || (Rc::strong_count(node) > 1 && !self.shared.insert(Rc::as_ptr(node)));
             self.key.truncate(start);
             self.key.push_str(name);
@@ -130,7 +147,8 @@ impl<'a> Walk<'a> {
                 (_, Some(all)) if std::ptr::eq(all[0], member) => {}
                 (_, Some(all)) => {
                     let why = format!("duplicate key: first set on line {}", all[0].line);
-                    self.add(*line, Err(why), Vec::new(), is_repeated, budget)?;
+                    let leaf = Leaf { fingerprint: self.fingerprint, ..Leaf::new(*line, String::new(), Err(why)) };
+                    self.add(leaf, is_repeated, budget)?;
                 }
                 (Kind::Map(inner), None) if !inner.is_empty() && !self.is_one_entry(node) => {
                     self.is_nested = true;
@@ -139,20 +157,36 @@ impl<'a> Walk<'a> {
                     self.members(inner, is_repeated, budget)?;
                     self.ends.pop();
                 }
-                _ => {
-                    let mut doubts = Vec::new();
-                    let is_scalar = matches!(node.kind, Kind::Scalar { .. });
-                    if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
-                        self.doubts(node, &mut doubts);
-                    }
-                    self.fingerprint = self.fingerprint.with_value(node);
-                    self.add(*line, (self.value)(&self.key, node), doubts, is_repeated, budget)?;
-                }
+                _ => self.add(self.leaf(*line, node), is_repeated, budget)?,
             }
         }
         self.key.truncate(start);
         self.fingerprint = outer;
+        self.has_plain_name = is_in_plain_name;
         Ok(())
+    }
+
+    /// The item for a value, without its key.
+    fn leaf(&self, line: usize, written: &Node) -> Leaf {
+        let is_plain_yaml = matches!(self.notation, Notation::Yaml) && !self.has_types;
+        let modernized = is_plain_yaml.then(|| spelling::modernized(written)).flatten();
+        let node = modernized.as_ref().unwrap_or(written);
+        let mut leaf = Leaf::new(line, String::new(), (self.value)(&self.key, node));
+        leaf.fingerprint = self.fingerprint.with_value(node);
+
+        let label = self.notation.spelling(written).filter(|_| !self.has_types);
+        if let Some((name, value)) = label {
+            spelling::add(&mut leaf.labels, name, value);
+            leaf.fingerprint.has_fragile_tag = self.fingerprint.has_fragile_tag;
+        }
+        if is_plain_yaml && self.has_plain_name {
+            spelling::add(&mut leaf.labels, spelling::YAML_NAMES, spelling::PLAIN);
+        }
+        let is_scalar = matches!(node.kind, Kind::Scalar { .. });
+        if !(is_scalar && self.has_types && self.to.objects.binary_search(&self.key).is_ok()) {
+            self.doubts(node, label.is_some(), &mut leaf.doubts);
+        }
+        leaf.doubted(modernized.map(|_| MODERNIZED))
     }
 
     /// A mapping with an unknown tag or too long a key is one invalid entry.
@@ -163,25 +197,24 @@ impl<'a> Walk<'a> {
     }
 
     /// Collects the first doubt of each kind.
-    fn doubts(&self, node: &Node, found: &mut Vec<(usize, &'static str)>) {
+    fn doubts(&self, node: &Node, comes_back: bool, found: &mut Vec<Doubt>) {
         match &node.kind {
-            Kind::Scalar { .. } => {
-                let new = self.notation.doubt(node).filter(|why| found.iter().all(|(_, known)| known != why));
-                found.extend(new.map(|why| (node.line, why)));
+            Kind::Scalar { text, .. } => {
+                let new = self.notation.doubt(node).filter(|why| found.iter().all(|known| known.why != *why));
+                let Some(why) = new else { return };
+                let is_string = matches!(Dialect::Plain.value(node), Ok((ValueType::String, _)));
+                // A file that declares types is ours, and no other program reads it. But `no` would be taken for true.
+                let is_changed = if self.has_types { dialect::old_boolean(text).is_some() } else { !comes_back };
+                found.push(Doubt { line: node.line, why, changes_meaning: is_string && is_changed });
             }
-            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, found)),
-            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, found)),
+            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, false, found)),
+            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, false, found)),
         }
     }
 
-    fn add(
-        &mut self,
-        line: usize,
-        value: Result<(ValueType, String), String>,
-        mut doubts: Vec<(usize, &'static str)>,
-        is_repeated: bool,
-        budget: &mut Budget,
-    ) -> Result<(), Unreadable> {
+    /// Adds an item with the current key.
+    fn add(&mut self, mut leaf: Leaf, is_repeated: bool, budget: &mut Budget) -> Result<(), Unreadable> {
+        let line = leaf.line;
         if is_repeated {
             self.repeated_entries += 1;
             self.repeated_key_bytes += self.key.len();
@@ -196,13 +229,13 @@ impl<'a> Walk<'a> {
             true => Ok(None),
             false => nesting::label(&self.key, self.to.separator, self.to.prefix.len(), &self.ends),
         };
-        doubts.extend(labels.as_ref().err().filter(|_| self.is_nested).map(|why| (line, *why)));
-        self.leaves.push(budget.admit(Leaf {
-            doubts,
-            fingerprint: self.fingerprint,
-            labels: labels.unwrap_or_default(),
-            ..Leaf::new(line, self.key[self.to.prefix.len()..].to_owned(), value)
-        })?);
+        match labels {
+            Ok(Some(labels)) => leaf.labels.get_or_insert_default().extend(labels),
+            Err(why) if self.is_nested => leaf = leaf.doubted(Some(why)),
+            _ => {}
+        }
+        leaf.key = self.key[self.to.prefix.len()..].to_owned();
+        self.leaves.push(budget.admit(leaf)?);
         Ok(())
     }
 }

@@ -36,7 +36,7 @@ impl Line {
     /// The namespace, the key, and what an import sets the entry to.
     pub fn into_parts(self) -> (String, String, NewValue) {
         let Line { namespace, key, value_type, value, labels, secret } = self;
-        (namespace, key, NewValue { value, value_type, labels, secret })
+        (namespace, key, NewValue { labels, secret, ..NewValue::new(value, value_type) })
     }
 }
 

@@ -1,27 +1,41 @@
 //! `.env` files. Quoting works as in a shell, and `\n` in double quotes is a line break. An unquoted value ends at the
-//! end of the line or before a comment. Variables like `$X` are not expanded.
+//! end of the line or before a comment. Variables of earlier lines are replaced, except in single quotes.
 
-use std::collections::BTreeSet;
 use std::str::Chars;
 
-use super::fingerprint::digest;
+use super::variables::Scope;
 use super::{Leaf, Parsed, Unreadable};
 use crate::wire::FileWriter;
 
 const HASH: &str = "Node and python-dotenv read this # differently: put the value in quotes";
-const BACKTICKS: &str = "the backticks are imported, but Node reads them as quotes: use other quotes";
+const LEADING_HASH: &str = "Node reads a comment after the =, and other programs a value: put it in quotes";
+const BACKTICKS: &str = "a shell runs the text in backticks, and Node reads them as quotes: use single quotes";
+const TILDE: &str = "a shell replaces the ~ with a folder: write that folder";
+const ESCAPE: &str = r"programs disagree on escapes like \t in double quotes: use single quotes";
+const REPLACED: &str = "its variables are replaced with their values, and will not follow a later change";
 const BACKSLASH: &str = "Node, python-dotenv and shells read this backslash differently: check the value";
 const JOINED: &str = "the text after the closing quote is imported, but only shells read it";
 const TAB: &str = "the tab around the value is not imported, but some versions of Node keep it";
 const VARIABLE: &str = "${...} is imported as text, but some programs replace it";
 const CARRIAGE_RETURN: &str = "the carriage return is imported, but Node and python-dotenv read a line break";
 
+/// What the characters of a value say besides its text.
+#[derive(Default)]
+struct Syntax {
+    /// How some programs read it.
+    doubt: Option<&'static str>,
+    /// Why it has no single sensible reading.
+    change: Option<&'static str>,
+    /// The offsets in the value of each `$` that may begin a variable.
+    dollars: Vec<usize>,
+}
+
 pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreadable> {
     // Windows editors end every line with CRLF. In other files, a CRLF in quotes is part of the value.
     let is_from_windows = from.matches('\n').count() == from.matches("\r\n").count();
     let from = if is_from_windows { from.replace("\r\n", "\n") } else { from.to_owned() };
     let (mut rest, mut number, mut leaves) = (from.as_str(), 1, Vec::new());
-    let mut defined = BTreeSet::new();
+    let mut scope = Scope::default();
     while !rest.is_empty() {
         let (line, mut after) = rest.split_once('\n').unwrap_or((rest, ""));
         match line.split_once('=') {
@@ -31,13 +45,12 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                 let name = before.trim();
                 let exported = name.strip_prefix("export").filter(|name| name.starts_with([' ', '\t']));
                 let name = exported.unwrap_or(name).trim_start();
-                let (text, mut doubt) = (rest[before.len() + 1..].trim_start_matches([' ', '\t']), None);
+                let text = rest[before.len() + 1..].trim_start_matches([' ', '\t']);
+                let mut syntax = Syntax::default();
                 let has_quotes = text.starts_with(['\'', '"']);
-                let mut written = "";
                 let value = if has_quotes {
                     let mut chars = text.chars();
-                    let value = quoted(&mut chars, &mut doubt);
-                    written = &text[..text.len() - chars.as_str().len()];
+                    let value = quoted(&mut chars, &mut syntax);
                     let same_line;
                     (same_line, after) = chars.as_str().split_once('\n').unwrap_or((chars.as_str(), ""));
                     let is_end = same_line.trim().is_empty() || same_line.trim_start().starts_with('#');
@@ -47,50 +60,38 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                         Some(value) => Ok(value),
                     }
                 } else {
-                    Ok(unquoted(on_line, &mut doubt))
+                    Ok(unquoted(on_line, exported.is_some(), &mut syntax))
                 };
-                if !has_quotes {
-                    written = value.as_deref().unwrap_or_default();
-                }
-                let notation = expansions(written, &defined);
-                let is_ambiguous = doubt.is_some() || (!has_quotes && FileWriter::needs_shell_quotes(written));
-                let doubt = doubt.or_else(|| value.as_deref().ok().and_then(doubt_of_value));
-                let mut leaf = Leaf::text(number, name.to_owned(), value).doubted(doubt);
-                leaf.fingerprint.notation = notation;
+                let lacks_quotes = !has_quotes && value.as_deref().is_ok_and(FileWriter::needs_shell_quotes);
+                let is_ambiguous = syntax.doubt.is_some() || lacks_quotes;
+                let mut leaf = match value {
+                    Ok(value) => leaf(number, name, value, syntax, &mut scope),
+                    Err(why) => Leaf::text(number, name.to_owned(), Err(why)),
+                };
                 leaf.fingerprint.is_ambiguous = is_ambiguous;
                 leaves.push(parsed.budget.admit(leaf)?);
-                defined.insert(name);
             }
         }
         number += rest[..rest.len() - after.len()].matches('\n').count();
         rest = after;
     }
+    parsed.replaced = scope.replaced;
     Ok(leaves)
 }
 
-/// The digest of what a shell or Docker Compose replaces in a value as it is written, or 0 if that is nothing.
-fn expansions(written: &str, defined: &BTreeSet<&str>) -> u64 {
-    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let has_quotes = written.starts_with(['\'', '"']);
-    let mut found = u64::from(written.starts_with('~'));
-    let mut quote = None;
-    let mut chars = written.chars();
-    while let Some(c) = chars.next() {
-        let rest = chars.as_str();
-        match c {
-            _ if quote == Some(c) => quote = None,
-            _ if quote == Some('\'') => {}
-            '\'' | '"' if has_quotes && quote.is_none() => quote = Some(c),
-            '\\' => _ = chars.next(),
-            '`' => found = digest(found),
-            '$' if rest.starts_with(|c: char| is_in_name(c) || "{($?!#*@-".contains(c)) => {
-                let name = rest.strip_prefix('{').unwrap_or(rest).split(|c| !is_in_name(c)).next().unwrap_or_default();
-                found = digest((found, name, defined.contains(name)));
-            }
-            _ => {}
+fn leaf(line: usize, name: &str, written: String, syntax: Syntax, scope: &mut Scope) -> Leaf {
+    let (value, doubt, unknown) = match scope.set(name, &written, &syntax.dollars) {
+        Ok(Some(replaced)) => (replaced, Some(REPLACED), None),
+        Ok(None) => {
+            let doubt = doubt_of_value(&written);
+            (written, doubt, None)
         }
-    }
-    found
+        Err(why) => (written, None, Some(why)),
+    };
+    let change = syntax.change.or(unknown);
+    let mut leaf = Leaf::text(line, name.to_owned(), Ok(value)).doubted(syntax.doubt.or(doubt)).changed(change);
+    leaf.fingerprint.notation = change.is_some().into();
+    leaf
 }
 
 fn doubt_of_value(value: &str) -> Option<&'static str> {
@@ -98,26 +99,31 @@ fn doubt_of_value(value: &str) -> Option<&'static str> {
     has_variable.then_some(VARIABLE).or(value.contains('\r').then_some(CARRIAGE_RETURN))
 }
 
-fn unquoted(text: &str, doubt: &mut Option<&'static str>) -> String {
+fn unquoted(text: &str, is_for_shell: bool, syntax: &mut Syntax) -> String {
     let (whole, text) = (text, text.trim_start_matches([' ', '\t']));
     let comment = text.match_indices('#').find(|(at, _)| *at == 0 || text[..*at].ends_with([' ', '\t']));
     let value = comment.map_or(text, |(at, _)| &text[..at]).trim();
-    if value.contains('#') || text.starts_with('#') {
-        *doubt = Some(HASH);
-    } else if value.starts_with('`') {
-        *doubt = Some(BACKTICKS);
+    if whole.starts_with('#') {
+        syntax.change = Some(LEADING_HASH);
+    } else if value.matches('`').count() > 1 {
+        syntax.change = Some(BACKTICKS);
+    } else if is_for_shell && value.starts_with('~') {
+        syntax.change = Some(TILDE);
+    } else if value.contains('#') || text.starts_with('#') {
+        syntax.doubt = Some(HASH);
     } else if whole.split('#').next().is_some_and(|it| it.trim_matches(' ') != value) {
-        *doubt = Some(TAB);
+        syntax.doubt = Some(TAB);
     }
+    syntax.dollars = value.match_indices('$').map(|(at, _)| at).filter(|at| !value[..*at].ends_with('\\')).collect();
     value.to_owned()
 }
 
 /// Reads a shell word that begins with a quote. `None` if the text ends within it.
-fn quoted(chars: &mut Chars<'_>, doubt: &mut Option<&'static str>) -> Option<String> {
+fn quoted(chars: &mut Chars<'_>, syntax: &mut Syntax) -> Option<String> {
     let (mut value, mut is_first) = (String::new(), true);
     while chars.as_str().starts_with(|c: char| !c.is_whitespace()) {
         if !std::mem::take(&mut is_first) {
-            *doubt = Some(JOINED);
+            syntax.doubt = Some(JOINED);
         }
         match chars.next()? {
             '\'' => loop {
@@ -125,7 +131,7 @@ fn quoted(chars: &mut Chars<'_>, doubt: &mut Option<&'static str>) -> Option<Str
                     '\'' => break,
                     c => {
                         if c == '\\' && chars.as_str().starts_with(['\\', '\'']) {
-                            *doubt = Some(BACKSLASH);
+                            syntax.doubt = Some(BACKSLASH);
                         }
                         value.push(c);
                     }
@@ -136,8 +142,10 @@ fn quoted(chars: &mut Chars<'_>, doubt: &mut Option<&'static str>) -> Option<Str
                     '"' => break,
                     '\\' => {
                         let escaped = chars.next()?;
-                        if "\"\\$`'abfrtv".contains(escaped) {
-                            *doubt = Some(BACKSLASH);
+                        if "abftv".contains(escaped) {
+                            syntax.change = Some(ESCAPE);
+                        } else if "\"\\$`'r".contains(escaped) {
+                            syntax.doubt = Some(BACKSLASH);
                         }
                         match escaped {
                             'n' => value.push('\n'),
@@ -147,12 +155,20 @@ fn quoted(chars: &mut Chars<'_>, doubt: &mut Option<&'static str>) -> Option<Str
                             _ => value.extend(['\\', escaped]),
                         }
                     }
-                    c => value.push(c),
+                    c => push_unquoted(c, &mut value, syntax),
                 }
             },
             '\\' => value.push(chars.next()?),
-            c => value.push(c),
+            c => push_unquoted(c, &mut value, syntax),
         }
     }
     Some(value)
+}
+
+/// Appends a character that is neither escaped nor in single quotes.
+fn push_unquoted(c: char, value: &mut String, syntax: &mut Syntax) {
+    if c == '$' {
+        syntax.dollars.push(value.len());
+    }
+    value.push(c);
 }

@@ -1,7 +1,7 @@
 //! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`.
 
 use super::fingerprint::digest;
-use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped, nesting};
+use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped, ini_writer, nesting, spelling};
 use crate::wire::Labels;
 
 const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
@@ -45,6 +45,13 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
         if !has_subsection {
             leaf.labels = label(&leaf.key, section.as_deref().unwrap_or_default(), to);
         }
+        let quoting = match &leaf.value {
+            Ok(_) if has_quotes && written.trim().starts_with('"') => Some(spelling::DOUBLE_QUOTED),
+            Ok(_) if has_quotes => Some(spelling::SINGLE_QUOTED),
+            Ok((_, value)) if ini_writer::php_quote(value) != Ok("") => Some(spelling::PLAIN),
+            _ => None,
+        };
+        quoting.into_iter().for_each(|quoting| spelling::add(&mut leaf.labels, spelling::INI, quoting));
         leaf.fingerprint.names = names;
         leaf.fingerprint.notation = has_quotes.into();
         leaves.push(parsed.budget.admit(leaf)?);
@@ -70,7 +77,7 @@ fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Pars
         return None;
     };
     if !rest.is_empty() && !rest.trim_start().starts_with(['#', ';']) {
-        parsed.warnings.add(number, "the text after ] is left out");
+        parsed.changes.add(number, "the text after ] is left out");
     } else if name == "DEFAULT" {
         parsed.warnings.add(number, "[DEFAULT] is imported as a section, but Python adds its values to all sections");
     }
@@ -80,7 +87,7 @@ fn start_of_keys(header: &str, separator: &str, number: usize, parsed: &mut Pars
 }
 
 /// The value, and how other programs read it.
-fn value_of(text: &str) -> (Result<String, String>, Option<&'static str>) {
+pub(super) fn value_of(text: &str) -> (Result<String, String>, Option<&'static str>) {
     // `"x" and "y"` is not one text in quotes.
     let in_quotes = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote).filter(|it| !it.contains(quote));
     if let Some(inside) = in_quotes('"').or_else(|| in_quotes('\'')) {

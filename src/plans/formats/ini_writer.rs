@@ -1,8 +1,8 @@
-//! Writes an INI file. A value is in quotes if PHP requires them.
+//! Writes an INI file. A value has the quotes of the file that it comes from, or those that PHP requires.
 
 use std::collections::BTreeMap;
 
-use super::is_unusual;
+use super::{ini, is_unusual, spelling};
 use crate::wire::{Entry, Labels, nesting};
 
 /// The section of a key, which is its first name, and the rest. A key with one name has no section.
@@ -17,7 +17,7 @@ pub(crate) fn divide<'a>(key: &'a str, separator: &str, labels: Option<&Labels>)
 /// The error names an entry that the format cannot represent.
 pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
     let mut sections = BTreeMap::<&str, String>::new();
-    for Entry { key, value_type, value, labels, .. } in entries {
+    for entry @ Entry { key, value_type, value, labels, .. } in entries {
         let value = value_type.as_text(value);
         let (section, name) = divide(key, separator, labels.as_ref());
         let is_section = section.trim() == section && !section.contains(']') && !section.split(' ').any(is_unusual);
@@ -27,16 +27,8 @@ pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
         if value.contains('\0') {
             return Err(format!("the value of {key:?} contains a zero byte"));
         }
-        let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));
-        if value.contains(['\n', '\r'])
-            || value.trim() != value
-            || value.starts_with(['"', '\'', '#', ';'])
-            || has_comment
-        {
-            return Err(format!("the value of {key:?} contains a line break, a comment sign, outer spaces or quotes"));
-        }
-        let quote = ini_quote(value)
-            .ok_or_else(|| format!("the value of {key:?} contains an apostrophe and one of \" $ \\"))?;
+        let quote = kept_quote(entry, value).map_or_else(|| php_quote(value), Ok);
+        let quote = quote.map_err(|why| format!("the value of {key:?} {why}"))?;
         sections.entry(section).or_default().extend([name, " = ", quote, value, quote, "\n"]);
     }
     let section = |(name, text): (&str, String)| if name.is_empty() { text } else { format!("[{name}]\n{text}") };
@@ -54,14 +46,31 @@ fn is_ini_name(name: &str) -> bool {
     !name.is_empty() && !is_php_word(name) && !name.contains(['[', '~']) && !index.contains(['[', ']'])
 }
 
-/// The quote in which PHP reads a value as it is.
-fn ini_quote(value: &str) -> Option<&'static str> {
+/// The quote that the label of an entry names, if the value is read from it as it is.
+fn kept_quote(entry: &Entry, value: &str) -> Option<&'static str> {
+    let quote = match spelling::label(entry, spelling::INI)? {
+        spelling::PLAIN => "",
+        spelling::SINGLE_QUOTED => "'",
+        spelling::DOUBLE_QUOTED => "\"",
+        _ => return None,
+    };
+    let (read, _) = ini::value_of([quote, value, quote].concat().trim());
+    (read.is_ok_and(|read| read == value) && !value.contains(['\n', '\r'])).then_some(quote)
+}
+
+/// The quote in which PHP reads a value as it is. The error says why there is none.
+pub(super) fn php_quote(value: &str) -> Result<&'static str, &'static str> {
+    let has_comment = [" #", " ;", "\t#", "\t;"].iter().any(|sign| value.contains(sign));
+    if value.contains(['\n', '\r']) || value.trim() != value || value.starts_with(['"', '\'', '#', ';']) || has_comment
+    {
+        return Err("contains a line break, a comment sign, outer spaces or quotes");
+    }
     let has_word = value.contains([' ', '\t']) && value.split([' ', '\t']).any(is_php_word);
     if !has_word && !value.contains([';', '=', '|', '&', '~', '!', '(', ')', '^', '"', '\'', '$']) {
-        Some("")
+        Ok("")
     } else if !value.contains(['"', '$', '\\']) {
-        Some("\"")
+        Ok("\"")
     } else {
-        (!value.contains('\'')).then_some("'")
+        (!value.contains('\'')).then_some("'").ok_or("contains an apostrophe and one of \" $ \\")
     }
 }

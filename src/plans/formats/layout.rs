@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::keys::{self, Group};
 use super::nested::{self, Style};
-use super::{Dialect, json, ruby, toml};
-use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, nesting};
+use super::{Dialect, json, ruby, spelling, toml};
+use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, Variables, nesting};
 
 /// A format, and how the keys appear in it. The nested ones have the separator of the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -70,7 +70,11 @@ impl Layout {
 
     /// Writes entries that are sorted by key. A text of more than `bytes_max` may be incomplete.
     pub fn write(&self, entries: &[Entry], bytes_max: usize) -> Result<String, Unsayable> {
-        let separator = match self {
+        let has_yaml_spelling = |entry| spelling::OF_YAML.iter().any(|name| spelling::label(entry, name).is_some());
+        let divided = match self {
+            Layout::Flat(FileFormat::Yaml) if entries.iter().any(has_yaml_spelling) => {
+                entries.iter().map(|entry| (vec![entry.key.as_str()], entry)).collect()
+            }
             Layout::Flat(FileFormat::DotEnv) => return FileWriter::whole_dotenv(entries),
             Layout::Flat(format) => {
                 let mut file = FileWriter::new(*format);
@@ -78,21 +82,31 @@ impl Layout {
                     if file.bytes() > bytes_max {
                         break;
                     }
-                    file.add(&entry.key, entry.value_type, &entry.value)?;
+                    let keeps_name = Variables::keeps_name(entry.labels.as_ref());
+                    file.add_named(&entry.key, keeps_name, entry.value_type, &entry.value)?;
                 }
                 return Ok(file.finish());
             }
             Layout::Indexed => return indexed(entries, bytes_max),
-            Layout::Json(separator) | Layout::Yaml(separator) | Layout::Toml(separator) => separator,
+            Layout::Json(separator) | Layout::Yaml(separator) | Layout::Toml(separator) => {
+                nesting::divided(entries, separator)?
+            }
         };
-        let divided = nesting::divided(entries, separator)?;
-        let root = divided.iter().map(|(names, entry)| (&names[..], (entry.value_type, entry.value.as_str())));
-        let (root, mut text) = (Group::divided(root.collect()), String::new());
+        let spell = |entry: &Entry| match self {
+            Layout::Toml(_) => spelling::in_toml(entry),
+            Layout::Json(_) => None,
+            _ => spelling::in_yaml(entry),
+        };
+        let spelled: Vec<Option<String>> = divided.iter().map(|(_, entry)| spell(entry)).collect();
+        let values = divided.iter().zip(&spelled);
+        let values = values.map(|((names, entry), spelled)| (&names[..], spelling::value(entry, spelled.as_deref())));
+        let root = Group::divided(values.collect());
+        let mut text = String::new();
         let written = match self {
             Layout::Toml(_) => nested::toml(&mut text, root, ""),
-            Layout::Yaml(_) => {
-                let is_for_ruby = divided.iter().flat_map(|(names, _)| names).any(|name| ruby::is_evidence(name));
-                let style = if is_for_ruby { ruby::STYLE } else { Style::QUOTED };
+            Layout::Yaml(_) | Layout::Flat(_) => {
+                let has_symbols = divided.iter().flat_map(|(names, _)| names).any(|name| ruby::is_evidence(name));
+                let style = spelling::yaml_style(entries, has_symbols && matches!(self, Layout::Yaml(_)));
                 nested::yaml(&mut text, root, &style, 0, bytes_max)
             }
             _ => {

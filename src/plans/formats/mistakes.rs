@@ -8,14 +8,15 @@ use super::*;
 pub(super) fn with_profiles(name: &str, text: &str, profiles: &[&str]) -> String {
     let profiles: Vec<String> = profiles.iter().map(|profile| (*profile).to_owned()).collect();
     match read(Some(Path::new(name)), text, None, &Destination { profiles: &profiles, ..Destination::namespace("n") }) {
-        Ok(Parsed { lines, problems, warnings, .. }) => {
+        Ok(Parsed { lines, problems, warnings, changes, .. }) => {
             let lines = lines.iter().map(|line| match line.value_type {
                 ValueType::String => format!("{}={:?}\n", line.key, line.value),
                 _ => format!("{}={}\n", line.key, line.value),
             });
             let problems = problems.iter().map(|(line, why)| format!("problem {line}: {why}\n"));
             let warnings = warnings.iter().map(|(line, why)| format!("warning {line}: {why}\n"));
-            lines.chain(problems).chain(warnings).collect()
+            let changes = changes.iter().map(|(line, why)| format!("change {line}: {why}\n"));
+            lines.chain(problems).chain(warnings).chain(changes).collect()
         }
         Err(failure) => failure.what + "\n",
     }
@@ -107,17 +108,17 @@ fn meaning_is_kept_or_its_loss_is_named() {
     expect![[r#"
         a=[0.5,16,1,1.0,1.10]
         b="0644"
-        c="no"
+        c=false
         d=1e3
         e=["2026-01-02",".inf"]
         f="0644"
         g=1
         warning 2: "b": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
-        warning 3: "c": imported as a string, but YAML 1.1 reads a boolean: write true or false, or put it in quotes
+        warning 3: "c": imported as a boolean or a number, but YAML 1.2 reads a string: put it in quotes if it is one
         warning 4: "d": imported as a number, but YAML 1.1 reads a string: write it like 0.5 or 1.0e+3
-        warning 5: "e": imported as a string, but YAML 1.1 reads a date: put it in quotes
-        warning 5: "e": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
-        warning 8: the file has several documents, which are merged
+        change 5: "e": imported as a string, but YAML 1.1 reads a date: put it in quotes
+        change 5: "e": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
+        change 8: the file has several documents, which are merged
 
         a.x=1
         a.y=1
@@ -133,24 +134,62 @@ fn meaning_is_kept_or_its_loss_is_named() {
         C="`x`"
         warning 2: "A": replaces the value on line 1
         warning 3: "B": Node and python-dotenv read this # differently: put the value in quotes
-        warning 4: "C": the backticks are imported, but Node reads them as quotes: use other quotes
+        change 4: "C": a shell runs the text in backticks, and Node reads them as quotes: use single quotes
 
         DEFAULT.a="b;c"
         warning 1: [DEFAULT] is imported as a section, but Python adds its values to all sections
         warning 2: "DEFAULT.a": imported to the end of the line, but some programs read a comment: put the value in quotes
 
         a="x"
-        warning 1: "a": its flags are left out
+        change 1: "a": its flags are left out
 
         a=""
         b=""
-        warning 1: items with different labels are merged: export one label at a time
         warning 1: "a": left out a label, content type or tag that breaks the rules for labels
+        change 1: items with different labels are merged: export one label at a time
 
         a="y"
 
         problem 7: duplicate key "a" (ConfigMap "two") in "n": first set on line 5 (ConfigMap "one")
     "#]].assert_eq(&files.map(|(name, text)| parsed(name, text)).join("\n"));
+}
+
+#[test]
+fn the_variables_of_earlier_lines_are_replaced() {
+    for (value, expected) in [
+        ("postgres://${HOST}/shop", "postgres://db/shop"),
+        ("\"$HOST:80 ${EMPTY:-x} ${HOST:-y}\"", "db:80 x db"),
+        ("$BOTH$", "db+db$"),
+        ("'${HOST}'", "${HOST}"),
+        (r#""\$HOST""#, "$HOST"),
+        ("5$ or $.", "5$ or $."),
+    ] {
+        let output = parsed(".env", &format!("HOST=db\nEMPTY=\nBOTH=$HOST+$HOST\nA={value}\n"));
+        assert!(output.contains(&format!("A={expected:?}\n")) && !output.contains("change 4"), "{value}: {output}");
+    }
+}
+
+#[test]
+fn an_item_without_one_sensible_reading_changes_the_meaning() {
+    for (name, text) in [
+        (".env", "A=${LATER}\nLATER=1\n"),
+        (".env", "A=\"$HOME/bin\"\n"),
+        (".env", "A=${PORT:-80}\n"),
+        (".env", "A=$(date)\n"),
+        (".env", "export A=~/bin\n"),
+        (".env", "A=#fff\n"),
+        (".env", "A=\"C:\\temp\"\n"),
+        ("a.yml", "countries: [NO, SE]\n"),
+        ("a.yml", "confman: namespace/v1\nentries: {debug: no}\n"),
+        ("a.toml", "days = [1979-05-27]\n"),
+        ("application.yml", "version: '@project.version@'\n"),
+        ("-", r#"{"header":{},"kvs":[{"key":"YQ==","value":"MQ==","lease":7}]}"#),
+    ] {
+        let output = parsed(name, text);
+        assert!(output.contains("\nchange "), "{text}: {output}");
+    }
+    let doubling: String = (1..40).map(|n| format!("A{n}=$A{0}$A{0}\n", n - 1)).collect();
+    assert!(parsed(".env", &format!("A0=x\n{doubling}")).contains("would be too large"));
 }
 
 #[test]
@@ -176,7 +215,7 @@ fn spring_profiles_select_documents() {
     expect![[r#"
         l[0]="a"
         l[1]="b"
-        warning 4: left out the document of a profile
+        change 4: left out the document of a profile
 
         l[0]="c"
 

@@ -1,7 +1,8 @@
 //! Files of entries: a reader and a writer for each format. Nothing here does I/O, or names an option of a command.
 //!
 //! [`read`] decides what a file means, for `import`, `apply` and the console. A file has what the programs of its format
-//! read. An item that cannot be taken is a problem, and an item that programs read differently is a warning.
+//! read. An item that cannot be taken is a problem. An item from which a program would get something else than from
+//! its file is a change of meaning, which stops the import. Other items that programs read differently are warnings.
 //!
 //! | file | contents |
 //! |---|---|
@@ -16,6 +17,8 @@
 //! | `consul_names.rs` | the entries that the names of Consul stand for |
 //! | `pulled/` | the file of a namespace that `confman pull` writes |
 //! | `env.rs`, `properties.rs`, `ini.rs` | formats of lines |
+//! | `variables.rs` | replaces `${HOST}` in a `.env` file |
+//! | `spelling.rs` | the labels that keep quotes and words like `no` |
 //! | `spring.rs`, `spring/` | selects and merges the documents of Spring profiles; warns of items that work only in a file |
 //! | `stores.rs`, `kubernetes.rs` | exports of Consul, etcd and Azure App Configuration; ConfigMaps and Secrets |
 //! | `export.rs`, `ini_writer.rs` | write the formats of those stores, and INI. `wire::FileWriter` writes the flat files for programs |
@@ -54,10 +57,12 @@ mod properties;
 pub mod pulled;
 mod ruby;
 mod source;
+pub mod spelling;
 mod spring;
 mod stores;
 mod toml;
 mod toml_size;
+mod variables;
 pub mod way_back;
 pub(crate) mod whole;
 
@@ -77,6 +82,7 @@ use self::fingerprint::Fingerprint;
 pub use self::problems::{Problems, Remedy, Unreadable};
 pub use self::source::Source;
 use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
+use self::variables::Replaced;
 use crate::base::limits::VALUE_BYTES_MAX;
 use crate::wire::{CheckValue, Labels, Settings, ValueType, check_names};
 
@@ -125,8 +131,12 @@ pub struct Parsed {
     pub secrets: BTreeSet<String>,
     /// The reasons why the other items cannot be entries.
     pub problems: Problems,
-    /// Items that other programs read differently, or that lose a part of their meaning.
+    /// Items that keep their meaning, but that other programs read differently.
     pub warnings: Problems,
+    /// Items from which a program would get something else than from the file.
+    pub changes: Problems,
+    /// The values of a `.env` file in which variables were replaced, by their keys without the prefix.
+    pub(crate) replaced: BTreeMap<String, Replaced>,
     /// Whether it has a Kubernetes Secret.
     pub has_secrets: bool,
     /// Whether the file says that it is a part of a longer list.
@@ -147,11 +157,19 @@ struct Leaf {
     /// The error says why the item cannot be an entry.
     value: Result<(ValueType, String), String>,
     labels: Option<Labels>,
-    /// Warnings, each with its line. They do not repeat the value, which may be a secret.
-    doubts: Vec<(usize, &'static str)>,
+    doubts: Vec<Doubt>,
     /// Tells it from another item with the same key, like `ConfigMap "orders"`.
     origin: Option<String>,
     fingerprint: Fingerprint,
+}
+
+/// A warning about an item.
+#[derive(Clone, Copy, Debug)]
+struct Doubt {
+    line: usize,
+    /// It does not repeat the value, which may be a secret.
+    why: &'static str,
+    changes_meaning: bool,
 }
 
 impl Leaf {
@@ -181,7 +199,13 @@ impl Leaf {
     }
 
     fn doubted(mut self, why: Option<&'static str>) -> Leaf {
-        self.doubts.extend(why.map(|why| (self.line, why)));
+        self.doubts.extend(why.map(|why| Doubt { line: self.line, why, changes_meaning: false }));
+        self
+    }
+
+    /// Says why a program would get something else than from the file.
+    fn changed(mut self, why: Option<&'static str>) -> Leaf {
+        self.doubts.extend(why.map(|why| Doubt { line: self.line, why, changes_meaning: true }));
         self
     }
 }
@@ -268,12 +292,19 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
     let is_flat = matches!(source, Source::Yaml | Source::Json) && parsed.settings.is_none() && !parsed.is_nested;
     let keeps_fingerprints = leaves.len() <= way_back::ENTRIES_MAX;
     let mut items = Vec::with_capacity(leaves.len());
-    for Leaf { line: number, key, value, labels, doubts, origin, fingerprint } in
+    for Leaf { line: number, key, value, mut labels, doubts, origin, fingerprint } in
         leaves.into_iter().map(|leaf| leaf.unless_mistyped(source))
     {
         let key = format!("{}{key}", to.prefix);
-        doubts.into_iter().for_each(|(line, why)| parsed.warnings.add(line, format!("{key:?}: {why}")));
-        let (mut problem, labels) = (value.as_ref().err().cloned(), labels.filter(|_| !is_flat));
+        for Doubt { line, why, changes_meaning } in doubts {
+            let list = if changes_meaning { &mut parsed.changes } else { &mut parsed.warnings };
+            list.add(line, format!("{key:?}: {why}"));
+        }
+        if is_flat {
+            labels.iter_mut().for_each(|labels| _ = labels.remove(nesting::LABEL));
+            labels.take_if(|labels| labels.is_empty());
+        }
+        let mut problem = value.as_ref().err().cloned();
         let (namespace, key) = match to.namespace.ok_or_else(|| consul_names::entry_of(&key)) {
             Ok(namespace) => (namespace.to_owned(), key),
             Err(Ok((namespace, key))) => (namespace.to_string(), key.to_string()),
@@ -366,6 +397,7 @@ impl Parsed {
         }
         self.problems.sort();
         self.warnings.sort();
+        self.changes.sort();
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::keys::{Group, Nested, Step, Value, is_list};
 use crate::syntax::json::quoted;
 use crate::syntax::write::{self, NAME_BYTES_MAX};
+use crate::wire::ValueType;
 
 /// How a YAML document spells names and values.
 pub struct Style {
@@ -92,7 +93,8 @@ pub fn json(text: &mut String, group: Group<'_>, level: Option<usize>, bytes_max
     text.push(if is_list { ']' } else { '}' });
 }
 
-/// Appends a group as the table with this header, and the tables below it.
+/// Appends a group as the table with this header, and the tables below it. It takes the values of
+/// [`spelling::value`](super::spelling::value).
 pub(super) fn toml(text: &mut String, group: Group<'_>, header: &str) -> Result<(), &'static str> {
     let (mut tables, mut needs_header) = (Vec::new(), !header.is_empty());
     for (name, _, nested) in named(group.members()) {
@@ -106,7 +108,10 @@ pub(super) fn toml(text: &mut String, group: Group<'_>, header: &str) -> Result<
                     text.extend([if text.is_empty() { "[" } else { "\n[" }, header, "]\n"]);
                 }
                 text.extend([&name, " = "]);
-                super::toml::value(text, value)?;
+                match value {
+                    (ValueType::Yaml, spelled) => text.push_str(spelled),
+                    value => super::toml::value(text, value)?,
+                }
                 text.push('\n');
             }
         }

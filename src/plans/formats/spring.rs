@@ -47,11 +47,15 @@ pub(super) fn select(
     }
     if !is_spring {
         if let Some(second) = documents.get(1).filter(|_| parsed.source == Some(Source::Yaml)) {
-            parsed.warnings.add(second[0].line, "the file has several documents, which are merged");
+            parsed.changes.add(second[0].line, "the file has several documents, which are merged");
         }
         return Ok(documents.into_iter().flatten().collect());
     }
     let general = documents.iter().filter(|leaves| !leaves.iter().any(is_condition)).flatten();
+    let names_active = general.clone().any(|leaf| {
+        let is_fixed = leaf.value.as_ref().is_ok_and(|(_, value)| !value.contains(['$', '@']));
+        is_fixed && setting(leaf, to).as_deref() == Some("spring.profiles.active")
+    });
     let (active, mut selected) = (active_profiles(general, to), Vec::new());
     let mut named = BTreeSet::new();
     for leaves in documents {
@@ -66,7 +70,7 @@ pub(super) fn select(
             for expression in list(condition).ok_or_else(invalid)? {
                 if expression.contains("${") || warnings::has_maven_placeholder(&expression) {
                     let why = "the import does not replace its placeholder: write the name of the profile";
-                    parsed.warnings.add(condition.line, format!("{:?}: {why}", condition.key));
+                    parsed.changes.add(condition.line, format!("{:?}: {why}", condition.key));
                 }
                 *applies.get_or_insert(false) |= matches(&expression, &active).ok_or_else(invalid)?;
                 named.extend(tokens(&expression).into_iter().map(str::to_owned));
@@ -80,7 +84,10 @@ pub(super) fn select(
             None => None,
         };
         if let Some(warning) = warning {
-            parsed.warnings.add(conditions[0].line, warning);
+            // Only the caller knows the profiles with which the application is started.
+            let is_guess = has_platform || (applies == Some(false) && !names_active);
+            let list = if is_guess { &mut parsed.changes } else { &mut parsed.warnings };
+            list.add(conditions[0].line, warning);
             parsed.warnings.remedies.extend((!has_platform).then_some(Remedy::SpringProfile));
         }
         if applies != Some(false) && !has_platform {
@@ -94,7 +101,7 @@ pub(super) fn select(
             parsed.warnings.add(1, format!("no document names the profile {profile:?}"));
         }
     }
-    let mut leaves = overrides::across_documents(selected, to, &mut parsed.warnings);
+    let mut leaves = overrides::across_documents(selected, to, parsed);
     warnings::add(&mut leaves, to);
     Ok(leaves)
 }

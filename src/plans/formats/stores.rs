@@ -77,7 +77,7 @@ pub(super) fn consul(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
     let leaf = |pair: Pair<'_>| {
         let value = pair.value().unwrap_or(Ok(String::new())).and_then(|value| decoded(&value));
         let doubt = (number(&pair.members, "flags") != 0).then_some("its flags are left out");
-        Leaf::text(pair.line, pair.key, value).doubted(doubt)
+        Leaf::text(pair.line, pair.key, value).changed(doubt)
     };
     Ok(pairs(from, json::document(from)?, parsed)?.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
@@ -105,8 +105,8 @@ pub(super) fn etcd(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unreada
         };
         let is_doubtful = !has_values && !is_keys_only;
         Leaf::text(pair.line, key, value)
-            .doubted(is_doubtful.then_some("imported as empty: with --keys-only, etcdctl leaves out the value"))
-            .doubted((number(&pair.members, "lease") != 0).then_some("its lease is left out: the entry never expires"))
+            .changed(is_doubtful.then_some("imported as empty: with --keys-only, etcdctl leaves out the value"))
+            .changed((number(&pair.members, "lease") != 0).then_some("its lease is left out: the entry never expires"))
     };
     Ok(pairs.into_iter().map(leaf).filter(|leaf| !is_folder(leaf)).collect())
 }
@@ -124,7 +124,7 @@ pub(super) fn azure(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unread
     for pair in pairs(from, items, parsed)? {
         let label = pair.members.text("label").filter(|label| !label.is_empty());
         if known.insert(label.clone()) && known.len() == 2 {
-            parsed.warnings.add(pair.line, "items with different labels are merged: export one label at a time");
+            parsed.changes.add(pair.line, "items with different labels are merged: export one label at a time");
         }
         leaves.push(azure_leaf(&pair, label));
     }
@@ -140,7 +140,7 @@ fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
         && value.as_ref().is_ok_and(|value| ValueType::Json.check(value).is_ok());
     let value_type = if is_json { ValueType::Json } else { ValueType::String };
     let mut leaf = Leaf::new(*line, key.clone(), value.map(|value| (value_type, value)))
-        .doubted(media_type.contains("keyvaultref").then_some("the reference to Key Vault is imported, not the secret"))
+        .changed(media_type.contains("keyvaultref").then_some("the reference to Key Vault is imported, not the secret"))
         .doubted(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
     leaf.origin = Some(label.as_ref().map_or("no label".to_owned(), |label| format!("label {:?}", clipped(label))));
     let is_implied = content_type.is_empty() || (is_json && content_type == "application/json");

@@ -44,7 +44,15 @@ pub(crate) struct Comparison {
     pub writer: Writer,
     /// The names, types and values that change. No message quotes a value.
     pub changes: Problems,
+    /// The values that keep their meaning, in a notation that some programs read differently.
+    pub doubts: Problems,
     pub loses_order: bool,
+}
+
+impl Comparison {
+    fn faults(&self) -> (usize, usize) {
+        (self.changes.count(), self.doubts.count())
+    }
 }
 
 /// The items of a written file by their keys, each with its position.
@@ -73,6 +81,11 @@ impl Original {
         self.items.retain(|item| is_stored(&item.key));
     }
 
+    /// Whether its program needs a file to get the entries. Variables also come from `confman run`.
+    pub fn needs_file(&self) -> bool {
+        self.source != Source::Env && !self.writers.is_empty()
+    }
+
     /// Finds the writer that changes least. The entries are all that it gets, sorted by key. The error says why the
     /// usual writer fails, if all do.
     pub fn check(&self, entries: &[Entry]) -> Result<Comparison, String> {
@@ -80,10 +93,8 @@ impl Original {
         let mut refusal = None;
         for writer in &self.writers {
             match self.write_and_read(writer, entries).map(|written| self.compare(writer, &written)) {
-                Ok(new) if new.changes.is_empty() => return Ok(new),
-                Ok(new) if best.as_ref().is_none_or(|best| new.changes.count() < best.changes.count()) => {
-                    best = Some(new)
-                }
+                Ok(new) if new.faults() == (0, 0) => return Ok(new),
+                Ok(new) if best.as_ref().is_none_or(|best| new.faults() < best.faults()) => best = Some(new),
                 Ok(_) => {}
                 Err(why) => refusal = refusal.or(Some(why)),
             }
@@ -127,7 +138,12 @@ impl Original {
     }
 
     fn compare(&self, writer: &Writer, written: &Written) -> Comparison {
-        let mut comparison = Comparison { writer: writer.clone(), changes: Problems::default(), loses_order: false };
+        let mut comparison = Comparison {
+            writer: writer.clone(),
+            changes: Problems::default(),
+            doubts: Problems::default(),
+            loses_order: false,
+        };
         let mut last_position = 0;
         let mut reported_lines = BTreeSet::new();
         for Item { key, line, fingerprint: old } in &self.items {
@@ -136,7 +152,9 @@ impl Original {
                 report(*line, "it would come back under another name, or in another section or mapping");
                 continue;
             };
-            if new.value != old.value {
+            if self.source == Source::Env && old.notation != 0 {
+                // The reader has reported that programs get another value.
+            } else if new.value != old.value {
                 report(*line, "it would come back with another type or value");
             } else if old.has_fragile_tag && self.source == Source::Yaml {
                 report(*line, "its <% %> would come back in double quotes, which change its code or its type");
@@ -147,7 +165,8 @@ impl Original {
                     report(line, self.effect_of_notation());
                 }
             } else if new.is_ambiguous && !old.is_ambiguous {
-                report(*line, "it would come back in a notation that shells, Node and python-dotenv read differently");
+                let why = "it would come back in a notation that shells, Node and python-dotenv read differently";
+                comparison.doubts.add(*line, format!("{key:?}: {why}"));
             }
             comparison.loses_order |= *position < last_position || (new.value == old.value && new.order != old.order);
             last_position = *position;
@@ -159,10 +178,7 @@ impl Original {
 
     fn effect_of_notation(&self) -> &'static str {
         match self.source {
-            Source::Env => {
-                "a shell or Docker Compose would get another value, because its quotes or its place would change what \
-                 they replace in it"
-            }
+            Source::Env => "it would come back without the quotes that keep programs from replacing a part of it",
             Source::Ini => "its quotes would change, so PHP or Python would read another value",
             _ => {
                 "a name or a value would come back with another type, because an entry does not keep the quotes or the \
@@ -179,8 +195,10 @@ fn writers(parsed: &Parsed, source: Source, separator: &str) -> Vec<Writer> {
     let is_variable = |key: &String| Variables::name(key).as_ref() == Ok(key);
     let is_for_ruby = || parsed.lines.iter().any(|line| ruby::is_evidence(&line.key));
     let all = match source {
-        // A file of variables has them in upper case.
-        Source::Env if parsed.lines.iter().any(|line| !is_variable(&line.key)) => vec![Some(Writer::Environment)],
+        // A file of variables has them in upper case, unless their entries have a label.
+        Source::Env if parsed.lines.iter().any(|line| !is_variable(&line.key)) => {
+            vec![flat(FileFormat::DotEnv), flat(FileFormat::Env), Some(Writer::Environment)]
+        }
         Source::Env => vec![flat(FileFormat::DotEnv), flat(FileFormat::Env)],
         Source::Properties => vec![flat(FileFormat::Properties)],
         Source::Ini => vec![can_nest.then_some(Writer::Ini)],

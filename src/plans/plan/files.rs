@@ -1,14 +1,18 @@
 //! What files want. Their meaning depends on the entries that exist: see [`formats::existing`].
 
+mod variables;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use super::inherited::Inherited;
 use super::nesting::Nesting;
 use super::state::State;
 use super::types::{Overridden, Typing, is_null};
 use super::way_back::Check;
-use super::{Settings, Step, Wanted, is_unchanged, kind, note, wishes};
+use super::{Settings, Step, Wanted, general_note, is_unchanged, kind, note, wishes};
 use crate::base::Encoding;
+use crate::formats::spelling::Spelling;
 use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
 use crate::model::key_matches;
@@ -58,7 +62,7 @@ pub struct File {
 }
 
 impl FileOptions {
-    fn separator(&self) -> &str {
+    pub(super) fn separator(&self) -> &str {
         self.separator.as_deref().unwrap_or(".")
     }
 
@@ -126,6 +130,7 @@ impl File {
             original: Original::new(&self.parsed, self.parsed.source?, self.options.separator()),
             unstored_parts: self.unstored_parts.clone(),
             tells_nesting: self.tells_nesting(),
+            spellings: BTreeMap::new(),
         })
     }
 
@@ -166,8 +171,9 @@ impl File {
 
     pub fn warnings(&self) -> Vec<PlanNote> {
         let mut all = [self.notes(&self.encoding, "warnings"), self.notes(&self.parsed.warnings, "warnings")].concat();
+        all.extend(self.notes(&self.parsed.changes, "changes of meaning").into_iter().map(changing_meaning));
         all.sort_by_key(|note| note.line);
-        all.extend(self.parsed.is_partial.then(|| self.partial()));
+        all.extend(self.parsed.is_partial.then(|| changing_meaning(self.partial())));
         let is_unused = |pattern: &&String| !self.parsed.lines.iter().any(|line| key_matches(pattern, &line.key));
         let unused = self.options.secret_keys.iter().filter(|pattern| *pattern != "*").filter(is_unused);
         all.extend(unused.map(|pattern| self.note(None, &format!("no key matches {pattern:?}, which names secrets"))));
@@ -187,7 +193,7 @@ impl File {
 
     fn note(&self, line: Option<usize>, message: &str) -> PlanNote {
         let namespace = self.options.namespace.clone();
-        PlanNote { kind: kind::FILE.to_owned(), message: message.to_owned(), namespace, key: None, line }
+        PlanNote { namespace, line, ..general_note(kind::FILE, message.to_owned()) }
     }
 
     pub(super) fn namespaces(&self) -> BTreeSet<&str> {
@@ -201,10 +207,22 @@ impl File {
         self.parsed.settings.as_ref().filter(|_| self.options.is_tracked).map_or(&[], |settings| &settings.parents)
     }
 
-    /// The entries that it would set even if they are secrets.
-    pub(super) fn secrets_to_set(&self) -> impl Iterator<Item = (&str, &str)> {
+    /// The entries that it would set or repeat even if they are secrets.
+    pub(super) fn secrets_to_set<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let inherited = self.inherited(state);
         let lines = self.parsed.lines.iter().filter(|line| self.may_set_secret(&line.key));
-        lines.map(|line| (line.namespace.as_str(), line.key.as_str()))
+        lines.map(move |line| match inherited.as_ref().and_then(|inherited| inherited.entry(line)) {
+            Some(entry) => (entry.namespace.as_str(), entry.key.as_str()),
+            None => (line.namespace.as_str(), line.key.as_str()),
+        })
+    }
+
+    /// `None` if the file lists the entries that a namespace is meant to store, even if it inherits their values.
+    fn inherited<'a>(&self, state: &'a State) -> Option<Inherited<'a>> {
+        let source = self.parsed.source.filter(|source| !matches!(source, Source::Entries | Source::Pulled))?;
+        let is_own = self.options.is_tracked || self.parsed.settings.is_some() || self.options.whole_key.is_some();
+        let tells_nesting = self.parsed.tells_nesting() && self.options.prefix.is_empty();
+        (!is_own).then(|| Inherited::new(state, &self.options, source, tells_nesting))
     }
 
     fn may_set_secret(&self, key: &str) -> bool {
@@ -252,7 +270,8 @@ impl File {
         self
     }
 
-    fn want_entries(&mut self, state: &State, wanted: &mut Wanted) {
+    /// Returns the lines of the items whose values the namespace already has.
+    fn want_entries(&mut self, state: &State, wanted: &mut Wanted) -> BTreeSet<usize> {
         let source = self.parsed.source.unwrap_or(Source::Entries);
         let (lines, numbers) = (std::mem::take(&mut self.parsed.lines), std::mem::take(&mut self.parsed.numbers));
         if self.tells_nesting()
@@ -265,7 +284,17 @@ impl File {
         let lacks_types = self.options.whole_key.is_none() && existing::lacks_types(source);
         let names = lines.iter().map(|line| (line.namespace.as_str(), line.key.as_str()));
         let enclosed = if lacks_types { state.enclosed(names) } else { BTreeMap::new() };
+        let mut inherited = self.inherited(state);
+        let mut changed_lines = BTreeSet::new();
+        let mut known_lines: BTreeSet<usize> = numbers.iter().copied().collect();
+        let has_spellings = self.options.whole_key.is_none() && self.parsed.settings.is_none();
         for (n, (mut line, number)) in lines.into_iter().zip(numbers).enumerate() {
+            let is_secret = self.fit_variables(&mut line, state) || self.options.makes_secret(&line.key);
+            let spelling = has_spellings.then(|| Spelling::take(&mut line.labels, source)).flatten();
+            if inherited.as_mut().is_some_and(|inherited| inherited.has(&line, spelling.as_ref(), is_secret)) {
+                wanted.notes.unchanged += 1;
+                continue;
+            }
             let is_untyped = lacks_types && line.value_type == ValueType::String;
             let old = state.own(&line.namespace, &line.key);
             let effective = state.effective(&line.namespace, &line.key);
@@ -292,19 +321,43 @@ impl File {
                 }
                 Some(_) => None,
             };
+            // The type of what the line replaces, if its value does not parse as that.
+            let mut misfit = effective
+                .filter(|entry| is_untyped && entry.value_type != line.value_type)
+                .filter(|entry| !is_null(entry.value_type, &entry.value))
+                .map(|entry| entry.value_type.as_str());
             if is_untyped && overridden.is_some() {
-                let is_secret = self.options.makes_secret(&line.key);
-                line.value_type = Typing::over(overridden, is_secret, |_| &line.value).value_type;
+                let typing = Typing::over(overridden, is_secret, |_| &line.value);
+                line.value_type = typing.value_type;
+                misfit = typing.lost.map(ValueType::as_str);
             }
             let (namespace, key, mut new) = line.into_parts();
-            if self.options.makes_secret(&key) {
+            if is_secret {
                 new.secret = Some(true);
+            }
+            if !old.is_some_and(|old| !old.masked && old.value_type == new.value_type && old.value == new.value) {
+                changed_lines.insert(number);
+            }
+            if effective.is_none() {
+                wanted.notes.warnings.extend(self.keep_name(&key, &mut new, number));
+            }
+            let is_respelled = |spelling: &Spelling| {
+                !spelling.is_in(None) || !spelling.is_in(effective.and_then(|entry| entry.labels.as_ref()))
+            };
+            if let Some(spelling) = spelling.filter(is_respelled) {
+                wanted.spellings.entry(namespace.clone()).or_default().insert(key.clone(), spelling);
             }
             // A pulled file may have an old value that is not valid as a new one.
             let is_new = self.parsed.settings.is_some() && !old.is_some_and(|old| is_unchanged(old, &new));
             let problem =
                 if (old.is_some_and(|old| old.secret) || new.secret == Some(true)) && !self.may_set_secret(&key) {
                     Some((kind::SECRET, "it is a secret. Remove its value from the file".to_owned()))
+                } else if let Some(name) = misfit {
+                    let remedy = "Correct it, or change the type with `confman set --type`";
+                    Some((
+                        kind::INVALID,
+                        format!("the entry has the type {name}, and the value does not parse as that. {remedy}"),
+                    ))
                 } else {
                     is_new.then(|| wishes::check_new(&new).err()).flatten().map(|why| (kind::INVALID, why))
                 };
@@ -314,6 +367,8 @@ impl File {
                 None => wanted.steps.push(step),
             }
         }
+        known_lines.retain(|line| !changed_lines.contains(line));
+        known_lines
     }
 
     /// The entries that the file lacks.
@@ -354,11 +409,20 @@ impl File {
     }
 }
 
+fn changing_meaning(note: PlanNote) -> PlanNote {
+    of_kind(kind::CHANGES_MEANING, note)
+}
+
+fn of_kind(kind: &str, note: PlanNote) -> PlanNote {
+    PlanNote { kind: kind.to_owned(), stops: kind::stops(kind), ..note }
+}
+
 pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
     let mut wanted = Wanted::default();
     for mut file in files {
         let (before, options) = (wanted.notes.problems.len(), file.options.clone());
         wanted.notes.problems.extend(file.problems());
+        let first_warning = wanted.notes.warnings.len();
         wanted.notes.warnings.extend(file.warnings());
         wanted.notes.remedies.extend(file.parsed.problems.remedies.union(&file.parsed.warnings.remedies));
         wanted.notes.with_credentials.extend(options.namespace.clone().filter(|_| file.parsed.has_secrets));
@@ -370,7 +434,8 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
         let (secrets, plain): (Vec<_>, Vec<_>) = file.unlisted(state).into_iter().partition(|entry| entry.secret);
         let check = file.check_of_way_back();
         let first_step = wanted.steps.len();
-        file.want_entries(state, &mut wanted);
+        let known_lines = file.want_entries(state, &mut wanted);
+        wanted.notes.warnings.extend(file.copied_credentials(&wanted.steps[first_step..], state));
         // An item with a problem is in the file all the same.
         if !options.prune || wanted.notes.problems.len() > before {
             wanted.notes.unlisted += plain.len();
@@ -379,8 +444,15 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
             let kept = |it: &Entry| note(kind::SECRET, &it.namespace, Some(&it.key), "a file does not delete a secret");
             wanted.notes.skipped.extend(secrets.into_iter().map(kept));
         }
-        if let Some(check) = check {
+        if let Some(mut check) = check {
+            check.spellings = wanted.spellings.get(&check.namespace).cloned().unwrap_or_default();
             check.run(state, &wanted.steps[first_step..], &mut wanted.notes);
+        }
+        // An item that writes nothing changes nothing for its program.
+        for warning in &mut wanted.notes.warnings[first_warning..] {
+            if warning.kind == kind::CHANGES_MEANING && warning.line.is_some_and(|line| known_lines.contains(&line)) {
+                *warning = of_kind(kind::FILE, std::mem::take(warning));
+            }
         }
     }
     wanted

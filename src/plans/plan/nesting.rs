@@ -11,6 +11,7 @@ use super::{Step, Wanted, is_unchanged};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
 use crate::wire::nesting::{label_in, names, with_label};
+use crate::wire::{Entry, Variables};
 
 /// A wish that decides the names of its keys, also by the absence of a label.
 pub(super) struct Nesting {
@@ -57,6 +58,7 @@ impl JoinedNames {
 
 /// Gives the steps their labels.
 pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
+    wanted.steps.iter_mut().for_each(|step| keep_variable(state, step));
     let mut prefixes = BTreeMap::new();
     for (namespace, nesting) in &wanted.nesting {
         if let Nesting { separator: Some(separator), prefix } = nesting
@@ -89,6 +91,15 @@ pub(super) fn labelled(state: &State, mut wanted: Wanted) -> Wanted {
             Some(nesting) => state_names(state, nesting, &joined[&step.namespace], step),
             None => keep_names(state, &family, step),
         }
+        #[cfg(feature = "node")]
+        if let Some(spelling) = wanted.spellings.get(&step.namespace).and_then(|all| all.get(&step.key))
+            && let Some(new) = &mut step.new
+        {
+            let labels = new.labels.as_ref().or_else(|| state.own(&step.namespace, &step.key)?.labels.as_ref());
+            if !spelling.is_in(labels) {
+                new.labels = Some(spelling.added_to(labels));
+            }
+        }
     }
     wanted
 }
@@ -112,6 +123,17 @@ fn label_of_prefix<'a>(state: &'a State, namespace: &str, prefix: &str, separato
         }
     }
     None
+}
+
+/// A new override without labels is the same variable as the entry that it overrides.
+fn keep_variable(state: &State, step: &mut Step) {
+    let Some(new) = step.new.as_mut().filter(|new| new.labels.is_none()) else { return };
+    let is_kept = |entry: &Entry| Variables::keeps_name(entry.labels.as_ref());
+    if state.own(&step.namespace, &step.key).is_none()
+        && state.effective(&step.namespace, &step.key).is_some_and(is_kept)
+    {
+        new.labels = Some(Variables::with_kept_name(None));
+    }
 }
 
 fn keep_names(state: &State, family: &Family, step: &mut Step) {
@@ -141,7 +163,7 @@ fn state_names(state: &State, nesting: &Nesting, joined: &JoinedNames, step: &mu
         None => Some(with_label(new.labels.as_ref(), given.unwrap_or(NO_LABEL))),
         Some(separator) => {
             let label = given.map_or_else(|| default_label(&step.key, separator), str::to_owned);
-            Some(with_label(old_labels, &label)).filter(|labels| Some(labels) != old_labels)
+            Some(with_label(old_labels.or(new.labels.as_ref()), &label)).filter(|labels| Some(labels) != old_labels)
         }
     };
 }

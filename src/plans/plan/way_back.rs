@@ -1,9 +1,11 @@
 //! How an imported file gets back to its program, and what it loses on the way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::state::State;
 use super::{Notes, Step, kind, note};
+use crate::formats::Problems;
+use crate::formats::spelling::Spelling;
 use crate::formats::way_back::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writer};
 use crate::wire::{Entry, PlanNote};
 
@@ -24,26 +26,24 @@ pub(super) struct Check {
     pub unstored_parts: Vec<&'static str>,
     /// Whether the steps decide how their keys are nested, also by the absence of a label.
     pub tells_nesting: bool,
+    /// The spellings that the steps will get, by their keys.
+    pub spellings: BTreeMap<String, Spelling>,
 }
 
 impl Check {
     /// Adds a warning for each change, and one note for all else. `steps` also has those that change nothing.
     pub fn run(mut self, state: &State, steps: &[Step], notes: &mut Notes) {
         let has_secrets = steps.iter().any(|step| writes_secret(state, step));
-        let checked = match (self.original.take(), self.exported(state, steps, has_secrets)) {
+        let (mut original, mut entries) = match (self.original.take(), self.exported(state, steps, has_secrets)) {
             (_, Some(entries)) if entries.is_empty() => return,
-            (Some(mut original), Some(entries)) => {
-                original.retain(|key| entries.binary_search_by_key(&key, |entry| &entry.key).is_ok());
-                original.check(&entries)
-            }
+            (Some(original), Some(entries)) => (original, entries),
             _ => return self.inform(format!("the way back was not tried: {TOO_LARGE}"), notes),
         };
-        let loss = match checked {
+        original.retain(|key| entries.binary_search_by_key(&key, |entry| &entry.key).is_ok());
+        let loss = match original.check(&entries) {
             Ok(comparison) => {
-                for (line, why) in comparison.changes.iter() {
-                    let warning = note(kind::ROUND_TRIP, &self.namespace, None, why);
-                    notes.warnings.push(PlanNote { line: Some(line), ..warning });
-                }
+                self.warn(kind::CHANGES_MEANING, &comparison.changes, notes);
+                self.warn(kind::ROUND_TRIP, &comparison.doubts, notes);
                 notes.way_back = Some(WayBack { writer: comparison.writer, has_secrets });
                 self.unstored_parts.extend(comparison.loses_order.then_some("the order of its settings"));
                 if self.unstored_parts.is_empty() {
@@ -51,9 +51,26 @@ impl Check {
                 }
                 format!("as entries, the file loses {}", self.unstored_parts.join(" and "))
             }
-            Err(why) => format!("no export gives the file back: {why}"),
+            Err(why) => {
+                // Other entries of the namespace may be the cause. They say nothing about the meaning of the file.
+                let keys: BTreeSet<&String> = steps.iter().map(|step| &step.key).collect();
+                entries.retain(|entry| keys.contains(&entry.key));
+                let loss = format!("no export gives the file back: {why}");
+                match original.check(&entries) {
+                    Ok(alone) => self.warn(kind::CHANGES_MEANING, &alone.changes, notes),
+                    Err(why) if why == TOO_LARGE || !original.needs_file() => {}
+                    Err(_) => return notes.warnings.push(note(kind::CHANGES_MEANING, &self.namespace, None, loss)),
+                }
+                loss
+            }
         };
         self.inform(format!("{loss}. `confman import --whole` keeps a file as it is"), notes);
+    }
+
+    fn warn(&self, kind: &str, items: &Problems, notes: &mut Notes) {
+        for (line, why) in items.iter() {
+            notes.warnings.push(PlanNote { line: Some(line), ..note(kind, &self.namespace, None, why) });
+        }
     }
 
     fn inform(&self, message: String, notes: &mut Notes) {
@@ -87,8 +104,9 @@ impl Check {
         let new = step.new.as_ref()?;
         let labels = match self.tells_nesting {
             true => new.labels.clone(),
-            false => state.effective(&step.namespace, &step.key).and_then(|old| old.labels.clone()),
+            false => state.effective(&step.namespace, &step.key).map_or(&new.labels, |old| &old.labels).clone(),
         };
+        let labels = self.spellings.get(&step.key).map(|spelling| spelling.added_to(labels.as_ref())).or(labels);
         Some(Entry {
             key: step.key.clone(),
             value: new.value.clone(),

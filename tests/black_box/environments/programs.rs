@@ -39,10 +39,10 @@ fn the_command_that_an_import_names_gives_the_file_back() {
     run(&cluster, "set prod Log.Level.App.Web c");
     run(&cluster, "set prod Log.Level.App.Web c --label team:web");
     document["Log"]["Level"]["App.Web"] = json!("c");
-    assert_eq!(admin.get("config/prod?format=json&nested=true&effective=true&required=true"), document);
-    assert_eq!(admin.ask("GET config/prod?format=toml").body, "[Log.Level]\n\"App.Web\" = \"c\"\n");
+    assert_eq!(admin.get("config/prod?format=json&nested=true"), document);
+    assert_eq!(admin.ask("GET config/prod?format=toml&effective=false").body, "[Log.Level]\n\"App.Web\" = \"c\"\n");
     assert_eq!(admin.ask("GET config/dots?format=properties&indexed=true&prefix=H").body, "Hosts[0]=x\nHosts[1].y=1\n");
-    refused(admin.ask("GET config/prdo?format=json&required=true"), 404, "not-found");
+    refused(admin.ask("GET config/prdo?format=json"), 404, "not-found");
     admin.put("dots/Hosts.first", "1");
     assert_eq!(
         refused(admin.ask("GET config/dots?format=toml"), 422, "invalid-value")["keys"],
@@ -54,7 +54,7 @@ fn the_command_that_an_import_names_gives_the_file_back() {
 fn variables_sections_and_whole_files_come_back() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    let variables = "HOST=db\nADDRESS=$HOST:80\nPHRASE='pa$word'\n";
+    let variables = "HOST=db\nPHRASE='pa$word'\nTF_VAR_region=eu\n";
     for (options, file) in [
         ("-n env --format env --secret-keys PHRASE", variables),
         ("-n ini --format ini --separator /", "[a/b]\nc = 1\n"),
@@ -68,6 +68,37 @@ fn variables_sections_and_whole_files_come_back() {
     assert_eq!(admin.ask("GET config/env?format=dotenv").body, variables);
     let lines = admin.run("diff one two", "").1;
     assert!(lines.contains("\n- 404: ${b}\n+ 404: 2\n"), "{lines}");
+}
+
+#[test]
+fn a_program_gets_what_its_file_gave_it_and_what_it_inherits() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    assert_eq!(admin.run("import -n base --format env", "HOST=db\nURL=db://${HOST}\nTF_VAR_region=eu\n").0, 0);
+    let (code, told) = admin.run("import -n base --format env", "BIN=$HOME/bin\n");
+    assert!(code == 3 && told.contains("changes-meaning"), "{told}");
+    admin.put_secret("base/TOKEN", "sesame");
+    admin.put("base/path", "/shop");
+    admin.inherit("prod", &["base"]).expect(201);
+    run(&cluster, "set prod TF_VAR_region us");
+
+    let variables = printed(&admin, "run -n prod -- env");
+    for line in ["URL=db://db", "TF_VAR_region=us"] {
+        assert!(variables.lines().any(|found| found == line), "{line}");
+    }
+    assert!(!variables.lines().any(|line| line == "PATH=/shop"));
+    for format in ["env", "kubernetes", "yaml", "ini"] {
+        let file = printed(&admin, &format!("export prod --reveal --format {format}"));
+        assert!(file.contains("sesame") && file.contains("TF_VAR_region"), "{file}");
+        let (code, told) = admin.run(&format!("import -n prod --format {format}"), &file);
+        assert!(code == 0 && told.contains("0 changes"), "{format}: {told}");
+    }
+    assert_eq!(printed(&admin, "export prod --format env --own"), "TF_VAR_region=us\n");
+    assert_eq!(admin.ask("GET config/prod?format=env").body, printed(&admin, "export prod --reveal --format env"));
+
+    assert_eq!(admin.run("import -n rails --format yaml", "debug: no\n").0, 0);
+    assert_eq!(admin.ask("GET config/rails?format=yaml").body, "debug: no\n");
+    assert_eq!(admin.get("config/rails?format=json"), json!({ "debug": false }));
 }
 
 #[test]

@@ -356,7 +356,7 @@ The namespace as a file.
 < DB_URL="postgres://db-1/pay?x='1'"
 < DB_POOL=10
 
-> leader reader GET /api/v1/config/nothing?format=yaml
+> leader reader GET /api/v1/config/nothing?format=yaml&required=false
 < 200 OK
 < content-type: application/yaml
 < etag: "<r5>;yaml"

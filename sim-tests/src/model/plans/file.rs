@@ -14,7 +14,7 @@ use super::warnings_of;
 use super::wishes::Decision;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
-use crate::model::layouts::{has_duplicate_keys, unquoted};
+use crate::model::layouts::{VARIABLE_NAME, divided, has_duplicate_keys, is_variable_name, unquoted, variable};
 use crate::model::pure;
 use crate::model::request::Content;
 use crate::model::state::text;
@@ -120,21 +120,64 @@ impl File {
         }
     }
 
-    /// Of what clients draw, only an entry of the type `yaml` can come back changed: an export writes it as a string.
-    pub fn check_way_back(&self, key: &str, stored: Option<&Value>, plan: &Value) -> Result<(), String> {
-        let is_refusal = |note: &Value| !text(&note["message"]).starts_with("as entries");
-        let is_compared = self.prefix.is_empty() && !warnings_of(plan, "layout").any(is_refusal);
+    /// Of what clients draw, an entry of the type `yaml` can come back changed, because an export writes it as a string.
+    /// And `run` renames a new variable that is no name for a shell.
+    pub fn check_way_back(
+        &self,
+        key: &str,
+        (before, namespace): (&KeyState<'_>, &str),
+        stored: Option<&Value>,
+        plan: &Value,
+    ) -> Result<(), String> {
+        let item = self.items.get(key).filter(|_| self.prefix.is_empty());
+        let (item, stored) = item.zip(stored).unzip();
+        if item.is_some() && self.has_comment && warnings_of(plan, "layout").count() == 0 {
+            return Err(format!("it must have a note about its layout: {}", plan["warnings"]));
+        }
+        let is_renamed = self.format == "env" && before.effective(namespace).is_none() && !is_variable_name(key);
         let changes = |item: &&Item| stored.is_some_and(|it| it["type"] == "yaml" && it["value"] != item.value);
-        let expected = self.items.get(key).filter(|item| is_compared && changes(item)).map(|item| item.line as u64);
+        let expected = item.filter(|item| is_renamed || changes(item)).map(|item| item.line as u64);
+
         let start = format!("{key:?}: ");
-        let found = warnings_of(plan, "round-trip").find(|note| text(&note["message"]).starts_with(&start));
-        if found.and_then(|note| note["line"].as_u64()) != expected {
-            return Err(format!(
-                "the line of the warning round-trip for {key} must be {expected:?}: {}",
-                plan["warnings"]
-            ));
+        let find = |kind| warnings_of(plan, kind).find(|note| text(&note["message"]).starts_with(&start));
+        let (stopping, informing) = (find("changes-meaning"), find("file"));
+        if stopping.or(informing).and_then(|note| note["line"].as_u64()) != expected {
+            return Err(format!("the line of the warning for {key} must be {expected:?}: {}", plan["warnings"]));
+        }
+        // A line that writes nothing only informs. A line of JSON can have several items.
+        let own = before.own(namespace);
+        let is_written =
+            own.zip(stored).is_none_or(|(old, new)| old["type"] != new["type"] || old["value"] != new["value"]);
+        let may_stop = is_written || own.is_some_and(is_secret) || self.format == "json";
+        if (is_written && informing.is_some()) || (!may_stop && stopping.is_some()) {
+            return Err(format!("the warning for {key} must stop exactly if it is written: {}", plan["warnings"]));
         }
         Ok(())
+    }
+
+    /// Whether a namespace inherits the value of an item, as an entry or as a member of one. `content` is that value.
+    fn is_inherited(
+        &self,
+        key: &str,
+        content: &Content,
+        state: &KeyState<'_>,
+        namespace: &str,
+        caller: &Caller,
+    ) -> bool {
+        let item = &self.items[key];
+        if let Some(entry) = state.effective(namespace) {
+            let is_comparable = if is_secret(entry) { is_revealed(entry, caller) } else { content.secret.is_none() };
+            let tells_nesting = self.is_nested() && self.prefix.is_empty();
+            let is_nested_alike = !tells_nesting || divided(entry, &self.separator) == item.names;
+            let is_equal = entry["type"] == content.value_type && entry["value"] == content.value;
+            return is_comparable && is_nested_alike && is_equal;
+        }
+        let is_open = |outer: &&Value| outer["type"] == "json" && !is_secret(outer) && content.secret.is_none();
+        state.enclosing.filter(is_open).is_some_and(|outer| {
+            let document = serde_json::from_str::<Value>(text(&outer["value"])).unwrap_or_default();
+            let path = key[text(&outer["key"]).len()..].strip_prefix(&self.separator);
+            path.and_then(|path| path.split(&self.separator).try_fold(&document, Value::get)) == Some(&item.value)
+        })
     }
 
     /// What a reading asks for, before that is compared with the entry.
@@ -150,17 +193,29 @@ impl File {
         if is_empty_mapping && own.is_none() && effective.is_some_and(|entry| self.omits_members(key, entry)) {
             return Decision::Unchanged;
         }
-        // A plan does not decrypt an inherited secret.
-        let compared = effective.filter(|entry| !is_secret(entry) || own.is_some() && caller.may_see(entry));
+        let compared = effective.filter(|entry| !is_secret(entry) || is_revealed(entry, caller));
         let content = match compared {
             Some(entry) if self.has_types() && document_of(entry).as_ref() == Some(&item.value) => content_of(entry),
             _ => self.content(&item.value, effective),
         };
         let secret = self.secrets.iter().any(|it| it == key).then_some(true);
         let mut content = Content { labels: None, secret, ..content };
+        if own.is_none() && self.is_inherited(key, &content, state, namespace, caller) {
+            return Decision::Unchanged;
+        }
+        let is_new_variable = self.format == "env" && self.prefix.is_empty() && effective.is_none();
+        if is_new_variable && is_variable_name(key) && variable(key) != key {
+            content.labels = Some(kept_name());
+        }
         if let Some(inherited) = effective.or(state.enclosing).filter(|_| own.is_none() && !self.has_types()) {
             let old = Overridden::by(key, &pure::masked(inherited, namespace));
             content.value_type = Typing::over(old, secret.is_some(), |_| &content.value).value_type.as_str().to_owned();
+        }
+        // A line without a type must fit the type of what it replaces. A null takes any value.
+        let replaced = effective.or(state.enclosing).filter(|_| !self.has_types() && content.value_type == "string");
+        let old = replaced.and_then(|entry| Overridden::by(key, &pure::masked(entry, namespace)));
+        if Typing::over(old, secret.is_some(), |_| &content.value).lost.is_some() {
+            return Decision::Problem("invalid");
         }
         match self.joined(item) {
             Some(label) if self.is_nested() => Decision::Set(with_label(&content, own, Some(&label))),
@@ -168,17 +223,25 @@ impl File {
         }
     }
 
-    /// Clients draw nothing that programs read differently. So only a secret key without an entry has such a warning.
+    /// Clients draw nothing that programs read differently. So only a secret key without an entry has a warning about
+    /// the whole file.
     pub fn check_warnings(&self, plan: &Value) -> Result<(), String> {
         let unused = self.secrets.iter().filter(|key| !self.items.contains_key(*key)).count();
-        if warnings_of(plan, "file").count() != unused {
+        if warnings_of(plan, "file").filter(|note| note["line"].is_null()).count() != unused {
             return Err(format!("it must have {unused} warnings about its file: {}", plan["warnings"]));
         }
         let has_way_back = self.prefix.is_empty() && !self.items.is_empty();
-        let stores_something = self.items.values().any(|item| !item.value.is_object());
-        let notes = usize::from(has_way_back && stores_something && self.has_comment)..=usize::from(has_way_back);
-        if !notes.contains(&warnings_of(plan, "layout").count()) {
-            return Err(format!("it must have {notes:?} notes about its layout: {}", plan["warnings"]));
+        if warnings_of(plan, "layout").count() > usize::from(has_way_back) {
+            return Err(format!("it has too many notes about its layout: {}", plan["warnings"]));
+        }
+        let is_of_item =
+            |note: &Value| self.items.keys().any(|key| text(&note["message"]).starts_with(&format!("{key:?}: ")));
+        let of_lines = warnings_of(plan, "file").filter(|note| !note["line"].is_null());
+        if let Some(note) = warnings_of(plan, "changes-meaning").chain(of_lines).find(|note| !is_of_item(note)) {
+            return Err(format!("nothing explains the warning {note}"));
+        }
+        if let Some(note) = warnings_of(plan, "round-trip").next() {
+            return Err(format!("nothing explains the warning {note}"));
         }
         Ok(())
     }
@@ -195,8 +258,13 @@ impl File {
             Value::Bool(_) => "boolean",
             _ => "json",
         };
-        let with_type =
-            |name: &str| Content { value: unquoted(value), value_type: name.to_owned(), labels: None, secret: None };
+        let with_type = |name: &str| Content {
+            value: unquoted(value),
+            value_type: name.to_owned(),
+            keeps_type: false,
+            labels: None,
+            secret: None,
+        };
         let is_kept = |name: &&str| !self.has_types() || *name == "yaml" && (value.is_string() || value.is_object());
         let kept = replaced.map(|entry| text(&entry["type"])).filter(is_kept).map(with_type);
         kept.filter(Content::has_its_type).unwrap_or_else(|| with_type(own_type))
@@ -225,8 +293,29 @@ impl File {
     }
 }
 
+/// A new override without labels is the same variable as the entry that it overrides.
+pub(super) fn with_variable_name(mut decision: Decision, state: &KeyState<'_>, namespace: &str) -> Decision {
+    let is_kept = state.effective(namespace).is_some_and(|entry| entry["labels"][VARIABLE_NAME] == "keep");
+    if let Decision::Set(new) = &mut decision
+        && is_kept
+        && state.own(namespace).is_none()
+    {
+        new.labels.get_or_insert_with(kept_name);
+    }
+    decision
+}
+
+fn kept_name() -> BTreeMap<String, String> {
+    [(VARIABLE_NAME.to_owned(), "keep".to_owned())].into()
+}
+
 fn has_members(value: &Value) -> bool {
     value.as_object().is_some_and(|members| !members.is_empty())
+}
+
+/// Whether a plan decrypts a secret that its file sets or repeats.
+fn is_revealed(entry: &Value, caller: &Caller) -> bool {
+    caller.may_see(entry) && caller.reads(text(&entry["namespace"]))
 }
 
 fn is_document(entry: &Value) -> bool {

@@ -67,7 +67,7 @@ impl<'a> Outcome<'a> {
         });
         Variables::default().check(format_args!("of {}", self.key), &expected, &found)?;
         if let Goal::File(file) = &self.wish.goal {
-            file.check_way_back(self.key, self.stored.as_ref(), plan)?;
+            file.check_way_back(self.key, (&self.before, &self.wish.namespace), self.stored.as_ref(), plan)?;
         }
 
         let expected = warnings::of(&[self]);
@@ -84,7 +84,7 @@ impl<'a> Outcome<'a> {
     }
 
     fn kinds<'v>(&self, notes: &'v Value) -> Vec<&'v str> {
-        self.own(items(notes)).map(|note| text(&note["kind"])).collect()
+        self.own(items(notes)).filter(|note| !super::reach::is_of_node(note)).map(|note| text(&note["kind"])).collect()
     }
 
     /// What an operation of a transaction would store, if it is about the key.

@@ -29,7 +29,9 @@ impl FileWriter {
     #[doc(hidden)]
     pub fn whole_dotenv(entries: &[Entry]) -> Result<String, Unsayable> {
         let mut variables = Variables::default();
-        let names = entries.iter().map(|it| variables.add(&it.key, &it.value)).collect::<Result<Vec<_>, _>>()?;
+        let name =
+            |entry: &Entry| variables.add_named(&entry.key, Variables::keeps_name(entry.labels.as_ref()), &entry.value);
+        let names = entries.iter().map(name).collect::<Result<Vec<_>, _>>()?;
         let places = BTreeMap::from_iter(names.iter().map(String::as_str).zip(0..));
         let referred = Vec::from_iter(entries.iter().map(|entry| references(entry, entries, &places)));
         // The program of such a file knows quotes. `docker run --env-file` does not.

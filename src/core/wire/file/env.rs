@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use super::Unsayable;
+use crate::wire::Labels;
 
 /// The variables that a namespace becomes, key by key.
 #[derive(Default)]
@@ -18,6 +19,38 @@ pub struct Variables {
 }
 
 impl Variables {
+    /// The name and the value of the label with which a key like `TF_VAR_region` is its own variable.
+    #[doc(hidden)]
+    pub const KEEP: (&str, &str) = ("env.name", "keep");
+
+    /// Whether shells take a key as the name of a variable.
+    #[doc(hidden)]
+    pub fn is_name(key: &str) -> bool {
+        variable(key).is_ok_and(|name| name.eq_ignore_ascii_case(key))
+    }
+
+    /// Whether the labels of an entry say that its key is its variable.
+    #[doc(hidden)]
+    pub fn keeps_name(labels: Option<&Labels>) -> bool {
+        let (name, value) = Variables::KEEP;
+        labels.and_then(|labels| labels.get(name)).is_some_and(|found| found == value)
+    }
+
+    /// These labels with [`Variables::KEEP`], unless they have another value for it.
+    #[doc(hidden)]
+    pub fn with_kept_name(labels: Option<Labels>) -> Labels {
+        let (name, value) = Variables::KEEP;
+        let mut labels = labels.unwrap_or_default();
+        labels.entry(name.to_owned()).or_insert_with(|| value.to_owned());
+        labels
+    }
+
+    /// The variable of an entry. The error says why there is none.
+    #[doc(hidden)]
+    pub fn name_of(key: &str, keeps_name: bool) -> Result<String, String> {
+        if keeps_name && Variables::is_name(key) { Ok(key.to_owned()) } else { variable(key) }
+    }
+
     /// The variable of a key. The error says why there is none.
     #[doc(hidden)]
     pub fn name(key: &str) -> Result<String, String> {
@@ -26,8 +59,12 @@ impl Variables {
 
     /// The name of the next entry's variable, whose value is the entry's.
     pub fn add(&mut self, key: &str, value: &str) -> Result<String, Unsayable> {
+        self.add_named(key, false, value)
+    }
+
+    pub(super) fn add_named(&mut self, key: &str, keeps_name: bool, value: &str) -> Result<String, Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
-        let name = variable(key).map_err(unsayable)?;
+        let name = Variables::name_of(key, keeps_name).map_err(unsayable)?;
         if let Some(other) = self.keys.insert(name.clone(), key.to_owned()) {
             let why = format!("the keys {other:?} and {key:?} would be one variable, {name}");
             return Err(Unsayable { keys: vec![other, key.to_owned()], why });

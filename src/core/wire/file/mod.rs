@@ -91,19 +91,31 @@ impl FileWriter {
 
     /// Writes the next entry. The value parses as its type.
     pub fn add(&mut self, key: &str, value_type: ValueType, value: &str) -> Result<(), Unsayable> {
+        self.add_named(key, false, value_type, value)
+    }
+
+    /// Like [`FileWriter::add`], for an entry that may [keep its name](Variables::keeps_name) as a variable.
+    #[doc(hidden)]
+    pub fn add_named(
+        &mut self,
+        key: &str,
+        keeps_name: bool,
+        value_type: ValueType,
+        value: &str,
+    ) -> Result<(), Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
         let is_first = !std::mem::replace(&mut self.has_entries, true);
         let has_types = matches!(self.format, FileFormat::Yaml | FileFormat::Json);
         let value = if has_types { value } else { value_type.as_text(value) };
         match self.format {
             FileFormat::Env => {
-                let name = self.variables.add(key, value)?;
+                let name = self.variables.add_named(key, keeps_name, value)?;
                 env::settable(key, &name).map_err(unsayable)?;
                 env::write(&mut self.text, &name, value);
                 Ok(())
             }
             FileFormat::DotEnv => {
-                let name = self.variables.add(key, value)?;
+                let name = self.variables.add_named(key, keeps_name, value)?;
                 dotenv::write(&mut self.text, &name, value, dotenv::Quoting::default())
                     .map_err(|why| unsayable(format!("the value of the key {key:?} {why}")))
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{json, relaxed};
-use crate::formats::{Destination, KEY_BYTES_MAX, Leaf, Problems};
+use crate::formats::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Problems};
 
 /// Keeps the last of the items of a YAML document that have one key by different paths, like `a.b: 1` and `a: {b: 1}`.
 ///
@@ -44,11 +44,7 @@ struct Winner<'a> {
 }
 
 /// Keeps each property from the last document that has it. A list like `hosts[0]`, `hosts[1]` is replaced as a whole.
-pub(super) fn across_documents(
-    mut documents: Vec<Vec<Leaf>>,
-    to: &Destination<'_>,
-    warnings: &mut Problems,
-) -> Vec<Leaf> {
+pub(super) fn across_documents(mut documents: Vec<Vec<Leaf>>, to: &Destination<'_>, parsed: &mut Parsed) -> Vec<Leaf> {
     if documents.len() < 2 {
         return documents.pop().unwrap_or_default();
     }
@@ -61,14 +57,17 @@ pub(super) fn across_documents(
             let rival = rivals.find(|(_, winner)| winner.document != document);
             are_kept.push(rival.is_none());
             let Some((name, winner)) = rival else { continue };
-            let why = if name != winner.name {
-                "has another spelling of it: use one spelling"
+            let (list, why) = if name != winner.name {
+                (&mut parsed.warnings, "has another spelling of it: use one spelling")
             } else if has_members(leaf) && has_members(winner.leaf) {
-                "replaces this whole entry, but Spring merges the mappings: repeat the members there"
+                (
+                    &mut parsed.changes,
+                    "replaces this whole entry, but Spring merges the mappings: repeat the members there",
+                )
             } else {
                 continue;
             };
-            warnings.add(leaf.line, format!("{:?}: left out, because line {} {why}", leaf.key, winner.leaf.line));
+            list.add(leaf.line, format!("{:?}: left out, because line {} {why}", leaf.key, winner.leaf.line));
         }
     }
     let mut leaves = Vec::from_iter(documents.into_iter().flatten());

@@ -66,6 +66,6 @@ fn ordinary_items_have_no_warning() {
         (PROPERTIES, "spring.application.name=${NAME:n}\nspring.config.import=optional:configserver:\n"),
     ] {
         let output = with_profiles(name, text, &[]);
-        assert!(output.contains('=') && !output.contains("warning"), "{text}: {output}");
+        assert!(output.contains('=') && !output.contains("warning") && !output.contains("change"), "{text}: {output}");
     }
 }

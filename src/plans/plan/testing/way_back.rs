@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::formats::ini_writer;
+use crate::formats::layout::Layout;
 use crate::formats::way_back::Writer;
+use crate::wire::Variables;
 
 fn options(namespace: &str, name: &str) -> FileOptions {
     FileOptions { name: Some(name.into()), namespace: Some(namespace.to_owned()), ..FileOptions::default() }
@@ -25,12 +27,16 @@ fn notes<'a>(plan: &'a Plan, kind: &str) -> Vec<&'a PlanNote> {
 fn these_files_come_back_as_they_are() {
     for (name, text) in [
         (".env", "A='pa$word'\nB='two words'\nC='a#b'\nD='a&b'\n"),
-        (".env", "HOST=db\nADDRESS=$HOST:80\nB=\"at ${HOST}\"\nC='pa$WORD'\nD=$HOME/bin\n"),
+        (".env", "HTTP_PROXY=a\nTF_VAR_region=eu\nhttp_proxy=a\n"),
         (".env", "A='$HOST'\nB='${X}'\nHOST=db\n"),
         (".env", "A='a&b'\n"),
         (".env", "A=a&b\n"),
-        (".env", "A=$JAVA_HOME/bin:$M2/bin\nB='$2y$10$ABC'\nC='$Word'\n"),
-        (".env", "Z=1\nA=${Z:-2}\n"),
+        (".env", "B='$2y$10$ABC'\nC='$Word'\n"),
+        ("a.yml", "country: NO\nday: 2026-01-02\ndebug: no\nmode: 0644\nrate: 1e-3\ntext: \"no\"\ntls: On\n"),
+        ("a.yml", "on:\n  404:\n    a: :symbol\n"),
+        ("a.yml", "a:\n  b: <%= ENV.fetch(\"POOL\") { 5 } %>\n  c: '<%= ENV[\"C\"] %>'\n"),
+        ("a.ini", "[a]\nb = E_ALL & ~E_NOTICE\nc = \"UTF-8\"\nd = 'x'\n"),
+        ("a.toml", "day = 1979-05-27\ntext = \"1979-05-27\"\n"),
         ("a.yml", ":queues:\n  -\n    - :a\n    - 2\n"),
         ("a.yml", ":queues: [[\"a\", 2]]\n"),
         ("a.yml", "a: \"<%= ENV['A'] %>\"\nb: \"{{ .Values.b }}\"\nc: \"${C:1}\"\n"),
@@ -42,7 +48,7 @@ fn these_files_come_back_as_they_are() {
     ] {
         let mut model = Model::default();
         let plan = import(&mut model, text, options("n", name));
-        assert!(notes(&plan, kind::ROUND_TRIP).is_empty() && notes(&plan, kind::LAYOUT).is_empty(), "{text}");
+        assert!(plan.notes.warnings.iter().all(|note| note.kind == kind::FILE), "{text}: {:?}", plan.notes);
         let entries = Vec::from_iter(model.entries.values().cloned());
         let written = match plan.notes.way_back.expect(text).writer {
             Writer::Layout(layout) => layout.write(&entries, usize::MAX).unwrap(),
@@ -57,33 +63,81 @@ fn these_files_come_back_as_they_are() {
 fn a_change_is_one_warning_with_its_line() {
     for (name, text) in [
         (".env", "A=1\nB=$hunter2\n"),
-        (".env", "HOST=db\nA='hunter2$HOST'\nB=$HOST\n"),
-        (".env", "host=db\nurl=hunter2$host\n"),
-        ("a.ini", "[a]\nb = hunter2 & ~E_NOTICE\n"),
+        (".env", "A=1\nmy.name=hunter2\n"),
         ("a.ini", "[remote \"origin\"]\nurl = hunter2\n"),
-        ("a.yml", "pages:\n  404:\n    a: hunter2\n    b: 2\n"),
+        ("a.yml", "pages:\n  '404': hunter2\n  500: 2\n"),
         ("a.yml", "list:\n  - true: hunter2\n"),
-        ("a.yml", "a: 1\nb: :hunter2\n"),
+        ("a.yml", "a: 1\nb: [0644, hunter2]\n"),
         ("a.yml", "a: 1\nb: !!float 1\n"),
-        ("a.yml", "a: app_<%= Rails.env %>\nb: <%= ENV.fetch('hunter2') { 5 } %>\n"),
         ("a.yml", "a: 1\nb: ['<%= ENV[\"hunter2\"] %>']\n"),
     ] {
         let plan = import(&mut Model::default(), text, options("n", name));
-        let [warning] = notes(&plan, kind::ROUND_TRIP)[..] else { panic!("{text}: {:?}", plan.notes) };
+        let [warning] = notes(&plan, kind::CHANGES_MEANING)[..] else { panic!("{text}: {:?}", plan.notes) };
         assert_eq!(warning.line, Some(2), "{text}");
-        assert!(!warning.message.contains("hunter2"));
+        assert!(warning.stops && !warning.message.contains("hunter2"));
     }
 }
 
 #[test]
-fn a_variable_in_a_secret_requires_braces() {
-    for (value, warnings) in [("'pa$DB'", 0), ("'pa$USER'", 0), ("'$WORD'", 0), ("pa${DB}", 0), ("pa$DB", 1)] {
-        let mut model = Model::default();
-        model.put("n:PW", "!old");
-        // Only `dotenv` gives the last line back.
-        let plan = import(&mut model, &format!("DB=shop\nPW={value}\nURL=$DB\n"), options("n", ".env"));
-        assert_eq!(notes(&plan, kind::ROUND_TRIP).len(), warnings, "{value}");
+fn a_value_that_copies_a_secret_is_one() {
+    let mut model = Model::default();
+    model.put("n:OLD", "!old");
+    let text = "NEW=a\nOLD=b\nHOST=c\nA=$NEW\nB=${OLD}\nC=x$A\nD=$HOST\n";
+    let plan = import(&mut model, text, FileOptions { secret_keys: vec!["NEW".to_owned()], ..options("n", ".env") });
+    let secrets = plan.steps.iter().filter(|step| step.new.as_ref().unwrap().secret == Some(true));
+    assert_eq!(secrets.map(|step| step.key.as_str()).collect::<Vec<_>>(), ["NEW", "OLD", "A", "B", "C"]);
+
+    let plan = import(&mut model, "DB_PASSWORD=correct-horse-7\nLOGIN=me/$DB_PASSWORD\n", options("n", ".env"));
+    assert_eq!(notes(&plan, kind::CREDENTIAL).len(), 2);
+}
+
+#[test]
+fn an_item_that_its_entry_already_has_changes_nothing() {
+    let mut model = Model::default();
+    model.put("n:HOST", "db").put("n:URL", "${HOST}/shop").put("n:BIN", "$HOME/bin").put("n:lower", "1");
+    let plan = import(&mut model, "HOST=db\nURL=${HOST}/shop\nBIN=$HOME/bin\nlower=1\n", options("n", ".env"));
+    assert!(plan.is_empty() && plan.notes.warnings.iter().all(|note| !note.stops), "{:?}", plan.notes);
+}
+
+#[test]
+fn a_spelling_follows_the_file_and_never_changes_a_later_value() {
+    let mut model = Model::default();
+    let written = |model: &Model| {
+        let entries: Vec<Entry> = model.entries.values().cloned().collect();
+        Layout::Yaml(".".to_owned()).write(&entries, usize::MAX).unwrap()
+    };
+    for text in ["a: no\nb: 0644\n", "a: false\nb: \"0644\"\n", "a: on\nb: 0755\n"] {
+        import(&mut model, text, options("n", "a.yml"));
+        assert_eq!(written(&model), text);
     }
+    import(&mut model, "a=false\nb=no\n", options("n", "a.properties"));
+    assert_eq!(written(&model), "a: off\nb: \"no\"\n");
+    import(&mut model, "c: [{d: yes}, 1_000]\n", options("n", "a.yml"));
+    assert_eq!(model.effective("n")["c"].value, r#"[{"d":true},1000]"#);
+}
+
+#[test]
+fn an_import_stores_no_item_that_the_namespace_inherits() {
+    let mut model = Model::default();
+    let object = r#"{"namespace":"base","key":"m","type":"json","value":"{\"a\":1,\"b\":2}"}"#;
+    import(&mut model, object, options("base", "all.ndjson"));
+    import(&mut model, "TF_VAR_x=1\n", options("base", ".env"));
+    model.put("base:db.url", "x").put("base:pool", "1").put("n:m.a", "3");
+    model.inherit("n", &["base"]);
+    let is_tracked = true;
+    for (text, options, keys) in [
+        ("db.url=x\npool=2\n", options("n", "a.properties"), "pool"),
+        ("DB_URL=x\nPOOL=1\nTF_VAR_x=1\n", options("n", ".env"), ""),
+        ("db: {url: x}\nm: {a: '3', b: 2}\n", options("n", "a.yml"), ""),
+        ("pool=1\n", FileOptions { is_tracked, ..options("n", "a.properties") }, "pool"),
+        ("pool=1\n", FileOptions { secret_keys: vec!["pool".to_owned()], ..options("n", "a.properties") }, "pool"),
+        (r#"{"namespace":"n","key":"pool","value":"1"}"#, options("n", "all.ndjson"), "pool"),
+    ] {
+        let plan = import(&mut model.clone(), text, options);
+        assert_eq!(plan.steps.iter().map(|step| step.key.as_str()).collect::<String>(), keys, "{text}");
+    }
+    import(&mut model, "TF_VAR_x=2\n", options("n", ".env"));
+    assert!(Variables::keeps_name(model.effective("n")["TF_VAR_x"].labels.as_ref()));
 }
 
 #[test]

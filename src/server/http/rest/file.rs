@@ -7,8 +7,10 @@ use schemars::json_schema;
 use super::current::Asked;
 use super::{references, secrets};
 use crate::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
+use crate::base::Level;
 use crate::base::limits::{RESPONSE_PART_BYTES, limits};
 use crate::formats::layout::Layout;
+use crate::formats::spelling;
 use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{JSON, Media};
@@ -96,7 +98,7 @@ pub(crate) async fn in_memory(
     let ReadAnswer { applied, value: (changed, all) } = reader.fold(of, at, Default::default, collect).await?;
     let dated = |problem: Problem| problem.version(applied);
     let Collected { mut entries, ancestors, .. } = all.map_err(dated)?;
-    let mut form = format!("{layout:?}");
+    let mut form = format!("{layout:?}{}", layers_mark(state, reader, of).await?);
     if resolves {
         let moment = at.or(applied.map(Moment::Revision));
         let resolved = references::resolve_all(reader, (of.namespace, moment), entries).await.map_err(dated)?;
@@ -123,6 +125,16 @@ pub(crate) async fn in_memory(
     })
 }
 
+/// A part of the ETag of a file with inherited entries. Below level 7, its URL may have given only the own entries, after
+/// the same last change. That copy must not count as current.
+async fn layers_mark(state: &HttpState, reader: &Reader<'_>, of: Selection<'_>) -> Result<&'static str, Problem> {
+    if !of.is_effective || state.api().level() < Level::WHOLE_FILES {
+        return Ok("");
+    }
+    let found = Box::pin(reader.namespace(of.namespace)).await?.value;
+    Ok(if found.is_some_and(|namespace| !namespace.parents.is_empty()) { "-effective" } else { "" })
+}
+
 fn held_bytes(Entry { namespace, key, content, updated_by, .. }: &Entry) -> usize {
     let texts = namespace.as_str().len() + key.as_str().len() + updated_by.len() + content.text_bytes();
     texts + HELD_ENTRY_BYTES.get() * (1 + usize::from(content.labels.is_some()))
@@ -136,7 +148,8 @@ pub(crate) async fn whole(
     format: FileFormat,
     (reader, disclosure): (&Reader<'_>, Disclosure),
 ) -> Result<Response, Problem> {
-    let etag = |changed| shape::for_rights(shape::file_etag(changed, format.as_str()), disclosure.rights());
+    let form = [format.as_str(), layers_mark(state, reader, of).await?].concat();
+    let etag = |changed| shape::for_rights(shape::file_etag(changed, &form), disclosure.rights());
     let media_type = format.media_type();
     let asked = Asked { state, headers, of, reader, media_type, etag: &etag, end: &|_| Vec::new() };
     let place = match at {
@@ -153,6 +166,7 @@ pub(crate) async fn whole(
         has_secrets: false,
         may_replace_list: false,
         has_linked_lines: false,
+        has_spellings: false,
     };
     let (checking, sending) = (disclosure.clone(), disclosure.clone());
     let answer = reader.fold(of, at, begin, move |file: &mut CheckedFile, part| file.add(part, &checking)).await?;
@@ -162,7 +176,8 @@ pub(crate) async fn whole(
         // The entry at fault may be an item of a replaced list, or refer to another variable.
         Err(refusal) => (of.is_effective || format == FileFormat::DotEnv) && refusal.slug == Slug::InvalidValue,
     };
-    if needs_all_entries && Layout::Flat(format).target().is_some() {
+    let has_spellings = file.as_ref().is_ok_and(|file| file.has_spellings);
+    if has_spellings || (needs_all_entries && Layout::Flat(format).target().is_some()) {
         drop(place);
         let merged = in_memory(state, headers, (of, at), (Layout::Flat(format), false), (reader, sending));
         return Box::pin(merged).await;
@@ -192,6 +207,8 @@ struct CheckedFile {
     may_replace_list: bool,
     /// Whether it is a `.env` file in which one value can change other lines.
     has_linked_lines: bool,
+    /// Whether it is a YAML file in which labels decide about quotes.
+    has_spellings: bool,
 }
 
 impl CheckedFile {
@@ -199,6 +216,10 @@ impl CheckedFile {
         self.has_secrets |= answer.has_secrets();
         if !answer.ancestors.is_empty() {
             self.may_replace_list |= answer.entries.iter().any(|entry| entry.key.as_str().contains("[0]"));
+        }
+        if self.format == FileFormat::Yaml {
+            let mut labels = answer.entries.iter().filter_map(|entry| entry.content.labels.as_ref());
+            self.has_spellings |= labels.any(|labels| spelling::OF_YAML.iter().any(|name| labels.get(name).is_some()));
         }
         if self.format == FileFormat::DotEnv {
             for entry in &answer.entries {
@@ -235,8 +256,10 @@ fn later_part(answer: ListAnswer, format: FileFormat, disclosure: &Disclosure) -
 }
 
 fn add(file: &mut FileWriter, entry: &Entry, format: FileFormat, disclosure: &Disclosure) -> Result<(), Problem> {
-    let Entry { key, content: Content { value, value_type, .. }, .. } = entry;
-    file.add(key.as_str(), (*value_type).into(), plain(entry, disclosure)?.as_ref().unwrap_or(value))
+    let Entry { key, content: Content { value, value_type, labels, .. }, .. } = entry;
+    let (label, keep) = wire::Variables::KEEP;
+    let keeps_name = labels.as_ref().and_then(|labels| labels.get(label)) == Some(keep);
+    file.add_named(key.as_str(), keeps_name, (*value_type).into(), plain(entry, disclosure)?.as_ref().unwrap_or(value))
         .map_err(|why| unsayable(format.as_str(), why))?;
     within_limit(file.bytes())
 }

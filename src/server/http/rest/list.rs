@@ -15,8 +15,8 @@ use super::{file, past};
 use crate::api::{
     Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
 };
-use crate::base::LogId;
 use crate::base::limits::ENTRY_JSON_BYTES;
+use crate::base::{Level, LogId};
 use crate::formats::layout::Layout;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, reads, text};
@@ -40,6 +40,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     description: "Keys in byte order. All pages of one cursor show the same revision, on any node. An unknown \
                       namespace is an empty list. The ETag changes with every write in the namespace. With `format` \
                       the response is one file with all entries at one revision, of at most 8 MiB (otherwise 413). \
+                      For a file, `effective` and `required` are true by default, from format level 7 on. \
                       If the format cannot represent a value, the response is 422 and names the keys. A list names \
                       the secrets that the key may not read in `withheld`; a file with such a secret is 403. A large \
                       body may be compressed if `Accept-Encoding` names gzip, and then has a weak ETag.",
@@ -101,16 +102,34 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
 
 async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let (namespace, reader) = (call.namespace()?, call.reader(&state));
+    // A program cannot tell an incomplete file from a complete one.
+    let is_whole_file = call.query.get("format").is_some() && state.api().level() >= Level::WHOLE_FILES;
+    let flag = |name| if call.query.get(name).is_some() { call.query.is_true(name) } else { Ok(is_whole_file) };
+    let is_effective = flag(EFFECTIVE.name)?;
     // The namespace may be created or deleted during the read.
-    let is_required = call.query.is_true("required")? && call.query.get("cursor").is_none();
-    if is_required {
+    let is_required = flag(REQUIRED.name)? && call.query.get("cursor").is_none();
+    let is_implied = is_required && call.query.get(REQUIRED.name).is_none();
+    let at = if is_implied { past::moment(&call.query, "at", state.api().identity().group)? } else { None };
+    if is_required && at.is_none() {
         Box::pin(must_exist(&reader, &namespace)).await?;
     }
-    let response = page_or_file(&state, (&call.query, &call.headers), &namespace, &reader).await?;
-    if is_required {
+    let response = page_or_file(&state, (&call.query, &call.headers), (&namespace, is_effective), &reader).await?;
+    let had_entries = match at {
+        Some(at) => Box::pin(had_entries(&reader, &namespace, at)).await?,
+        None => false,
+    };
+    if is_required && !had_entries {
         Box::pin(must_exist(&reader, &namespace)).await?;
     }
     Ok(response)
+}
+
+/// Whether a namespace had entries at a moment. It may have been deleted since.
+async fn had_entries(reader: &Reader<'_>, namespace: &Namespace, at: Moment) -> Result<bool, Problem> {
+    let of = Selection { namespace, prefix: "", content: &ContentFilter::default(), is_effective: true };
+    let stop_at_entry = |(): &mut (), part: &ListAnswer| if part.entries.is_empty() { Ok(()) } else { Err(()) };
+    let (_, stopped) = reader.fold(of, Some(at), || (), stop_at_entry).await?.value;
+    Ok(stopped.is_err())
 }
 
 async fn must_exist(reader: &Reader<'_>, namespace: &Namespace) -> Result<(), Problem> {
@@ -125,13 +144,13 @@ pub(super) fn no_namespace(namespace: &Namespace) -> Problem {
 async fn page_or_file(
     state: &HttpState,
     (query, headers): (&Query, &HeaderMap),
-    namespace: &Namespace,
+    (namespace, is_effective): (&Namespace, bool),
     reader: &Reader<'_>,
 ) -> Result<Response, Problem> {
     let (prefix, resolves) = (query.get("prefix").unwrap_or_default(), query.is_true(RESOLVE.name)?);
     let labels = query.all("label").map(LabelFilter::parse).collect();
     let content = ContentFilter { value_type: value_type(query)?, labels };
-    let of = Selection { namespace, prefix, content: &content, is_effective: query.is_true(EFFECTIVE.name)? };
+    let of = Selection { namespace, prefix, content: &content, is_effective };
     let at = past::moment(query, "at", state.api().identity().group)?;
     let disclosure = reader.disclosure().await?;
     match file::layout(query, headers)? {

@@ -182,7 +182,10 @@ fn a_namespace_is_a_file_in_each_format() {
     "#]]
     .assert_eq(&files);
     assert_eq!(rest.get("/api/v1/config/n?format=env&prefix=db&type=number").body, "DB_POOL=10\n");
-    assert_eq!(rest.get("/api/v1/config/unknown?format=json").body, "{}\n");
+    for missing in ["format=json", "format=toml", "format=env&at=5:1"] {
+        assert_eq!(rest.get(&format!("/api/v1/config/unknown?{missing}")).status, 404, "{missing}");
+    }
+    assert_eq!(rest.get("/api/v1/config/unknown?format=json&required=false").body, "{}\n");
 }
 
 #[test]
