@@ -24,6 +24,7 @@ pub(super) const X_CONFMAN_VERSION: HeaderName = HeaderName::from_static("x-conf
 const X_CONFMAN_MIN_VERSION: HeaderName = HeaderName::from_static("x-confman-min-version");
 const X_CONFMAN_CONSISTENCY: HeaderName = HeaderName::from_static("x-confman-consistency");
 const X_CONFMAN_SESSION: HeaderName = HeaderName::from_static("x-confman-session");
+const X_CONFMAN_ROLLOUT: HeaderName = HeaderName::from_static("x-confman-rollout");
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 
 /// Maximum number of redirects per attempt. Working nodes never send more than two in a row.
@@ -409,6 +410,9 @@ impl Client {
         let mut request = request.header(X_REQUEST_ID, operation.request_id.as_str());
         if let Some(key) = &operation.idempotency_key {
             request = request.header(IDEMPOTENCY_KEY, key);
+        }
+        if self.uses_default_stages && call.kind == Kind::Write {
+            request = request.header(X_CONFMAN_ROLLOUT, "default");
         }
         if let Some(key) = key {
             // Followers redirect clients with X-API-Key, and forward requests with Authorization: many clients drop

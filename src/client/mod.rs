@@ -92,6 +92,8 @@ pub struct Client {
     idempotency_key: Option<String>,
     /// See [`Client::with_override`].
     override_reason: Option<String>,
+    /// See [`Client::with_default_stages`].
+    uses_default_stages: bool,
     /// See [`Client::with_rollout`].
     rollout: Option<Arc<Option<Rollout>>>,
     /// See [`Client::effective`].
@@ -152,6 +154,7 @@ impl Client {
             request_id: None,
             idempotency_key: None,
             override_reason: None,
+            uses_default_stages: false,
             rollout: None,
             is_effective: false,
             is_masked: false,
@@ -191,6 +194,13 @@ impl Client {
     /// refused.
     pub fn with_override(&self, reason: impl Into<String>) -> Client {
         Client { override_reason: Some(reason.into()), ..self.clone() }
+    }
+
+    /// A client whose writes of entries are refused if they would skip the default stages of a policy, while instances
+    /// can be canaries. Its drafts also get the default stages of descendants.
+    #[doc(hidden)]
+    pub fn with_default_stages(&self) -> Client {
+        Client { uses_default_stages: true, ..self.clone() }
     }
 
     /// A client for **one** write with this idempotency key: 1 to 255 visible ASCII characters. If the same write is

@@ -2,7 +2,9 @@
 
 mod cases;
 mod commands;
+mod defaults;
 mod fleet;
+mod objections;
 mod programs;
 mod repairs;
 mod required;

@@ -80,6 +80,7 @@ impl Library {
             return None;
         }
         let client = self.client(first).with_request_id(RequestId::parse(id).expect("it is visible ASCII"));
+        let client = if request.uses_default_stages { client.with_default_stages() } else { client };
         let client = if request.resolves { client.resolved() } else { client };
         Some(match &request.op {
             Op::Write(write) if manages && let Some(told) = Box::pin(self.manage(&client, id, write, plain)).await => {

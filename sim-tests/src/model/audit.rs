@@ -19,6 +19,7 @@ use super::pattern::{any, optional, variable};
 use super::reads::Reading;
 use super::request::{Read, Role};
 use super::state::{Change, Cut, Id, State, text};
+use super::veil::{Recipient, is_whole};
 
 /// The members of an event that its hash covers.
 const HASHED: [&str; 13] = [
@@ -135,6 +136,7 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
                 "rollout",
                 "rolloutRequired",
                 "rolloutMinOutcomes",
+                "rolloutAcceptUnchecked",
             ];
             json!(members.map(|it| &row[it])).to_string()
         }
@@ -218,11 +220,22 @@ impl Reading<'_> {
                 && filters.iter().all(|filter| passes(&audit.event(*number), filter))
         };
         let (next, events) = (position.next, |next| audit.newest_first(next).filter(is_listed));
-        self.check_page(
-            position,
-            events(next).map(|(place, number)| Item::new(place, Cow::Owned(audit.event(number)))),
-        )?;
-        let mut new = events(next).zip(told.items()).filter(|((_, number), _)| self.learned.hashed.insert(*number));
+        let by_id: BTreeMap<&str, &Value> = told.items().iter().map(|item| (text(&item["id"]), item)).collect();
+        let seen = |number: usize| {
+            let recipient = Recipient {
+                has_right: caller.has(Role::Secrets, Some(&state.changes[number].namespace)),
+                has_all_rights: caller.has(Role::Secrets, Some("")),
+                group: GroupId::MAIN,
+                gets_all_values: true,
+            };
+            let mut event = audit.event(number);
+            let shown = by_id.get(text(&event["id"])).copied().unwrap_or(&Value::Null);
+            audit.withhold(number, &mut event, &recipient, shown);
+            event
+        };
+        self.check_page(position, events(next).map(|(place, number)| Item::new(place, Cow::Owned(seen(number)))))?;
+        let whole = events(next).zip(told.items()).filter(|(_, event)| is_whole(event));
+        let mut new = whole.filter(|((_, number), _)| self.learned.hashed.insert(*number));
         new.try_for_each(|(_, event)| check_hash(event))
     }
 }

@@ -29,6 +29,10 @@ pub struct Logged {
     pub sealed: Vec<Name>,
     /// The same for stored values. Those stay plain unless they replace a secret.
     pub restored: Vec<Name>,
+    /// The revision of the row that those are from.
+    pub restored_from: Option<LogId>,
+    /// The types that the leader has seen for the entries of values without a type.
+    pub kept_types: BTreeMap<Name, String>,
     /// The first content of a transaction, without its value. For a write of Consul, a node has chosen it.
     pub form: Option<Box<Content>>,
     /// The entries that a transaction deletes. For a tree of Consul, a node has listed them.
@@ -37,8 +41,14 @@ pub struct Logged {
     pub lacks_instances: bool,
     /// The same for a publishing without stages.
     pub lacks_evidence: bool,
+    /// Why the node of a publishing has found the instances unfit.
+    pub objection: Option<confman_core::model::Objection>,
+    /// The member `rollout` of a step, with its outcomes. A node adds them if the request asks for default stages.
+    pub plan: Option<Box<(serde_json::Value, u64)>>,
     /// What its node has found in the history. The drill of the way back checks these verdicts.
     pub hindsight: Option<confman_core::model::Hindsight>,
+    /// What its node has read in other groups, or in its settings.
+    pub findings: Option<Box<confman_core::model::Findings>>,
     /// It has the URL or a signing key of a hook as plain text.
     pub exposes_hook: bool,
 }
@@ -121,6 +131,8 @@ struct Trim {
 /// See the module.
 pub struct Logs {
     registry: Arc<Registry>,
+    /// Whether the settings of the nodes keep weaker sources from the clients of Spring.
+    pub withholds_sources: bool,
     /// The routes in the end. The replay checks that they are those of the requested splits.
     pub(super) routes: Routes,
     pub(super) entries: BTreeMap<GroupId, Vec<(LogId, Logged)>>,
@@ -132,7 +144,13 @@ impl Logs {
     /// `entries` has the own entries of each group in their order. `registry` has all splits in them.
     pub fn new(registry: Arc<Registry>, entries: BTreeMap<GroupId, Vec<(LogId, Logged)>>) -> Logs {
         let routes = registry.groups.keys().map(|group| (*group, Take::from(&registry.routes.of(*group))));
-        Logs { routes: Routes(routes.collect()), registry, entries, trims: RefCell::default() }
+        Logs {
+            routes: Routes(routes.collect()),
+            registry,
+            withholds_sources: false,
+            entries,
+            trims: RefCell::default(),
+        }
     }
 
     /// Records that an entry has removed the history before an index. Entries come in their order.

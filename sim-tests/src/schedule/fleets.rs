@@ -71,6 +71,9 @@ pub struct Fleet {
     /// A policy requires the stages.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_required: bool,
+    /// The number of additional instances that check nothing, and so survive any value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sidecars: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -178,6 +178,8 @@ pub enum Share {
     DraftDryRun,
     /// The entry has the label that keeps it out of promotions.
     NeverPromoted,
+    /// A value has no type.
+    Untyped,
     /// A plan has a file of JSON, YAML, TOML or variables.
     Import,
     /// A hook has a receiver with a limit on sizes and with unusual responses, or the format of Slack.
@@ -200,6 +202,10 @@ pub enum Share {
     Small,
     /// A change is published without its stages.
     NoRollout,
+    /// A write asks for the default stages of policies.
+    Staged,
+    /// A poll is of a sidecar that checks nothing. A policy that requires stages accepts such instances.
+    Unchecked,
     /// Other clients write its entry, or that of the parent, at the same time.
     Crowd,
     /// A draft is to be published in a moment.
@@ -219,7 +225,7 @@ impl Share {
         let refuses = [Condition, Secret, Token, Extreme, Teams, Cas, Race, Rival];
         let replaces =
             [Repeat, Cache, Past, Head, Reviewed, NestedKey, DryRun, DraftDryRun, Folders, SpringForms, ConsulForms];
-        let alters = [Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference];
+        let alters = [Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference, Untyped];
         refuses.contains(&self) || replaces.contains(&self) || alters.contains(&self)
     }
 }
@@ -293,7 +299,7 @@ impl Workload {
             calm_operations: *pick(rng, &[0, 80, 160]) / clients,
             calm_lag_ms: *pick(rng, &[0, 30]),
             mix,
-            shares: shares.into_iter().filter(|(_, percent)| *percent > 0).collect(),
+            shares: shares.into_iter().chain([(Share::Untyped, [0, 15, 50][seed as usize % 3])]).filter(|(_, percent)| *percent > 0).collect(),
             topic: None,
             routines: Vec::new(),
             operations: None,

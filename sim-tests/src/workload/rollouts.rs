@@ -31,6 +31,9 @@ pub const ROLLOUT_KINDS: &[Kind] = &[
 impl Draw<'_> {
     /// The body of a poll. The reports of a worker overtake each other, and reach several nodes.
     fn report(&mut self) -> Value {
+        if self.has_option(Share::Unchecked) {
+            return json!({ "name": "sidecar", "process": self.id, "unchecked": true });
+        }
         if !self.has_option(Share::Worker) {
             return json!({ "name": self.pick(&["app0", "laptop", "laptop"]), "process": self.id });
         }

@@ -15,6 +15,7 @@ use super::staged;
 use super::stages::{self, RolloutOptions};
 use crate::base::limits::TXN_OPS_MAX;
 use crate::cli::Failure;
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::entries::txn;
@@ -126,6 +127,9 @@ enum Command {
         /// Revert at once, without approvals or stages. Only an admin of the policies may, and the audit log shows the reason.
         #[arg(long = "override", value_name = "REASON")]
         override_reason: Option<String>,
+        /// Revert at once, without the default stages of a policy, even if that is not a repair.
+        #[arg(long)]
+        no_rollout: bool,
         #[command(flatten)]
         step: Step,
     },
@@ -187,6 +191,8 @@ struct Content {
     #[arg(long, value_name = "DURATION")]
     confirm_within: Option<String>,
     #[command(flatten)]
+    warnings: WarningOptions,
+    #[command(flatten)]
     stages: RolloutOptions,
 }
 
@@ -235,6 +241,9 @@ pub(in crate::cli) struct ReviewOptions {
     /// Write without the approvals or stages that a policy requires. Only its admin may, and the audit log shows the reason.
     #[arg(long = "override", value_name = "REASON", conflicts_with = "propose", help_heading = "Review")]
     override_reason: Option<String>,
+    /// Write at once, without the default stages of a policy. Any writer may. Required stages still apply.
+    #[arg(long, conflicts_with = "propose", help_heading = "Review")]
+    no_rollout: bool,
     #[command(flatten)]
     pub stages: RolloutOptions,
 }
@@ -249,8 +258,13 @@ impl ReviewOptions {
     pub fn writer(&self, client: Client) -> Client {
         match &self.override_reason {
             Some(reason) => client.with_override(reason.as_str()),
-            None => client,
+            None => self.proposer(client),
         }
+    }
+
+    /// The client for a draft that the command publishes itself.
+    pub fn proposer(&self, client: Client) -> Client {
+        if self.no_rollout || self.override_reason.is_some() { client } else { client.with_default_stages() }
     }
 }
 
@@ -291,11 +305,15 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Reject { reason: None, step: Step { id, options } } => step(options, id, ChangeAction::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
-        Command::Revert { override_reason, step: Step { id, options } } => step_as(
+        Command::Revert { override_reason, no_rollout, step: Step { id, options } } => step_as(
             options,
             id,
             ChangeAction::Revert,
-            &ReviewOptions { override_reason: override_reason.clone(), ..ReviewOptions::default() },
+            &ReviewOptions {
+                override_reason: override_reason.clone(),
+                no_rollout: *no_rollout,
+                ..ReviewOptions::default()
+            },
         ),
         Command::Comment { id, text, options } => step(options, id, ChangeAction::Comment { text: text.clone() }),
     }
@@ -438,12 +456,10 @@ fn new(arguments: &New) -> Result<(), Failure> {
         })
     };
     let submit = |Edited { txn, .. }| {
-        let draft = content.draft(reason, txn, None)?;
+        let mut draft = content.draft(reason, txn, None)?;
         options.run(async |client| {
-            let warnings = Warnings::of(&client, &draft.ops).await;
-            let created = client.create_change(draft).await?;
-            warnings.print();
-            Ok(summary(created))
+            Warnings::after_offer(&client, &mut draft.ops, &content.warnings).await?.check(&content.warnings)?;
+            Ok(summary(client.create_change(draft).await?))
         })
     };
     print_created(format, &compose(content, read, submit)?)
@@ -478,12 +494,17 @@ fn edit(arguments: &Edit) -> Result<(), Failure> {
         // What it keeps must be what it has read.
         let revision = (!keep.is_empty()).then_some(old.revision.as_str());
         let keep = keep.into_iter().map(|(namespace, key)| EntryName { namespace, key }).collect();
-        let edit = EditRequest { keep, ..draft.into() };
         options.run(async |client| {
+            let mut draft = draft;
+            // The author has already accepted the warnings of the old version.
+            let warnings = Warnings::after_offer(&client, &mut draft.ops, &content.warnings).await?;
+            let warnings = warnings.besides(&old.warnings);
+            warnings.check(&content.warnings)?;
+            let edit = EditRequest { keep, ..draft.into() };
             let edited = client.update_change(id, edit, revision).await.map_err(Failure::of_resource)?;
             // Only the node has the operations that were kept.
             if let Ok(draft) = fetch(&client, id).await {
-                Warnings::from(draft.warnings).print();
+                warnings.print_further(draft.warnings);
             }
             Ok(edited)
         })
@@ -544,10 +565,10 @@ fn step_as(options: &WriteOptions, id: &str, step: ChangeAction, review: &Review
         review.writer(client).act_on_change(id, step.clone()).await.map_err(Failure::of_resource)
     })?;
     if step == ChangeAction::Revert && change.state == ChangeState::Draft {
-        if change.rollout_required && change.approvals_needed == 0 {
+        if change.rollout.is_some() && change.approvals_needed == 0 {
             let change = options
                 .connection()
-                .run_linearizable(async |client| staged::repair_or_roll_out(&client, change).await)?;
+                .run_linearizable(async |client| staged::repair_or_roll_out(&review.proposer(client), change).await)?;
             return output::print_result(format, &change, &text::result("published", &change));
         }
         output::note(

@@ -1,6 +1,6 @@
-//! A write that a policy lets through only in stages. The command proposes it, publishes it, and waits.
+//! A write under the stages of a policy, required or default. The command proposes it, publishes it, and waits.
 //!
-//! A command first tries its direct write, because only the cluster knows all policies that bind it. Such commands
+//! A command first tries its direct write, because only the cluster knows all policies and instances. Such commands
 //! are often jobs that repeat: `draft.rs` finds what earlier runs have left.
 
 mod draft;
@@ -20,7 +20,8 @@ use crate::cli::signals::{self, Signals};
 use crate::cli::{Failure, output};
 use crate::client::{ChangeAction, Client, Error};
 use crate::wire::{
-    ChangeDiff, ChangeRequest, ChangeState, FullEntry, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest, TxnResult,
+    ChangeDiff, ChangeRequest, ChangeState, FullEntry, Problem, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest,
+    TxnResult,
 };
 
 /// What a command writes.
@@ -95,7 +96,7 @@ impl StagedWrite {
     }
 }
 
-/// The result of a direct write. `None` if a policy requires stages for it.
+/// The result of a direct write. `None` if it needs stages.
 pub(in crate::cli) fn unless_required<T>(written: Result<T, Error>) -> Result<Option<T>, Error> {
     match written {
         Err(error) if error.is_rollout_required() => Ok(None),
@@ -119,6 +120,7 @@ pub(in crate::cli) async fn write(
     txn: TxnRequest,
     idempotency_key: Option<&str>,
 ) -> Result<StagedWrite, Failure> {
+    let client = &client.with_default_stages();
     let change = match Box::pin(draft::prepare(client, txn, idempotency_key)).await? {
         Prepared::Unchanged(change) => {
             output::note("no entry differs, so nothing was rolled out");
@@ -132,12 +134,22 @@ pub(in crate::cli) async fn write(
 /// Publishes a change if it is a draft, and waits for its publication.
 pub(in crate::cli) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     let (id, digest) = (change.id.clone(), change.digest.clone());
-    output::note(&format!("a policy requires stages: this write is change {id}"));
+    let is_default = !change.rollout_required;
+    output::note(&if is_default {
+        format!("a policy has stages: this write is change {id}. --no-rollout skips them")
+    } else {
+        format!("a policy requires stages: this write is change {id}")
+    });
     let advice = format!("The change may still be published: see `confman change follow {id}`");
     let work = async {
         let started = start(client, change).await?;
         let in_doubt = |failure| Failure { exit_code: 5, ..failure }.advise(&advice);
-        follow::until_ended(client, started).await.map_err(in_doubt)
+        let is_last = |change: &ChangeRequest| is_default && waits_for_person(change);
+        let ended = follow::until(client, started, is_last).await.map_err(in_doubt)?;
+        if is_default && ended.digest == digest && has_no_effect(client, &ended).await {
+            return Ok(publish_without_canaries(client, &ended).await?.unwrap_or(ended));
+        }
+        Ok::<_, Failure>(ended)
     };
     let mut signals = Signals::catch_unless_ignored().map_err(signals::unhandled)?;
     let ended = match select(Box::pin(work), pin!(signals.next_stop())).await {
@@ -147,10 +159,42 @@ pub(in crate::cli) async fn publish(client: &Client, change: ChangeRequest) -> R
     if ended.digest != digest {
         Err(Failure::failed(format!("somebody has edited change {id}"))
             .advise(format!("See `confman change show {id}`")))
+    } else if let Some(progress) = &ended.progress {
+        let what = format!("change {id} is not published yet: stage {} waits for a person", progress.stage);
+        Err(Failure { exit_code: 5, ..Failure::failed(what) }.advise(format!(
+            "A publisher continues with `confman change advance {id}`. `confman change abort {id}` ends it"
+        )))
     } else if ended.published_revision.is_none() {
         Err(unpublished(&ended))
     } else {
         Ok(ended)
+    }
+}
+
+fn waits_for_person(change: &ChangeRequest) -> bool {
+    change.progress.as_ref().is_some_and(|progress| progress.deadline.is_none())
+}
+
+/// Whether a rollout was aborted because it altered neither the file nor the variables of any canary.
+async fn has_no_effect(client: &Client, change: &ChangeRequest) -> bool {
+    let Some(progress) = change.last_progress.as_ref().filter(|_| change.state == ChangeState::Draft) else {
+        return false;
+    };
+    let canaries = follow::canaries(client, change).await;
+    let unaffected = canaries.iter().filter(|canary| canary.fate.as_deref() == Some("unaffected")).count();
+    unaffected > 0 && unaffected as u64 == progress.canaries
+}
+
+/// Publishes a draft with default stages at once. `None` if the cluster finds an instance that could vouch for it.
+async fn publish_without_canaries(client: &Client, draft: &ChangeRequest) -> Result<Option<ChangeRequest>, Failure> {
+    let action = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
+    match client.with_default_stages().act_on_change(&draft.id, action).await {
+        Err(Error::Refused(refusal)) if refusal.status == 403 => Ok(None),
+        published => {
+            let published = published?;
+            output::note("no instance can try the change, so it was published at once");
+            Ok(Some(published))
+        }
     }
 }
 
@@ -175,21 +219,32 @@ async fn start(client: &Client, draft: ChangeRequest) -> Result<ChangeRequest, F
         if current.state != ChangeState::Draft {
             return Ok(current);
         }
-        let Some(other) = blocking_change(&error) else {
+        let or_skip = if draft.rollout_required { "" } else { ", or add --no-rollout to write at once" };
+        if problem(&error).is_some_and(|problem| problem.members.contains_key("objection")) {
+            return Err(Failure::from(error).advise(format!("Then run the command again{or_skip}")));
+        }
+        let Some(other) = problem(&error).and_then(Problem::blocking_change) else {
+            if !draft.rollout_required {
+                let advice = "Add --no-rollout to this command to write at once";
+                let published = publish_without_canaries(client, &draft).await?;
+                return published.ok_or_else(|| Failure::from(error).advise(advice));
+            }
             return Err(Failure::from(error).advise(format!(
                 "Change {id} stays a draft. If no instance can be a canary, a publisher can run `confman change publish \
                  {id} --no-rollout`"
             )));
         };
         if !await_rollout(client, other).await? {
-            return Err(Failure::from(error).advise("Run the command again when that rollout has ended"));
+            return Err(
+                Failure::from(error).advise(format!("Run the command again when that rollout has ended{or_skip}"))
+            );
         }
     }
 }
 
-fn blocking_change(error: &Error) -> Option<&str> {
+fn problem(error: &Error) -> Option<&Problem> {
     let Error::Refused(refusal) = error else { return None };
-    refusal.problem.as_ref()?.blocking_change()
+    refusal.problem.as_deref()
 }
 
 /// Waits for the end of another rollout. Returns false if that waits for a person, or if this key may not read it.
@@ -197,10 +252,8 @@ async fn await_rollout(client: &Client, id: &str) -> Result<bool, Failure> {
     output::note(&format!("waiting for change {id}, which is rolling out to the same namespace"));
     loop {
         let Some(other) = follow::next_state(client, id).await? else { return Ok(false) };
-        match other.progress {
-            None => return Ok(true),
-            Some(progress) if progress.deadline.is_none() => return Ok(false),
-            Some(_) => {}
+        if other.progress.is_none() || waits_for_person(&other) {
+            return Ok(other.progress.is_none());
         }
     }
 }

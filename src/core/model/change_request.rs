@@ -10,8 +10,8 @@ use super::codec::annexes;
 use super::required_stages::RolloutTerms;
 use super::rollout::Rollout;
 use super::{
-    ApprovalTerms, ApprovingKey, CanaryRecords, Compare, Content, Digest, Edits, Entry, Namespace, Op, Policies,
-    Record, Resource, ResourceKind, Role, RolloutPlan, Scope, Txn, TxnOp, View,
+    ApprovalTerms, ApprovingKey, CanaryRecords, Compare, Content, Digest, Edits, Entry, Namespace, Op, Parties,
+    Policies, Record, Resource, ResourceKind, Role, RolloutPlan, Scope, Txn, TxnOp, View,
 };
 use crate::base::{Level, LogId, LogIndex, WallTime};
 
@@ -68,6 +68,12 @@ pub struct ChangeRequest {
     /// The change request whose rollout was in the way when the time of its schedule had come.
     #[serde(skip)]
     pub waits_for: Option<String>,
+    /// Who stands behind its writers and approvers.
+    #[serde(skip)]
+    pub(crate) parties: Parties,
+    /// The entries that its writers want to be plain, also if they override secrets.
+    #[serde(skip)]
+    pub(crate) plain: BTreeSet<(Namespace, super::Key)>,
 }
 
 /// Stored: the order is fixed.
@@ -126,6 +132,8 @@ pub enum Qualifier {
     MinOutcomes(u64, Option<Option<RolloutPlan>>),
     /// The reason of a rejection.
     Reason(String),
+    /// The node that publishes has found that the instances cannot vouch for the change request.
+    Objection(super::Objection),
 }
 
 impl Qualifier {
@@ -133,6 +141,7 @@ impl Qualifier {
         match self {
             Qualifier::Key(_) | Qualifier::Plan(_) | Qualifier::NoRollout | Qualifier::NoInstances => Level::TEAMS,
             Qualifier::NoEvidence | Qualifier::MinOutcomes(..) | Qualifier::Reason(_) => Level::EVIDENCE,
+            Qualifier::Objection(_) => Level::DEFAULT_STAGES,
         }
     }
 }
@@ -218,7 +227,7 @@ impl Resource for ChangeRequest {
         ],
     };
 
-    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records], REPAIRS: [is_widened, waits_for]);
+    annexes!(TEAMS: [terms, rollout, last_edits], EVIDENCE: [rollout_terms, canary_records], REPAIRS: [is_widened, waits_for], MAKERS: [parties, plain]);
 }
 
 impl Resource for OpenChange {

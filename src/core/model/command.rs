@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{Checked, Clearance, Condition, Credential, Hindsight, Once, Op};
+use super::{Checked, Clearance, Condition, Credential, Findings, Hindsight, Once, Op};
 use crate::base::{Level, RequestId, WallTime};
 
 /// A change that a client requested, as the leader writes it to the log. It contains everything that apply may depend
@@ -32,6 +32,7 @@ pub struct Write {
     pub credential: Option<Box<Credential>>,
     pub clearance: Option<Box<Clearance>>,
     pub hindsight: Option<Box<Hindsight>>,
+    pub findings: Option<Box<Findings>>,
 }
 
 /// The encoding of [`Write`].
@@ -52,11 +53,22 @@ enum Extras<I, K, P> {
     Both(I, K),
     Cleared(Option<I>, Option<K>, P),
     WithHindsight(Option<I>, Option<K>, Option<P>, Hindsight),
+    WithFindings(Option<I>, Option<K>, Option<P>, Option<Box<Hindsight>>, Box<Findings>),
 }
 
 impl Serialize for Write {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let extras = match (&self.once, &self.credential) {
+            (once, credential) if let Some(findings) = &self.findings => {
+                let clearance = self.clearance.as_ref();
+                Extras::WithFindings(
+                    once.as_ref(),
+                    credential.as_ref(),
+                    clearance,
+                    self.hindsight.clone(),
+                    findings.clone(),
+                )
+            }
             (once, credential) if let Some(hindsight) = &self.hindsight => {
                 Extras::WithHindsight(once.as_ref(), credential.as_ref(), self.clearance.as_ref(), **hindsight)
             }
@@ -75,7 +87,13 @@ impl Serialize for Write {
 impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> for Write {
     fn from(form: WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>) -> Write {
         let mut hindsight = None;
+        let mut findings = None;
         let (once, credential, clearance) = match form.extras {
+            Extras::WithFindings(once, credential, clearance, judged, found) => {
+                hindsight = judged;
+                findings = Some(found);
+                (once, credential, clearance)
+            }
             Extras::Neither => (None, None, None),
             Extras::Once(once) => (Some(once), None, None),
             Extras::Credential(credential) => (None, Some(credential), None),
@@ -86,15 +104,18 @@ impl From<WriteForm<Op, Condition, Box<Once>, Box<Credential>, Box<Clearance>>> 
                 (once, credential, clearance)
             }
         };
-        Write { op: form.op, condition: form.condition, once, credential, clearance, hindsight }
+        Write { op: form.op, condition: form.condition, once, credential, clearance, hindsight, findings }
     }
 }
 
 impl Write {
     /// The lowest format level whose nodes can read it.
     pub fn level(&self) -> Level {
-        if self.hindsight.is_some() {
-            return self.op.level().max(Level::REPAIRS);
+        if self.findings.is_some() {
+            return self.op.level().max(Level::MAKERS);
+        }
+        if let Some(hindsight) = &self.hindsight {
+            return self.op.level().max(hindsight.level());
         }
         let of_credential = if self.credential.is_some() { Level::API_KEYS } else { Level::FIRST };
         let of_clearance = if self.clearance.is_some() { Level::REVIEWS } else { Level::FIRST };
@@ -123,7 +144,15 @@ impl Write {
 impl From<Op> for Write {
     /// Without a condition, an idempotency key and a credential.
     fn from(op: Op) -> Write {
-        Write { op, condition: Condition::default(), once: None, credential: None, clearance: None, hindsight: None }
+        Write {
+            op,
+            condition: Condition::default(),
+            once: None,
+            credential: None,
+            clearance: None,
+            hindsight: None,
+            findings: None,
+        }
     }
 }
 

@@ -1,8 +1,10 @@
 //! Why a policy, a change request or another resource refuses a command.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use super::{ChangeState, Flaw, Grant, Key, Namespace, Shortcut, Violation};
+use super::{ChangeState, Flaw, Grant, Key, Misfit, Namespace, Objection, Protection, Shortcut, Violation};
 
 /// See the module. Nothing has changed. Stored: add a new variant before the one that serde skips.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +61,32 @@ pub enum Denial {
     RollingOut {
         change: String,
     },
+    /// The client has asked for default stages, and the write would skip them.
+    DefaultStages {
+        /// Why a write of earlier values is not a repair.
+        flaw: Option<Flaw>,
+    },
+    /// The instances that report cannot vouch for the change request.
+    Objection(Objection),
+    /// Spring would give the values of `source` to a profile whose policy needs more. That is `None` if the request may
+    /// not read it.
+    WeakSource {
+        source: Namespace,
+        policy: Option<Namespace>,
+        needed: Protection,
+    },
+    /// These sources of Spring may reach policies in other groups. The node of the request looks, and sends it again.
+    ProfilesUnknown {
+        sources: BTreeSet<Namespace>,
+    },
+    /// An approval would not count, because this principal also stands behind a writer, or behind another approval.
+    SameMaker {
+        maker: String,
+        policy: Namespace,
+        is_writer: bool,
+    },
+    /// A value without a type does not parse as the type of its entry.
+    Misfit(Misfit),
     /// Something else than its own state forbids a step of a change request, or an open one forbids an erasure.
     #[serde(skip)]
     ChangeConflict {

@@ -16,7 +16,7 @@ pub(crate) struct RolloutTerms {
     pub attempt_min_outcomes: u64,
     /// The policies whose required stages its last publishing was allowed to skip.
     pub waived: BTreeSet<Namespace>,
-    /// Whether it was created as a revert that is not a repair, under required stages.
+    /// Whether it was created as a revert that is not a repair, under required stages or default ones that it asked for.
     pub is_staged_revert: bool,
 }
 
@@ -47,6 +47,13 @@ impl Policy {
 }
 
 impl Policies {
+    /// Those of them that are above one namespace.
+    #[cfg(feature = "node")]
+    pub fn of(&self, namespace: &Namespace) -> Policies {
+        let above = namespace.with_parents().filter_map(|prefix| self.0.get_key_value(&prefix));
+        Policies(above.map(|(prefix, policy)| (prefix.clone(), policy.clone())).collect())
+    }
+
     /// The prefixes of the policies that require stages, in byte order.
     pub(super) fn requiring_stages(&self) -> impl Iterator<Item = &Namespace> {
         self.0.iter().filter(|(_, (_, policy))| policy.requires_stages()).map(|(prefix, _)| prefix)
@@ -54,6 +61,12 @@ impl Policies {
 
     pub(crate) fn require_stages(&self) -> bool {
         self.requiring_stages().next().is_some()
+    }
+
+    /// Whether one of them requires stages, and does not let instances that check nothing pass them.
+    #[cfg(feature = "node")]
+    pub fn require_checks(&self) -> bool {
+        self.0.values().any(|(_, policy)| policy.requires_stages() && policy.rollout_accept_unchecked != Some(true))
     }
 
     /// One plan that satisfies all policies that require stages.
@@ -72,7 +85,7 @@ impl Stage {
 
 impl RolloutPlan {
     /// The plan with the stages of both in their orders, and with the stricter limits.
-    fn merged(mut self, mut other: RolloutPlan) -> RolloutPlan {
+    pub fn merged(mut self, mut other: RolloutPlan) -> RolloutPlan {
         if other.timeout() > self.timeout() {
             self.timeout = other.timeout;
         }

@@ -270,13 +270,15 @@ impl Rollout {
         Rollout { plan, ..Rollout::default() }
     }
 
-    /// The plan by which a change request would roll now. A revert has none, unless stages are required and it is no
-    /// repair.
+    /// The plan by which a change request would roll now. A revert has none, unless it was found to be no repair.
     pub fn plan_for<V: View>(&self, view: &V, change: &ChangeRequest) -> Result<Option<RolloutPlan>, V::Error> {
         let changed = change.draft.changed();
         let required = Policies::above(view, &changed)?.required_plan();
         let is_required = required.is_some();
-        let is_exempt = if is_required { change.is_repairing_revert() } else { change.reverts.is_some() };
+        // A revert is created with a plan only if its client has asked for default stages.
+        let is_staged_revert = self.plan.is_some() && change.edits == 0;
+        let is_exempt =
+            if is_required { change.is_repairing_revert() } else { change.reverts.is_some() && !is_staged_revert };
         if is_exempt || view.level() < Level::TEAMS {
             return Ok(None);
         }

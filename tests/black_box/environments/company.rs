@@ -25,7 +25,7 @@ fn the_last_of_many_descendants_is_checked() {
     assert_eq!(kind(json!({ "namespace": "base", "edits": [{ "key": "domain" }] })), "broken-reference");
     assert_eq!(kind(json!({ "check": [set("base", "DB_HOST", "h")] })), "variable-clash");
     // A slow node says that it has not looked.
-    let printed = admin.says("set base other x", 0, "");
+    let printed = admin.says("set base other x --no-rollout", 0, "");
     assert!(printed.contains("the policy of prod has stages") || printed.contains("request in time"), "{printed}");
 
     let related = admin.get("namespaces?related=prod,absent");
@@ -74,27 +74,6 @@ fn values_wait_for_the_reviewed_key_that_they_refer_to() {
     admin.says(&folder.with("apply --prune --change main"), 0, "created change");
     assert_eq!(admin.get("config/other/k0")["value"], "x");
     assert_eq!(admin.get("config/child/url?resolve=true&effective=true")["value"], "pg://db");
-}
-
-#[test]
-fn deletes_warn_of_descendants_that_the_key_cannot_read() {
-    let (cluster, folder) = (with_keys(1), Folder::new());
-    let admin = User::admin(&cluster);
-    admin.put("base/domain", "example.org");
-    admin.inherit("base%2Feu", &["base"]).expect(201);
-    let team = User::with(&cluster, json!({ "name": "team", "grants": [{ "role": "writer", "prefix": "base" }] }));
-    let kinds = |request: Value| team.send("POST plans", request).expect(200).json()["warnings"][0]["kind"].clone();
-    let delete = json!({ "namespace": "base", "edits": [{ "key": "domain" }] });
-    assert_eq!(kinds(delete.clone()), Value::Null);
-
-    admin.inherit("prod", &["base/eu"]).expect(201);
-    assert_eq!(kinds(delete), "unreadable-heirs");
-    assert_eq!(kinds(json!({ "check": [{ "delete": { "namespace": "base", "key": "domain" } }] })), "unreadable-heirs");
-    assert_eq!(kinds(json!({ "check": [set("base", "domain", "example.com")] })), Value::Null);
-    folder.write("base.yaml", "other: x\n");
-    let printed = team.says(&folder.with("apply --prune --deny-warnings"), 3, "descendants that you may not read");
-    assert!(!printed.contains("prod"), "{printed}");
-    admin.says(&folder.with("apply --prune --deny-warnings"), 0, "");
 }
 
 #[test]

@@ -5,13 +5,13 @@ use crate::app::{App, Running};
 use crate::support::node::wait_end;
 
 /// A command of a writer that runs in the background.
-struct Job {
+pub(super) struct Job {
     app: App,
     running: Running,
 }
 
 impl Job {
-    fn start(writer: &User<'_>, words: &str, file: &str) -> Job {
+    pub fn start(writer: &User<'_>, words: &str, file: &str) -> Job {
         writer.apply("prod");
         let app = App::of(writer.cluster);
         app.write("prod.json", file);
@@ -20,20 +20,20 @@ impl Job {
     }
 
     /// The id of its change, once that is rolling out.
-    fn rolling(&self) -> String {
+    pub fn rolling(&self) -> String {
         self.app.wait_until_has("log", "stage 1 of 1");
-        self.app.read("log").split_once("is change ").unwrap().1.lines().next().unwrap().to_owned()
+        self.app.read("log").split_once("is change ").unwrap().1.split(['.', '\n']).next().unwrap().to_owned()
     }
 
     #[track_caller]
-    fn ends(mut self, code: i32, part: &str) -> String {
+    pub fn ends(mut self, code: i32, part: &str) -> String {
         let (status, log) = (wait_end("confman", &mut self.running.0), self.app.read("log"));
         assert!(status.code() == Some(code) && log.contains(part), "{status}\n{log}");
         log
     }
 
     #[track_caller]
-    fn passes(mut self, admin: &User<'_>, part: &str) -> String {
+    pub fn passes(mut self, admin: &User<'_>, part: &str) -> String {
         let id = self.rolling();
         assert!(self.running.0.try_wait().unwrap().is_none(), "it has ended before the publication");
         admin.says(&format!("change advance {id} --override test"), 0, "published");
@@ -153,7 +153,7 @@ fn options_set_and_override_required_stages() {
     admin.says(&format!("change publish {id} --no-rollout --override test"), 0, "published");
 
     admin.says("policy update prod --no-rollout-required", 0, "no longer requires stages");
-    writer.says("set prod a 2", 0, "warning: ");
+    writer.says("set prod a 2 --no-rollout", 0, "has skipped them");
     writer.says("set prod a 3 --propose test --rollout-min-outcomes 70", 0, "created change");
     assert_eq!(drafts(&admin)[0]["rolloutMinOutcomes"], 70);
 }

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 
 use confman_core::base::{GroupId, LogId};
+use confman_core::config::format_duration;
 use confman_core::model::{
-    ClusterEvent, Command, GroupOp, Hook, Key, Keyring, Namespace, Op, Qualifier, Requester, Resource, RolloutStep,
-    SigningSecret, Step, TxnOp,
+    ClusterEvent, Command, GroupOp, Hook, Key, Keyring, Namespace, Op, Qualifier, Requester, Resource, RolloutPlan,
+    RolloutStep, SigningSecret, Stage, Step, TxnOp,
 };
 use confman_core::wire;
+use serde_json::{Value, json};
 
 use super::log::Event;
 use super::reader::members;
@@ -44,6 +46,19 @@ impl Order {
     }
 }
 
+/// See [`Logged::kept_types`].
+fn kept_types(write: &confman_core::model::Write) -> BTreeMap<(String, String), String> {
+    let Some(untyped) = write.untyped() else { return BTreeMap::new() };
+    let assignments = write.op.assignments();
+    let seen = untyped.positions.iter().map(|position| {
+        let (namespace, key, content) = assignments[*position];
+        let misfit = untyped.misfit.as_ref().filter(|misfit| misfit.namespace == *namespace && misfit.key == *key);
+        let value_type = misfit.map_or(content.value_type, |misfit| misfit.value_type);
+        ((namespace.to_string(), key.to_string()), value_type.as_str().to_owned())
+    });
+    seen.collect()
+}
+
 /// Decodes the payload of an entry.
 pub fn logged(payload: &[u8]) -> Logged {
     let [_version, COMMAND, command @ ..] = payload else {
@@ -54,17 +69,27 @@ pub fn logged(payload: &[u8]) -> Logged {
     };
     let lacks_instances = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoInstances));
     let lacks_evidence = matches!(&write.op, Op::Review(review) if review.qualifier == Some(Qualifier::NoEvidence));
+    let (objection, plan) = match &write.op {
+        Op::Review(review) => match &review.qualifier {
+            Some(Qualifier::Objection(objection)) => (Some(objection.clone()), None),
+            Some(Qualifier::MinOutcomes(min, Some(Some(plan)))) => (None, Some(Box::new((shown_plan(plan), *min)))),
+            _ => (None, None),
+        },
+        _ => (None, None),
+    };
     let hindsight = write.hindsight.as_deref().copied();
     let name = |namespace: &Namespace, key: &Key| (namespace.to_string(), key.to_string());
     let contents = write.op.contents_mut().into_iter().filter(|(.., content)| content.is_sealed);
     let restored = write.clearance.iter().filter_map(|it| it.sealed.as_ref()).flat_map(|it| it.values.keys());
     let sealed = contents.map(|(of, key, _)| name(of, key)).collect();
     let restored = restored.map(|(of, key)| name(of, key)).collect();
+    let restored_from = write.clearance.as_ref().and_then(|clearance| Some(clearance.sealed.as_ref()?.source));
+    let kept_types = kept_types(&write);
     let is_txn = matches!(write.op, Op::Txn(_));
     let form = write.op.contents_mut().first().filter(|_| is_txn).map(|(.., it)| {
         let (value_type, labels) =
             (wire::ValueType::from(it.value_type).as_str().to_owned(), it.labels.clone().map(Into::into));
-        Box::new(Content { value: String::new(), value_type, labels, secret: it.is_sealed.then_some(true) })
+        Box::new(Content { value: String::new(), value_type, keeps_type: false, labels, secret: it.is_sealed.then_some(true) })
     });
     let ops = if let Op::Txn(txn) = &write.op { txn.ops() } else { &[] };
     let deletes = ops.iter().filter(|op| matches!(op, TxnOp::Delete { .. }));
@@ -114,13 +139,34 @@ pub fn logged(payload: &[u8]) -> Logged {
         checked,
         sealed,
         restored,
+        restored_from,
+        kept_types,
         form,
         deleted,
         lacks_instances,
         lacks_evidence,
+        objection,
+        plan,
         hindsight,
+        findings: write.findings,
         exposes_hook,
     }
+}
+
+/// The member `rollout` that shows a plan without principals.
+fn shown_plan(plan: &RolloutPlan) -> Value {
+    let stage = |stage: &Stage| {
+        let mut shown = json!({ "percent": stage.percent });
+        if let Some(bake) = stage.bake {
+            shown["bake"] = format_duration(bake).into();
+        }
+        if !stage.labels.is_empty() {
+            shown["labels"] = json!(stage.labels);
+        }
+        shown
+    };
+    let stages: Vec<Value> = plan.stages.iter().map(stage).collect();
+    json!({ "stages": stages, "timeout": plan.timeout.map(format_duration), "toleratePercent": plan.tolerate_percent })
 }
 
 fn exposes_hook(op: &Op) -> bool {

@@ -2,6 +2,7 @@
 //!
 //! A plan has the further member `minOutcomes`. The row of a change request has `minOutcomes` of its draft, `waived`, the
 //! policies whose stages it may skip, and `repairs` while it is the unedited draft of a revert that needs no stages.
+//! `stagedRevert` marks the unedited draft of a revert that has asked for default stages, and is no repair.
 
 use std::time::Duration;
 
@@ -14,11 +15,11 @@ use super::items;
 use super::policies::Policies;
 use super::rollouts::bake;
 use super::steps::require;
-use crate::model::Expected;
 use crate::model::pattern::any;
-use crate::model::request::{Name, Role};
+use crate::model::request::{Draft, Name, Role};
 use crate::model::state::{Id, text};
 use crate::model::writes::Writing;
+use crate::model::{Expected, Logged};
 
 fn duration(value: &Value) -> Option<Duration> {
     humantime::parse_duration(text(value)).ok()
@@ -101,8 +102,35 @@ impl Writing<'_> {
         let lacks_evidence = self.logs.entry(self.stamp.at).is_some_and(|it| it.lacks_evidence);
         let is_exempt = lacks_evidence && change["publishAt"].is_null();
         let reason = if is_exempt { None } else { self.obeys_stages(changed(change))? };
-        require(changed(change).iter().all(|it| self.caller.has(Role::Publisher, Some(it))), 403, "forbidden")?;
+        self.obeys_default_stages()?;
+        let policies = Policies::above(self.state, &self.now(), changed(change));
+        let is_unstaged = self.logged().is_some_and(|logged| logged.hindsight == Some(Hindsight::Unstaged));
+        let is_free = is_unstaged && policies.approvals() == 0 && policies.requiring_stages().is_empty();
+        let role = if is_free { Role::Writer } else { Role::Publisher };
+        require(changed(change).iter().all(|namespace| self.caller.has(role, Some(namespace))), 403, "forbidden")?;
         Ok(reason)
+    }
+
+    /// The log entry of the write. A dry run has none.
+    pub(super) fn logged(&self) -> Option<&Logged> {
+        if self.stamp.is_dry_run { None } else { self.logs.entry(self.stamp.at) }
+    }
+
+    /// Refuses a write whose node has found canaries for the default stages that it asks for.
+    pub(super) fn obeys_default_stages(&self) -> Result<(), Expected> {
+        let Some(Hindsight::Staged { flaw }) = self.logged().and_then(|logged| logged.hindsight) else { return Ok(()) };
+        let refusal = Expected::problem(403, "rollout-required").with("rolloutIsDefault", json!(true));
+        Err(if flaw.is_some() { refusal.with("noRepair", any()) } else { refusal })
+    }
+
+    /// A new draft, with the default stages that its node has added.
+    pub(super) fn with_default_stages(&self, draft: &Draft) -> Draft {
+        match self.logged().and_then(|logged| logged.plan.as_deref()) {
+            Some((plan, min_outcomes)) if draft.rollout.is_none() => {
+                Draft { rollout: Some(plan.clone()), min_outcomes: Some(*min_outcomes), ..draft.clone() }
+            }
+            _ => draft.clone(),
+        }
     }
 
     /// The same for an advance.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman_core::base::WallTime;
-use confman_core::model::{Canaries, CanaryRecords, Fate, RolloutStep};
+use confman_core::model::{Canaries, CanaryRecords, Fate, Objection, RolloutStep};
 use serde_json::{Value, json};
 
 use super::changes::{changed, is_in};
@@ -57,7 +57,7 @@ pub fn bake(attempt: &Value) -> Option<Duration> {
 }
 
 /// The innermost plan above a namespace that has stages, or principals.
-fn default_plan(namespace: &str, member: &str, state: &State, cut: &Cut) -> Option<Value> {
+pub fn default_plan(namespace: &str, member: &str, state: &State, cut: &Cut) -> Option<Value> {
     let policies = Policies::above(state, cut, [namespace]);
     let mut plans = policies.0.values().copied().map(plan_of_policy).chain(policies.required_plan());
     plans.rfind(|plan| !items(&plan[member]).is_empty())
@@ -69,12 +69,25 @@ pub fn has_own_policy(change: &Value, namespace: &str, state: &State, cut: &Cut)
     prefixes.iter().any(|prefix| !changed(change).iter().any(|it| is_within(it, prefix)))
 }
 
-/// Whether both a change request and the policies of a namespace allow canaries of a principal.
-pub fn admits(change: &Value, namespace: &str, principal: &str, state: &State, cut: &Cut) -> bool {
+/// The lists of principals that a change request and the policies of a namespace have for its canaries.
+pub fn named_principals(change: &Value, namespace: &str, state: &State, cut: &Cut) -> Vec<Vec<Value>> {
     let of_change = current_plan(change, state, cut).filter(|_| !has_own_policy(change, namespace, state, cut));
     let plans = [of_change, default_plan(namespace, "principals", state, cut)];
-    let mut lists = plans.iter().flatten().map(|plan| items(&plan["principals"]));
-    lists.all(|allowed| allowed.is_empty() || allowed.contains(&json!(principal)))
+    let lists = plans.iter().flatten().map(|plan| items(&plan["principals"]).to_vec());
+    lists.filter(|list| !list.is_empty()).collect()
+}
+
+/// Whether both a change request and the policies of a namespace allow canaries of a principal.
+pub fn admits(change: &Value, namespace: &str, principal: &str, state: &State, cut: &Cut) -> bool {
+    named_principals(change, namespace, state, cut).iter().all(|allowed| allowed.contains(&json!(principal)))
+}
+
+/// Whether an instance that checks nothing is no evidence for a change request, from format level 7 on.
+pub fn needs_checks(change: &Value, namespace: &str, state: &State, cut: &Cut) -> bool {
+    let is_strict = |policy: &&Value| policy["rolloutRequired"] == true && policy["rolloutAcceptUnchecked"] != true;
+    let has_time = |plan: Value| items(&plan["stages"]).iter().any(|stage| stage["bake"].is_string());
+    Policies::above(state, cut, [namespace]).0.values().any(is_strict)
+        && current_plan(change, state, cut).is_some_and(has_time)
 }
 
 /// The plan by which a change request rolls, has rolled, or would roll.
@@ -102,7 +115,11 @@ pub fn plan_of(change: &Value, state: &State, cut: &Cut) -> Option<Value> {
     }
     plan["minOutcomes"] =
         json!(plan["minOutcomes"].as_u64().max(change["minOutcomes"].as_u64()).filter(|min| *min > 0));
-    let is_exempt = if is_required { change["repairs"] == true } else { change["reverts"].is_string() };
+    let is_exempt = if is_required {
+        change["repairs"] == true
+    } else {
+        change["reverts"].is_string() && change["stagedRevert"] != true
+    };
     (!is_exempt).then_some(plan)
 }
 
@@ -120,8 +137,9 @@ pub fn may_have_stages(state: &State, id: &str) -> bool {
 pub fn show(change: &mut Value, state: &State, cut: &Cut) {
     let plan = current_plan(change, state, cut);
     let member = if is_rolling(change) { "progress" } else { "lastProgress" };
-    let [own, attempt, ..] = ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes", "waitsFor"]
-        .map(|hidden| change[hidden].take());
+    let [own, attempt, ..] =
+        ["plan", "attempt", "skipped", "waived", "repairs", "minOutcomes", "waitsFor", "stagedRevert"]
+            .map(|hidden| change[hidden].take());
     if let Some(mut plan) = plan {
         let is_required = Policies::above(state, cut, changed(change)).required_plan().is_some();
         change["rolloutRequired"] = json!((is_required && is_in(change, &["draft", "scheduled"])).then_some(true));
@@ -154,8 +172,23 @@ impl Writing<'_> {
             409,
             "change-conflict",
         )?;
+        if let Some(objection) = self.logged().and_then(|logged| logged.objection.as_ref()).filter(|_| has_plan) {
+            return Err(self.refusal_of(objection));
+        }
         (change["skipped"], change["attempt"]) = (json!(has_plan && skips), Value::Null);
         if has_plan && skips { self.waive_stages(change) } else { Ok(repair.flatten()) }
+    }
+
+    /// Only a reader of the namespace learns its principals.
+    fn refusal_of(&self, objection: &Objection) -> Expected {
+        let refusal = Expected::problem(409, "change-conflict");
+        match objection {
+            Objection::SeveralPrincipals { namespace, principals, .. } => {
+                let shown = if self.caller.reads(namespace.as_str()) { json!(principals) } else { json!([]) };
+                refusal.with("objection", json!("several-principals")).with("principals", shown)
+            }
+            Objection::Unchecked { .. } => refusal.with("objection", json!("unchecked")),
+        }
     }
 
     pub(super) fn roll_or_publish(&mut self, change: &mut Value) -> Stepped {

@@ -108,7 +108,8 @@ impl Model {
             let is_true = is_direct && cuts.iter().flat_map(has_stages).any(|prefix| names_policy(&prefix));
             return if is_true { Ok(()) } else { Err("it has not skipped the stages of that policy".to_owned()) };
         }
-        let may_lack = self.may_lack_warnings(exchange, header.split("; ").count());
+        let needed_none = exchange.request.uses_default_stages && self.raise_to_default_stages().is_some();
+        let may_lack = needed_none || self.may_lack_warnings(exchange, header.split("; ").count());
         if !is_direct || may_lack {
             return Ok(());
         }

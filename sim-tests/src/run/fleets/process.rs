@@ -60,6 +60,9 @@ pub(super) async fn run(site: &Arc<Site>, instance: usize, slot: usize) {
     let namespace = site.namespace_of(site.state().instances[instance].service);
     let feed = instance_feed(&site.cluster, site.place, &namespace, &name, &mut site.state().rng);
     let process = Running::new(site, feed.reporter().clone(), instance, slot);
+    if process.kind == Kind::Sidecar {
+        process.reporter.set_unchecked();
+    }
     let feed = if process.reads_once() { feed.with_restart_keys() } else { feed };
     let exit = select(Box::pin(process.follow(feed)), pin!(process.work())).await.factor_first().0;
     process.set_waiting(false);

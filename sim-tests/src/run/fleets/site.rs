@@ -59,6 +59,7 @@ pub(super) struct Instance {
 pub(super) enum Kind {
     Server,
     Unaffected,
+    Sidecar,
     Job,
 }
 
@@ -89,6 +90,7 @@ impl Site {
     pub fn open(self: &Arc<Self>) {
         (0..self.fleet.instances).for_each(|_| self.add(Kind::Server));
         (0..self.fleet.unaffected).for_each(|_| self.add(Kind::Unaffected));
+        (0..self.fleet.sidecars.unwrap_or(0)).for_each(|_| self.add(Kind::Sidecar));
         let Some(interval) = self.fleet.jobs_every else { return };
         let site = self.clone();
         self.spawn(async move {

@@ -53,7 +53,16 @@ async fn other_principals(client: &Client, draft: &ChangeRequest, allowed: &[Str
 /// Prints the stages of a change, and the canaries that drop out, while it is scheduled. Returns its last state.
 pub(in crate::cli::review) async fn until_ended(
     client: &Client,
+    change: ChangeRequest,
+) -> Result<ChangeRequest, Failure> {
+    until(client, change, |_| false).await
+}
+
+/// Like [`until_ended`], and also ends at the first state that `is_last` accepts.
+pub(in crate::cli::review) async fn until(
+    client: &Client,
     mut change: ChangeRequest,
+    is_last: impl Fn(&ChangeRequest) -> bool,
 ) -> Result<ChangeRequest, Failure> {
     let (mut last_lines, mut named) = (Vec::new(), BTreeSet::new());
     let mut healthy_since = None;
@@ -65,7 +74,7 @@ pub(in crate::cli::review) async fn until_ended(
                 output::remark(&line);
             }
         }
-        if change.state != ChangeState::Scheduled {
+        if change.state != ChangeState::Scheduled || is_last(&change) {
             return Ok(change);
         }
         let mut lines = Vec::from_iter([progress(&change, &canaries)].into_iter().chain(restart_request(&canaries)));
@@ -142,7 +151,7 @@ fn restart_request(canaries: &[Instance]) -> Option<String> {
 }
 
 /// The canaries of the current or last rollout. A command works without them.
-pub(super) async fn canaries(client: &Client, change: &ChangeRequest) -> Vec<Instance> {
+pub(in crate::cli::review) async fn canaries(client: &Client, change: &ChangeRequest) -> Vec<Instance> {
     if change.progress.is_none() && change.last_progress.is_none() {
         return Vec::new();
     }

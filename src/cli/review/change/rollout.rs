@@ -2,6 +2,7 @@
 
 use super::{Decision, fetch, follow, text};
 use crate::cli::Failure;
+use crate::cli::bulk::plan::consent::{Asking, WarningOptions};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
 use crate::cli::output;
 use crate::client::{ChangeAction, Client};
@@ -19,11 +20,13 @@ pub(super) struct Publish {
     #[arg(long = "override", value_name = "REASON", requires = "no_rollout")]
     override_reason: Option<String>,
     #[command(flatten)]
+    warnings: WarningOptions,
+    #[command(flatten)]
     decision: Decision,
 }
 
 pub(super) fn publish(
-    Publish { follow: follows, no_rollout, override_reason, decision }: &Publish,
+    Publish { follow: follows, no_rollout, override_reason, warnings, decision }: &Publish,
 ) -> Result<(), Failure> {
     let (Decision { id, options, .. }, format) = (decision, decision.options.format()?);
     let (old, forecast) = options.run(async |client| {
@@ -35,7 +38,10 @@ pub(super) fn publish(
     })?;
     // A draft without stages has none to skip.
     let skips = *no_rollout && !old.as_ref().is_ok_and(|old| old.state == ChangeState::Draft && old.rollout.is_none());
+    let of_draft = old.iter().filter(|old| old.state == ChangeState::Draft);
+    let found: Vec<_> = of_draft.flat_map(|draft| draft.warnings.clone()).collect();
     let digest = decision.digest("Publish", old, &forecast)?;
+    warnings.decide(&found, Asking::OnTerminal)?;
     let change = options.run(async |client| {
         if skips {
             skip(&client, id, ChangeAction::PublishWithoutRollout { digest }, override_reason.as_deref()).await

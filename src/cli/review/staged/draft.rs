@@ -35,7 +35,8 @@ pub(super) async fn prepare(
         None => {}
     }
     let mut earlier = earlier_drafts(client, &wanted).await?;
-    let same = earlier.iter().position(|draft| is_same(draft, &wanted)).map(|n| earlier.remove(n));
+    let is_reusable = |draft: &ChangeRequest| is_same(draft, &wanted) && draft.rollout == wanted.rollout;
+    let same = earlier.iter().position(is_reusable).map(|n| earlier.remove(n));
     reject_replaced(client, &earlier, &wanted).await;
     if is_unchanged(client, &request, &wanted).await? {
         return Ok(Prepared::Unchanged(wanted));
@@ -105,9 +106,11 @@ async fn rolling_on_entries(client: &Client, wanted: &ChangeRequest) -> Result<O
 }
 
 /// If a newer value replaced a rolling one, a job that runs more often than its stages take would never publish.
-fn occupied(ChangeRequest { id, .. }: &ChangeRequest) -> Failure {
-    Failure::refused(format!("change {id} is rolling out, and writes one of these entries"))
-        .advise(format!("Run the command again after `confman change follow {id}` or `confman change abort {id}`"))
+fn occupied(ChangeRequest { id, rollout_required, .. }: &ChangeRequest) -> Failure {
+    let or_skip = if *rollout_required { "" } else { ". With --no-rollout, the write wins and aborts it" };
+    Failure::refused(format!("change {id} is rolling out, and writes one of these entries")).advise(format!(
+        "Run the command again after `confman change follow {id}` or `confman change abort {id}`{or_skip}"
+    ))
 }
 
 /// The drafts that staged writes of this principal have left, unless somebody has edited them.

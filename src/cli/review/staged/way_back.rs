@@ -47,7 +47,7 @@ impl WayBack {
         Ok(created)
     }
 
-    /// Writes it where a policy requires stages, and no approvals.
+    /// Writes it where a policy has stages, and needs no approvals.
     pub async fn write(&self, client: &Client, reason: &str) -> Result<TxnAnswer, Failure> {
         if let ([only], [_]) = (&self.secrets[..], &self.txn.ops[..])
             && let Some(response) = Box::pin(secret::repair(client, only)).await?
@@ -60,6 +60,7 @@ impl WayBack {
 
     /// Takes it through the stages. The cluster has refused it as a repair.
     pub async fn roll_out(&self, client: &Client, reason: &str) -> Result<StagedWrite, Failure> {
+        let client = &client.with_default_stages();
         Ok(StagedWrite { change: publish(client, self.prepare(client, reason).await?).await? })
     }
 }
@@ -88,9 +89,12 @@ pub(in crate::cli) fn tell_why_staged(error: &Error) {
         None if error.is_rollout_required() => "it is not a repair",
         None => "it is not a repair, and only a publisher may skip them here",
     };
-    let who = match member.is_some_and(|member| member["emergency"] == true) {
-        true => "Most instances fail, so the same command skips them with the key of a publisher",
-        false => "In an emergency, an admin can run this command with --override REASON",
+    let who = if refusal.problem.as_ref().is_some_and(|problem| problem.members.contains_key("rolloutIsDefault")) {
+        "In an emergency, run this command with --no-rollout"
+    } else if member.is_some_and(|member| member["emergency"] == true) {
+        "Most instances fail, so the same command skips them with the key of a publisher"
+    } else {
+        "In an emergency, an admin can run this command with --override REASON"
     };
     output::note(&format!("this needs stages, because {why}. {who}"));
 }

@@ -47,7 +47,13 @@ impl<V: View> Transition<'_, V> {
                 return Ok(None);
             }
         }
-        Ok(self.refused_as_no_repair(policies, Shortcut::DirectWrite, verdict))
+        Ok(self.refused_as_no_repair(policies, Shortcut::DirectWrite, verdict).or(self.refused_by_default_stages()))
+    }
+
+    /// The outcome of a write that would skip the default stages that its client has asked for.
+    pub(super) fn refused_by_default_stages(&self) -> Option<Outcome> {
+        let Some(&Hindsight::Staged { flaw }) = self.command.write.hindsight.as_deref() else { return None };
+        Some(Denial::DefaultStages { flaw }.into())
     }
 
     /// The verdict of the command on a write of these entries. A later write of one of their keys voids it.

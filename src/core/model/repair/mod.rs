@@ -18,6 +18,20 @@ pub enum Hindsight {
     Copied { at: LogId },
     /// Whether the write is a repair of the state at this revision.
     Judged { at: LogId, verdict: Verdict },
+    /// The client has asked for default stages, and instances can be their canaries. `flaw` says why a write of earlier
+    /// values is not a repair.
+    Staged { flaw: Option<Flaw> },
+    /// The client has asked for default stages, and no instance can vouch for the change request that it publishes.
+    Unstaged,
+}
+
+impl Hindsight {
+    pub(super) fn level(self) -> Level {
+        match self {
+            Hindsight::Copied { .. } | Hindsight::Judged { .. } => Level::REPAIRS,
+            Hindsight::Staged { .. } | Hindsight::Unstaged => Level::DEFAULT_STAGES,
+        }
+    }
 }
 
 /// Stored: the order is fixed.

@@ -205,7 +205,26 @@ fn problem() -> Value {
     let types: Vec<String> = slugs.map(|slug| format!("{TYPE_BASE}{slug}")).collect();
     let text = |description: &str| json!({ "type": "string", "description": description });
     let number = |description: &str| json!({ "type": "integer", "minimum": 0, "description": description });
-    json!({
+    let of_rollouts = json!({
+        "blockingChange": text("Of change-conflict: the change that is rolling out to the same namespace."),
+        "objection": text("Of change-conflict: why the instances cannot vouch, like several-principals or unchecked."),
+        "principals": {
+            "type": "array", "items": { "type": "string" },
+            "description": "Of the objection several-principals: up to 64 of them, if the key may read their namespace."
+        },
+        "rolloutIsDefault": { "type": "boolean", "description": "Of rollout-required: any writer may skip the stages." },
+        "noRepair": {
+            "type": "object",
+            "description": "Of rollout-required: why the write is not a repair.",
+            "required": ["kind", "message", "emergency"],
+            "properties": {
+                "kind": text("Like partial, uncovers or discarded. Later versions may add more."),
+                "message": text("The same for a person."),
+                "emergency": { "type": "boolean", "description": "Whether a publisher could skip the stages." },
+            },
+        },
+    });
+    let mut problem = json!({
         "type": "object",
         "description": "An error (RFC 9457).",
         "required": ["type", "title", "status", "detail", "requestId"],
@@ -229,17 +248,6 @@ fn problem() -> Value {
                 "type": "array", "items": reference("Key"),
                 "description": "Of invalid-value: the keys that the format cannot represent. Of change-stale: those that \
                  have changed."
-            },
-            "blockingChange": text("Of change-conflict: the change that is rolling out to the same namespace."),
-            "noRepair": {
-                "type": "object",
-                "description": "Of rollout-required: why the write is not a repair.",
-                "required": ["kind", "message", "emergency"],
-                "properties": {
-                    "kind": text("Like partial, uncovers or discarded. Later versions may add more."),
-                    "message": text("The same for a person."),
-                    "emergency": { "type": "boolean", "description": "Whether a publisher could skip the stages." },
-                },
             },
             "policy": text("Of change-required and rollout-required: the namespace with the policy."),
             "withheld": { "type": "array", "items": reference("Key"), "description": "Of forbidden or compacted: the secret." },
@@ -269,5 +277,9 @@ fn problem() -> Value {
             },
             "op": number("Of a transaction: the number of the operation, from 0.")
         }
-    })
+    });
+    for (name, schema) in of_rollouts.as_object().into_iter().flatten() {
+        problem["properties"][name] = schema.clone();
+    }
+    problem
 }

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::problem::Problem;
 use crate::api::Caller;
 use crate::http::request::auth::Authorize;
-use crate::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Shortcut, Violation};
+use crate::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Objection, Role, Shortcut, Violation};
 use crate::wire::{self, Slug};
 
 pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
@@ -23,6 +23,18 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
         }
         Denial::RolloutRequired { prefix, shortcut } => rollout_required(&prefix, shortcut),
         Denial::NoRepair { prefix, flaw, is_emergency } => no_repair(&prefix, flaw, is_emergency),
+        Denial::DefaultStages { flaw } => default_stages(flaw),
+        Denial::Objection(objection) => {
+            let may_name = caller.grants.allow(Role::Reader, objection.namespace());
+            let problem = refuse(Slug::ChangeConflict, objection.describe(may_name));
+            match objection {
+                Objection::SeveralPrincipals { principals, .. } => {
+                    let shown = if may_name { json!(principals) } else { json!([]) };
+                    problem.member("objection", "several-principals").member("principals", shown)
+                }
+                Objection::Unchecked { .. } => problem.member("objection", "unchecked"),
+            }
+        }
         Denial::RollingOut { change } => {
             refuse(Slug::ChangeConflict, Denial::rolling_out_text(&change)).member("blockingChange", change)
         }
@@ -63,6 +75,19 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             );
             refuse(Slug::ChangeStale, why).member("keys", Value::from_iter(moved.iter().map(|(_, key)| key.as_str())))
         }
+        Denial::WeakSource { source, policy, needed } => crate::http::spring::weak_source(&source, policy, needed),
+        Denial::ProfilesUnknown { .. } => {
+            refuse(Slug::Overloaded, "the policies of other groups are unknown".to_owned())
+        }
+        Denial::SameMaker { maker, policy, is_writer } => {
+            let other = if is_writer { "an author of this change" } else { "another approval of this change" };
+            let why = format!(
+                "this approval would not count for the policy of {policy}: {maker} is, or has made the key or grant of, \
+                 both you and {other}. Ask a publisher whose key or grant is from an admin of {policy}"
+            );
+            refuse(Slug::Forbidden, why)
+        }
+        Denial::Misfit(misfit) => wrong_type(&misfit),
         Denial::Inheritance(why) => refuse(Slug::InheritanceConflict, why),
         Denial::Secret(why) => refuse(Slug::SecretConflict, why),
         Denial::SecretTooLarge(why) => refuse(Slug::PayloadTooLarge, why),
@@ -72,6 +97,18 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
             refuse(Slug::ChangeConflict, why).member("state", state.as_str())
         }
     }
+}
+
+fn wrong_type(misfit: &crate::model::Misfit) -> Problem {
+    let name = misfit.value_type.as_str();
+    let detail = format!(
+        "nothing was written: {}/-/{} has the type {name}, and the value is not a valid {name} value. Correct it, or change \
+         the type on purpose: add a type to the value, like \"type\":\"string\"",
+        misfit.namespace, misfit.key
+    );
+    let problem = Problem::new(Slug::InvalidValue, detail);
+    let Some((line, column)) = misfit.position else { return problem };
+    problem.member("line", line).member("column", column)
 }
 
 fn rollout_required(prefix: &Namespace, shortcut: Shortcut) -> Problem {
@@ -100,7 +137,25 @@ fn no_repair(prefix: &Namespace, flaw: Flaw, is_emergency: bool) -> Problem {
     };
     let advice = format!("Publish a change with these values, without noRollout. {shortcut}");
     needs_stages(prefix, &format!(". This is not a repair, because {flaw}"), &advice)
-        .member("noRepair", json!({ "kind": flaw.as_str(), "message": flaw.to_string(), "emergency": is_emergency }))
+        .member("noRepair", no_repair_member(flaw, is_emergency))
+}
+
+fn no_repair_member(flaw: Flaw, is_emergency: bool) -> Value {
+    json!({ "kind": flaw.as_str(), "message": flaw.to_string(), "emergency": is_emergency })
+}
+
+/// It names no policy, because that may be of a descendant that the caller may not read.
+fn default_stages(flaw: Option<Flaw>) -> Problem {
+    let why = flaw.map(|flaw| format!(". This is not a repair, because {flaw}")).unwrap_or_default();
+    let detail = format!("nothing was written: a policy has default stages, and instances can be canaries{why}");
+    let mut problem = Problem::new(Slug::ChangeRequired, detail);
+    problem.is_rollout_required = true;
+    let advice = ". Propose a change with POST /api/v1/changes and publish it, or omit the header X-Confman-Rollout";
+    let problem = problem.rest_advice(advice).member("rolloutIsDefault", true);
+    match flaw {
+        Some(flaw) => problem.member("noRepair", no_repair_member(flaw, false)),
+        None => problem,
+    }
 }
 
 fn needs_stages(prefix: &Namespace, why: &str, advice: &str) -> Problem {

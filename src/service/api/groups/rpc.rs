@@ -67,6 +67,8 @@ pub(in crate::api) enum RpcKind {
     Examine,
     EarlierValues,
     HiddenDescendants,
+    CheckedRollout,
+    DefaultStages,
 }
 
 /// The place where an [`Rpc`] is executed.
@@ -134,6 +136,7 @@ pub(in crate::api) enum NodeRpcKind {
     MasterKeys,
     Suspects = 9,
     ReportsWithCourses,
+    Followers,
 }
 
 /// An encoded [`NodeRpc`] whose response is a `T`.

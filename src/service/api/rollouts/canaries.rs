@@ -38,6 +38,10 @@ pub(crate) struct RolloutView {
     /// Whether the current stage is in its second wave. Only the leader needs it, which reads its own state.
     #[serde(skip)]
     pub is_widened: bool,
+    /// Those of `bound` in which an instance that checks nothing is no evidence. `None` below format level 7, which has
+    /// no objections. `GetCheckedRollout` encodes this field.
+    #[serde(skip)]
+    pub checked: Option<BTreeSet<Namespace>>,
 }
 
 /// What a namespace that requires stages asks of a rollout. It is sent between nodes.
@@ -152,15 +156,34 @@ impl RolloutView {
     /// A draft can narrow the principals of a policy, and cannot add any. A parent does not choose those of its child.
     pub(super) fn admits(&self, key: &InstanceKey) -> bool {
         let allows = |principals: &BTreeSet<String>| principals.is_empty() || principals.contains(&key.id.principal);
-        let has_own_policy = self.bound.get(&key.namespace).is_some_and(|binding| binding.has_own_policy);
         self.reached.get(&key.namespace).is_some_and(allows)
-            && (has_own_policy || self.plan.iter().all(|plan| allows(&plan.principals)))
+            && self.principals_of_plan(&key.namespace).is_none_or(allows)
+    }
+
+    /// Whether the change request or a policy says whose instances can be canaries in a namespace.
+    pub(super) fn names_principals(&self, namespace: &Namespace) -> bool {
+        let mut named = self.reached.get(namespace).into_iter().chain(self.principals_of_plan(namespace));
+        named.any(|principals| !principals.is_empty())
+    }
+
+    fn principals_of_plan(&self, namespace: &Namespace) -> Option<&BTreeSet<String>> {
+        if self.bound.get(namespace).is_some_and(|binding| binding.has_own_policy) {
+            return None;
+        }
+        self.plan.as_ref().map(|plan| &plan.principals)
+    }
+
+    /// Whether the health of an instance can pass a stage. If no stage has a time, a person judges the canaries.
+    pub(super) fn is_evidence(&self, candidate: &Candidate<'_>) -> bool {
+        let needs_check = self.checked.as_ref().is_some_and(|checked| checked.contains(&candidate.key.namespace));
+        let passes_by_itself = self.plan.iter().flat_map(|plan| &plan.stages).any(|stage| stage.bake.is_some());
+        !(needs_check && passes_by_itself && candidate.is_unchecked())
     }
 }
 
 impl Eligibility {
-    /// The instances that could be canaries: the change would give them other entries.
-    pub fn candidates<'a>(&self, rollout: &RolloutView, collected: &'a CollectedReports) -> Vec<Candidate<'a>> {
+    /// The instances of allowed principals to which the change would give other entries.
+    pub fn affected<'a>(&self, rollout: &RolloutView, collected: &'a CollectedReports) -> Vec<Candidate<'a>> {
         let mut candidates = rollout.candidates(collected, &self.targets);
         candidates.retain(|candidate| candidate.selections().any(|followed| self.affected.contains(followed)));
         candidates
@@ -170,7 +193,10 @@ impl Eligibility {
 impl Candidate<'_> {
     /// Whether its processes check nothing but that they have written a file.
     pub fn is_unchecked(&self) -> bool {
-        self.processes.alive().next().is_some() && self.processes.alive().all(|report| report.details.is_unchecked)
+        if self.processes.alive().next().is_none() {
+            return self.processes.newest().is_some_and(|report| report.details.is_unchecked);
+        }
+        self.processes.alive().all(|report| report.details.is_unchecked)
     }
 
     /// The selections that its processes follow now.

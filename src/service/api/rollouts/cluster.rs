@@ -10,7 +10,9 @@ use serde::de::DeserializeOwned;
 use super::canaries::RolloutView;
 use super::collected::{NodeReports, ReportsWithCourses};
 use super::offer::{Followed, Offer, Position};
-use super::requests::{FindAffected, GetBoundRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects};
+use super::requests::{
+    FindAffected, GetBoundRollout, GetCheckedRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
+};
 use super::store::ReportQuery;
 use super::{RolloutTable, serve};
 use crate::api::groups::changes::AwaitIndex;
@@ -24,7 +26,7 @@ use crate::api::groups::transport::Transport;
 use crate::api::replica::write::forward;
 use crate::api::{Age, ReadError, Readiness, Wanted};
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, NodeId};
+use crate::base::{GroupId, Level, LogId, NodeId};
 use crate::host::Host;
 use crate::model::Namespace;
 use crate::peer::PeerError;
@@ -67,6 +69,11 @@ impl Rollouts {
 
     pub(super) fn host(&self) -> &Host {
         self.groups.host()
+    }
+
+    /// The format level of the cluster, as far as this node has applied it.
+    pub(in crate::api) fn level(&self) -> Level {
+        self.groups.main().level()
     }
 
     pub(super) fn members(&self) -> Vec<NodeId> {
@@ -165,8 +172,13 @@ impl Rollouts {
         id: &str,
         wanted: &Wanted,
     ) -> Result<Option<RolloutView>, ReadError> {
-        let found = self.ask_owner(home, wanted, GetBoundRollout { id: id.to_owned() }).await?;
-        Ok(found.map(|(bound, records, rollout)| RolloutView { bound, records, ..rollout }))
+        let id = id.to_owned();
+        let found = if self.level() >= Level::DEFAULT_STAGES {
+            self.ask_owner(home, wanted, GetCheckedRollout { id }).await?
+        } else {
+            self.ask_owner(home, wanted, GetBoundRollout { id }).await?.map(|parts| (None, parts))
+        };
+        Ok(found.map(|(checked, (bound, records, rollout))| RolloutView { bound, records, checked, ..rollout }))
     }
 
     /// The selections whose entries a change request would change.
@@ -189,7 +201,7 @@ impl Rollouts {
         self.fetch_pieces(node, GetSuspects).await
     }
 
-    async fn fetch_pieces<T: DeserializeOwned + Send + 'static>(
+    pub(super) async fn fetch_pieces<T: DeserializeOwned + Send + 'static>(
         &self,
         node: NodeId,
         request: impl NodeRpc<Response = Result<Piece, ReadError>> + Clone,
@@ -210,6 +222,15 @@ impl Rollouts {
     pub(in crate::api) async fn send_reports(&self, query: ReportQuery) -> Result<Piece, ReadError> {
         let reports = self.encoded_reports(query).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(reports)]).boxed()).await
+    }
+
+    /// Begins to send the response to [`GetFollowers`](super::GetFollowers).
+    pub(in crate::api) async fn send_followers(&self, namespaces: BTreeSet<Namespace>) -> Result<Piece, ReadError> {
+        let table = self.table.clone();
+        let now = self.host().clock.now();
+        let encode = move || forward::encode(&table.reports().last_polls(namespaces, now));
+        let polls = self.host().offload(crate::host::Work::Compute, encode).await;
+        self.transport.streams.begin(self.host(), stream::iter([Ok(polls)]).boxed()).await
     }
 
     /// Begins to send the response to [`GetSuspects`].

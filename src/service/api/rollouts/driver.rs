@@ -11,11 +11,11 @@ use super::report::Report;
 use super::stage::{Decision, Round, Tracker};
 use super::store::ReportQuery;
 use super::timing::{Disruptions, Timing};
-use super::{Rollouts, serve};
+use super::{Rollouts, objection, serve};
 use crate::api::{ApiHandle, OVERDUE_AFTER, Obstacle, WriteError};
 use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic};
-use crate::model::{Applied, ChangeState, Denial, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
+use crate::model::{Applied, ChangeState, Denial, Objection, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -188,10 +188,20 @@ impl Facts {
         eligibility: Option<Eligibility>,
         tracker: &mut Tracker,
     ) -> Option<RolloutStep> {
-        let candidates = eligibility.map(|eligibility| eligibility.candidates(rollout, &self.collected));
+        let attempt = rollout.attempt.as_ref()?;
+        let mut candidates = eligibility.map(|eligibility| eligibility.affected(rollout, &self.collected));
+        if let Some(candidates) = &mut candidates {
+            // After the failure of a node, the instances with a check may just not be back yet.
+            if let Some(objection) = objection::find(rollout, candidates)
+                && (self.timing.node_wait.is_zero() || matches!(objection, Objection::SeveralPrincipals { .. }))
+            {
+                return Some(RolloutStep::Fail(attempt.progress.stage, objection::notice(rollout, &objection)));
+            }
+            candidates.retain(|candidate| rollout.is_evidence(candidate));
+        }
         let round = Round {
             rollout,
-            attempt: rollout.attempt.as_ref()?,
+            attempt,
             collected: &self.collected,
             candidates: candidates.as_deref(),
             timing: &self.timing,

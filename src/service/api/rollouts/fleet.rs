@@ -12,6 +12,8 @@ use super::canaries::{Candidate, Eligibility, RolloutView};
 use super::collected::{CollectedReports, NodeReports, ReportsWithCourses};
 use super::counts::{self, FleetCounts, Guard};
 use super::failing::{self, Failure, Suspects};
+use super::objection;
+use super::offer::Followed;
 use super::pages::{self, InstancePage, Listing};
 use super::pick::LabelFilter;
 use super::refill::is_recovering;
@@ -19,17 +21,23 @@ use super::report::InstanceKey;
 use super::restarts::{self, Restarts};
 use super::status::{CanaryTarget, Target, Targets};
 use super::store::ReportQuery;
+use super::turnover::is_between_workers;
 use crate::api::replica::write::forward;
 use crate::api::{ReadError, Wanted};
 use crate::base::limits::limits;
 use crate::base::{LogId, NodeId};
 use crate::host::Work;
-use crate::model::{Fate, Namespace, StageId};
+use crate::model::{Fate, Namespace, Qualifier, StageId};
 
 limits! {
     /// A node that responds at all usually does so within this time.
     RESPONSE_TIME: Duration = Duration::from_millis(500);
+    /// The instances of a node that has just failed report to another one within this time.
+    MOVE_TIME: Duration = Duration::from_secs(1);
 }
+
+/// What the instances that report follow, by their principals.
+pub(in crate::api) type Selections = BTreeMap<Followed, BTreeSet<String>>;
 
 impl Rollouts {
     /// The revision that was read, and a page of the instances of a namespace.
@@ -70,7 +78,7 @@ impl Rollouts {
         let listing = Listing { collected: &collected, targets: &eligibility.targets, limit };
         let mut page = listing.canaries(&rollout, rollout.canaries().filter(|canary| is_listed(&canary.key)), now);
         if !rollout.reached.is_empty() {
-            page.reporting = Some(pages::summarize(&rollout, &eligibility.candidates(&rollout, &collected)));
+            page.reporting = Some(pages::summarize(&rollout, &eligibility.affected(&rollout, &collected)));
         }
         Ok(page)
     }
@@ -82,29 +90,53 @@ impl Rollouts {
         Ok(rollout.filter(|rollout| rollout.plan.as_ref().is_some_and(|plan| !plan.stages.is_empty())))
     }
 
-    /// Whether a change request has stages, and no instance could be a canary of the first one.
-    pub(in crate::api) async fn lacks_instances(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
-        let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
+    /// Why the stages of a change request cannot begin: an objection, or no instance could be a canary of the first one.
+    pub(in crate::api) async fn obstacle(&self, home: &Namespace, id: &str) -> Result<Option<Qualifier>, ReadError> {
+        let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(None) };
         // All instances may report to a node that misses one request.
         for _ in 0..2 {
             let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
-            let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
+            let mut candidates = self.eligibility(&rollout, &collected).await?.affected(&rollout, &collected);
+            if let Some(objection) = objection::find(&rollout, &candidates) {
+                return Ok(Some(Qualifier::Objection(objection)));
+            }
+            candidates.retain(|candidate| rollout.is_evidence(candidate));
             let mut labels = LabelFilter::new(&rollout, StageId { rollout: LogId::default(), number: 1 }, &collected);
             if candidates.iter().any(|candidate| labels.admits(candidate.key, candidate.processes)) {
-                return Ok(false);
+                return Ok(None);
             }
             if collected.unreachable.is_empty() {
                 break;
             }
         }
-        Ok(true)
+        Ok(Some(Qualifier::NoInstances))
+    }
+
+    /// The selections of the instances of these namespaces that run, or that keep crashing.
+    pub(in crate::api) async fn selections(&self, namespaces: BTreeSet<Namespace>) -> Selections {
+        let query = ReportQuery::all(namespaces);
+        let mut collected = self.collect(query.clone()).await;
+        if collected.instances.is_empty() && !collected.unreachable.is_empty() {
+            self.host().sleep(MOVE_TIME.get()).await;
+            collected = self.collect(query).await;
+        }
+        let mut selections = Selections::new();
+        for (key, processes) in &collected.instances {
+            let is_present =
+                processes.alive().next().is_some() || processes.keep_crashing() || is_between_workers(processes);
+            for report in processes.reports().filter(|report| is_present && report.is_fresh()) {
+                selections.entry(report.followed.clone()).or_default().insert(key.id.principal.clone());
+            }
+        }
+        selections
     }
 
     /// Whether it is certain that no instance could vouch for a change request, whichever labels its stages name.
     pub(in crate::api) async fn lacks_evidence(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
         let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
         let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
-        let candidates = self.eligibility(&rollout, &collected).await?.candidates(&rollout, &collected);
+        // An instance that checks nothing counts here: its owner can give it a check.
+        let candidates = self.eligibility(&rollout, &collected).await?.affected(&rollout, &collected);
         let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
         // The last attempt may be the reason why no instance reports.
         let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));

@@ -14,6 +14,7 @@
 //! | `failing`, `symptom` | which instances fail on published values, and what they tell about the cause |
 //! | `counts` | how many instances of each policy fail |
 //! | `canaries` | which instances are canaries, or can be |
+//! | `objection` | whether those of a namespace can vouch for a change |
 //! | `pick`, `refill` | choose the first canaries of a stage, and the later ones |
 //! | `wave` | which namespaces a stage holds back at first, if it has many |
 //! | `losses` | whether a stage can do without the namespaces whose canaries have left |
@@ -39,6 +40,7 @@
 //! | `poll` | the long poll of a process |
 //! | `waits`, `memo` | the waits and the work that many polls share |
 //! | `fleet` | collects reports, and reads what their instances should run |
+//! | `followers` | collects the selections and rights of the running processes |
 //! | `driver` | the task of a leader, which turns decisions into log entries |
 //!
 //! Nothing here checks grants. Protocols call the `Reader`, which does.
@@ -53,10 +55,12 @@ mod delivery;
 mod driver;
 mod failing;
 mod fleet;
+mod followers;
 mod health;
 mod history;
 mod losses;
 mod memo;
+mod objection;
 mod offer;
 mod pages;
 mod pick;
@@ -96,6 +100,9 @@ pub use self::delivery::Unreadable;
 use self::delivery::{Body, Digests};
 pub use self::driver::Leader;
 pub(super) use self::failing::{Failure, FailureKind, Suspects};
+#[cfg(test)]
+pub(super) use self::followers::LastPoll;
+pub(super) use self::followers::{Followers, GetFollowers};
 pub use self::history::{History, Requests};
 use self::memo::Memo;
 pub use self::offer::Followed;
@@ -106,6 +113,7 @@ pub use self::poll::{News, Poll, Polled};
 use self::report::FRESH_FOR;
 pub use self::report::{Details, End, InstanceKey, Rejected, Report, Running};
 pub(super) use self::restarts::Restarts;
+pub(super) use self::serve::affected_by;
 use self::store::ReportStore;
 pub(super) use self::symptom::Evidence;
 use self::waits::Waits;

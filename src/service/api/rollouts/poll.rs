@@ -60,12 +60,19 @@ impl Poll {
 
 impl Rollouts {
     /// Keeps the report of a poll. A node takes it in any state: the leader may still be able to ask for it.
-    pub(in crate::api) fn keep_report(&self, poll: &Poll, mut report: Report) -> Result<(), ReadError> {
+    pub(in crate::api) fn keep_report(
+        &self,
+        poll: &Poll,
+        mut report: Report,
+        rights: &Arc<Grants>,
+    ) -> Result<(), ReadError> {
         self.require_initialized()?;
         report.course.got_until = self.applied(&poll.followed.namespace);
         let key = poll.key();
         let now = self.host().clock.now();
-        self.table().reports().add(key, report, now);
+        let mut reports = self.table().reports();
+        reports.add(key.clone(), report, now);
+        reports.set_rights(&key, rights);
         Ok(())
     }
 

@@ -52,11 +52,33 @@ pub(in crate::api) struct GetBoundRollout {
 
 impl Rpc for GetBoundRollout {
     const KIND: RpcKind = RpcKind::BoundRollout;
-    type Response = Option<(BTreeMap<Namespace, Binding>, CanaryRecords, RolloutView)>;
+    type Response = Option<RolloutParts>;
 
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        let parts = |mut it: RolloutView| (std::mem::take(&mut it.bound), std::mem::take(&mut it.records), it);
         Ok(Encoded::new(&serve::rollout(on.replica, self.id).await?.map(parts)))
+    }
+}
+
+/// A [`RolloutView`], after two fields that its encoding skips.
+type RolloutParts = (BTreeMap<Namespace, Binding>, CanaryRecords, RolloutView);
+
+fn parts(mut rollout: RolloutView) -> RolloutParts {
+    (std::mem::take(&mut rollout.bound), std::mem::take(&mut rollout.records), rollout)
+}
+
+/// Like [`GetBoundRollout`], with the namespaces whose canaries need a check. From format level 7 on.
+#[derive(Clone, Serialize, Deserialize)]
+pub(in crate::api) struct GetCheckedRollout {
+    pub id: String,
+}
+
+impl Rpc for GetCheckedRollout {
+    const KIND: RpcKind = RpcKind::CheckedRollout;
+    type Response = Option<(Option<BTreeSet<Namespace>>, RolloutParts)>;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        let found = serve::rollout(on.replica, self.id).await?;
+        Ok(Encoded::new(&found.map(|mut rollout| (rollout.checked.take(), parts(rollout)))))
     }
 }
 

@@ -10,11 +10,11 @@ use crate::api::replica::rolling::RollingChanges;
 use crate::api::{ApiHandle, ReadError, Selection};
 use crate::apply::model_view;
 use crate::base::limits::{PAGE_ITEMS_MAX, limits};
-use crate::base::{LogId, WallTime};
+use crate::base::{Level, LogId, WallTime};
 use crate::keys::StateView;
 use crate::model::{
     CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Policies, RequiredPlan, Resource, RolloutPlan,
-    View,
+    TxnOp, View,
 };
 
 limits! {
@@ -51,18 +51,27 @@ pub(in crate::api) async fn affected(
     selections: BTreeSet<Followed>,
 ) -> Result<BTreeSet<Followed>, ReadError> {
     let read = move |view: &StateView| {
-        let mut affected = BTreeSet::new();
-        let Some(record) = model_view(view).resource(ChangeRequest::KIND.byte, &id)? else { return Ok(affected) };
-        let change: ChangeRequest = record.body();
-        let proposal = proposal_of(&change, LogId::default(), WallTime::default());
-        for followed in &selections {
-            if read_effects(view, followed, &proposal)?.is_some() {
-                affected.insert(followed.clone());
-            }
-        }
-        Ok(affected)
+        let record = model_view(view).resource(ChangeRequest::KIND.byte, &id)?;
+        let Some(record) = record else { return Ok(BTreeSet::new()) };
+        affected_by(view, record.body::<ChangeRequest>().draft.txn.ops(), &selections)
     };
     api.look(&api.view()?, read).await
+}
+
+/// The selections whose entries these operations would change. The values of the operations do not matter.
+pub(in crate::api) fn affected_by(
+    view: &StateView,
+    ops: &[TxnOp],
+    selections: &BTreeSet<Followed>,
+) -> Result<BTreeSet<Followed>, ReadError> {
+    let proposal = Proposal { ops, author: "", revision: LogId::default(), time: WallTime::default() };
+    let mut affected = BTreeSet::new();
+    for followed in selections {
+        if read_effects(view, followed, &proposal)?.is_some() {
+            affected.insert(followed.clone());
+        }
+    }
+    Ok(affected)
 }
 
 fn read_position(view: &StateView, rolling: &RollingChanges, namespace: &Namespace) -> Result<Position, ReadError> {
@@ -172,10 +181,13 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
     let changed = change.draft.changed();
     let mut reached = BTreeMap::new();
     let mut bound = BTreeMap::new();
+    let mut checked = BTreeSet::new();
     for namespace in namespaces {
-        let above = namespace.with_parents().filter_map(|prefix| all_policies.0.get_key_value(&prefix));
-        let policies = Policies(above.map(|(prefix, policy)| (prefix.clone(), policy.clone())).collect());
+        let policies = all_policies.of(&namespace);
         bound.extend(binding(&policies, &changed).map(|binding| (namespace.clone(), binding)));
+        if policies.require_checks() {
+            checked.insert(namespace.clone());
+        }
         reached.insert(namespace, RolloutPlan::of(&policies).principals);
     }
     let only = match record.namespaces.first() {
@@ -197,6 +209,7 @@ fn read_rollout(view: &StateView, id: &str) -> Result<Option<RolloutView>, ReadE
         records: change.canary_records,
         bound,
         is_widened: change.is_widened,
+        checked: (state.level() >= Level::DEFAULT_STAGES).then_some(checked),
     }))
 }
 

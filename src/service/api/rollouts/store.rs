@@ -1,16 +1,18 @@
 //! The last report of each process that polls this node. Reports are never written to disk or replicated.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::course::Course;
+use super::followers::LastPoll;
 use super::history::History;
 use super::report::{End, FRESH_FOR, InstanceKey, ProcessKey, Report};
 use crate::base::limits::limits;
 use crate::base::{LogId, Monotonic};
-use crate::model::{InstanceId, Namespace};
+use crate::model::{Grants, InstanceId, Namespace};
 use crate::wire::InstanceStatus;
 
 limits! {
@@ -43,6 +45,8 @@ pub(super) struct ReportStore {
 struct Stored {
     report: Report,
     arrived_at: Monotonic,
+    /// The rights with which the process has polled.
+    rights: Option<Arc<Grants>>,
 }
 
 pub(super) struct Counts {
@@ -82,12 +86,29 @@ impl ReportStore {
             if let Some(rollout) = report.crashed_on() {
                 self.crashes.insert(key.instance.clone(), rollout);
             }
-            self.reports.insert(key, Stored { report, arrived_at: now });
+            self.reports.insert(key, Stored { report, arrived_at: now, rights: None });
         } else {
             self.dropped += 1;
             // The old report must not go on vouching for the process.
             self.remove(&key);
         }
+    }
+
+    /// Records the rights of a process, if its report is kept.
+    pub fn set_rights(&mut self, key: &ProcessKey, rights: &Arc<Grants>) {
+        if let Some(stored) = self.reports.get_mut(key) {
+            stored.rights = Some(rights.clone());
+        }
+    }
+
+    /// The last poll of each process of these namespaces.
+    pub fn last_polls(&self, namespaces: BTreeSet<Namespace>, now: Monotonic) -> Vec<LastPoll> {
+        let last_poll = |(key, report): (ProcessKey, Report)| {
+            let rights = self.reports.get(&key)?.rights.clone()?;
+            let is_running = report.end.is_none() && !report.has_vanished();
+            Some(LastPoll { key, sequence: report.sequence, is_running, followed: report.followed, rights })
+        };
+        self.select(&ReportQuery::all(namespaces), now).into_iter().filter_map(last_poll).collect()
     }
 
     /// Records that a process gets an overlay. Returns false instead if its instance has crashed on that, so that the

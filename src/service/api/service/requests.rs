@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hooks::{EffectiveHookLag, HookLag};
 use super::recent::{ExplainFailures, RecentWithReverts};
-use super::repairs::{ExamineWrite, GetEarlierValues};
+use super::repairs::{ExamineWrite, FindDefaultStages, GetEarlierValues};
 use super::search::SearchQuery;
 use super::secrets::ListMasterKeys;
 use super::services::Services;
@@ -31,8 +31,9 @@ use crate::api::groups::tree::IndexedBranchQuery;
 use crate::api::groups::violations::{CheckEntries, Heirs, LackingKeys};
 use crate::api::replica::read::effective::InheritedQuery;
 use crate::api::replica::write::forward;
+use crate::api::rollouts::GetFollowers;
 use crate::api::rollouts::requests::{
-    FindAffected, GetBoundRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
+    FindAffected, GetBoundRollout, GetCheckedRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
 };
 use crate::api::{EntryQuery, ResourceQuery};
 use crate::base::GroupId;
@@ -80,6 +81,7 @@ requests! {
         RetiredDetailedReports(Retired<8>),
         Suspects(GetSuspects),
         ReportsWithCourses(GetReportsWithCourses),
+        Followers(GetFollowers),
     }
 }
 
@@ -129,6 +131,8 @@ requests! {
         Examine(ExamineWrite),
         EarlierValues(GetEarlierValues),
         HiddenDescendants(HiddenDescendants),
+        CheckedRollout(GetCheckedRollout),
+        DefaultStages(FindDefaultStages),
     }
 }
 
@@ -171,6 +175,8 @@ impl Question {
             Question::Examine(request) => Box::new(BoundRpc { request, state: &() }),
             Question::EarlierValues(request) => Box::new(BoundRpc { request, state: &() }),
             Question::HiddenDescendants(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::CheckedRollout(request) => Box::new(BoundRpc { request, state: &() }),
+            Question::DefaultStages(request) => Box::new(BoundRpc { request, state: &() }),
             Question::Affected(request) => Box::new(BoundRpc { request, state: &() }),
             Question::RetiredBranch(never) => match *never {},
             Question::RetiredWarnings(never) => match *never {},
@@ -204,6 +210,9 @@ impl Services {
             GroupRequest::Readied(request) => request.respond(&self.transfers.own_readied(group)),
             GroupRequest::State(request) => request.respond(&self.transfers.send_state(group).await),
             GroupRequest::MasterKeys(request) => request.respond(&self.main().vault().master_keys().ids()),
+            GroupRequest::Followers(request) => {
+                request.respond(&self.rollouts.send_followers(request.namespaces.clone()).await)
+            }
             GroupRequest::Suspects(request) => request.respond(&self.rollouts.send_suspects().await),
             GroupRequest::ReportsWithCourses(request) => {
                 request.respond(&self.rollouts.send_reports(request.query.clone()).await)
@@ -272,6 +281,8 @@ mod pinned {
             pins.check::<<GetSuspects as NodeRpc>::Response>("Response.Suspects");
             pins.check::<<GetReportsWithCourses as NodeRpc>::Response>("Response.ReportsWithCourses");
             pins.check::<ReportsWithCourses>("ReportsWithCourses");
+            pins.check::<<GetFollowers as NodeRpc>::Response>("Response.Followers");
+            pins.check::<crate::api::rollouts::LastPoll>("LastPoll");
             pins.check_value::<ReadError>("ReadError");
             for request in pins.variants_of("GroupRequest") {
                 pins.require(&format!("Response.{request}"));
@@ -318,6 +329,8 @@ mod pinned {
             pins.check::<<ExamineWrite as Rpc>::Response>("Response.Examine");
             pins.check::<<GetEarlierValues as Rpc>::Response>("Response.EarlierValues");
             pins.check::<<HiddenDescendants as Rpc>::Response>("Response.HiddenDescendants");
+            pins.check::<<GetCheckedRollout as Rpc>::Response>("Response.CheckedRollout");
+            pins.check::<<FindDefaultStages as Rpc>::Response>("Response.DefaultStages");
             for request in pins.variants_of("Question") {
                 // The response to a request for a backup is a snapshot file. `tests/released` has those.
                 if !matches!(request, "Backup" | "BackupAt") {

@@ -14,7 +14,7 @@ use crate::api::replica::unconfirmed::EntryWrite;
 use crate::api::{ApiHandle, ReadError, Wanted};
 use crate::apply::model_view;
 use crate::base::limits::limits;
-use crate::base::{GroupId, LogIndex};
+use crate::base::{GroupId, Level, LogIndex};
 use crate::host::StoreError;
 use crate::keys::StateView;
 use crate::model::{
@@ -37,6 +37,8 @@ pub struct WriteSummary {
     /// Empty for a step of a change request: its outcome has the entries.
     entries: Vec<EntryWrite>,
     is_dry_run: bool,
+    /// Whether the client has asked for default stages. If the write has passed, it needed none.
+    uses_default_stages: bool,
     rights: Arc<Grants>,
 }
 
@@ -51,7 +53,12 @@ impl WriteSummary {
             _ if op.written_change().is_some() || op.draft().is_some() => Vec::new(),
             _ => return None,
         };
-        Some(WriteSummary { entries, is_dry_run, rights: rights.clone() })
+        Some(WriteSummary { entries, is_dry_run, uses_default_stages: false, rights: rights.clone() })
+    }
+
+    /// See [`Submission::uses_default_stages`](super::submit::Submission::uses_default_stages).
+    pub fn with_default_stages(self, uses_default_stages: bool) -> WriteSummary {
+        WriteSummary { uses_default_stages, ..self }
     }
 
     /// `None` if the write was refused, or had no effect.
@@ -193,6 +200,7 @@ impl Warnings {
 
     /// Empty also if the read fails. If it takes too long, one warning says so.
     pub async fn warnings(&self, write: WriteSummary, applied: &Applied) -> Vec<String> {
+        let needed_no_stages = write.uses_default_stages && self.groups.main().level() >= Level::DEFAULT_STAGES;
         let Some(query) = write.query(applied) else { return Vec::new() };
         let host = self.groups.host();
         let read = self.ask(applied.revision.group(), query);
@@ -200,7 +208,7 @@ impl Warnings {
         let Some(found) = found else { return vec![UNCHECKED.to_owned()] };
         let mut warnings = found.unwrap_or_default();
         // The request to a replica does not say whether the write was direct.
-        if matches!(applied.outcome, Outcome::Reviewed { .. }) {
+        if needed_no_stages || matches!(applied.outcome, Outcome::Reviewed { .. }) {
             warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));
         }
         warnings

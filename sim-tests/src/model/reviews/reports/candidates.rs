@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman_core::base::LogId;
+use confman_core::base::{GroupId, LogId};
 use serde_json::{Value, json};
 
 use super::Reports;
 use super::collection::{Collection, Last, Processes};
+use super::objections::Scrutiny;
 use crate::model::Exchange;
 use crate::model::reviews::changes::is_in;
 use crate::model::reviews::instances::Selection;
@@ -27,8 +28,13 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
-    fn as_canary(&self) -> Value {
+    pub fn as_canary(&self) -> Value {
         json!([self.namespace, self.name, self.principal])
+    }
+
+    /// For each report that a node can have collected, whether it says that its process checks nothing.
+    pub fn unchecked(&self) -> impl Iterator<Item = bool> {
+        self.processes.values().flat_map(|process| &process.last).map(|last| last.poll.report["unchecked"] == true)
     }
 
     /// For each of its reports and each plan, whether the report has the labels of the first stage.
@@ -75,7 +81,7 @@ impl<'a> Reports<'a> {
         let Some((logged, latest)) = model.logs.entry(at).zip(model.state.latest(id)) else { return Ok(()) };
         let mut written = model.state.changes(id).filter(|it| it.stamp.at == at).flat_map(|it| &it.after);
         let has_started = written.any(|change| change["attempt"]["progress"]["rollout"] == at.to_string());
-        if !has_started && !logged.lacks_instances && !logged.lacks_evidence {
+        if !has_started && !logged.lacks_instances && !logged.lacks_evidence && logged.objection.is_none() {
             return Ok(());
         }
         let home = text(&latest["home"]);
@@ -89,7 +95,14 @@ impl<'a> Reports<'a> {
         reached.retain(|node| logged.lacks_evidence || self.must_reach(exchange, *node));
         let collection = Collection { began: exchange.began, ended: logged.seen, reached, unreachable: Vec::new() };
         let candidates = self.candidates(id, &states, &collection);
+        let scrutiny = Scrutiny { state: &model.state, id, states: &states, candidates: &candidates };
+        if let Some(objection) = &logged.objection {
+            return scrutiny.check_objection(objection);
+        }
         if has_started && !logged.lacks_evidence {
+            if model.shown_with_default_stages(exchange).is_some() && at.group() == GroupId::MAIN {
+                scrutiny.check_no_objection()?;
+            }
             // Labels must not leave a namespace that requires stages without canaries.
             let is_bound = |namespace: &str| {
                 let policies = |cut| Policies::above(&model.state, cut, [namespace]);
@@ -103,7 +116,9 @@ impl<'a> Reports<'a> {
             if logged.lacks_evidence {
                 rows.all(|change| fate(&change["attempt"], &candidate.as_canary()) != Some("unaffected"))
             } else {
-                rows.all(|change| is_in(change, &["draft"])) && candidate.label_matches(&plans).all(|matches| matches)
+                rows.all(|change| is_in(change, &["draft"]))
+                    && scrutiny.must_be_evidence(candidate)
+                    && candidate.label_matches(&plans).all(|matches| matches)
             }
         };
         match candidates.iter().filter(|it| it.is_certain).find(is_fit) {
@@ -131,7 +146,12 @@ impl<'a> Reports<'a> {
         let home = self.model.state.latest(id).map_or(text(&first[0]), |change| text(&change["home"]));
         let states = self.model.states_since(home, since, at);
         let collection = Collection { began, ended: at, reached: BTreeSet::new(), unreachable: Vec::new() };
-        let candidates = Vec::from_iter(self.candidates(id, &states, &collection).iter().map(Candidate::as_canary));
+        let found = self.candidates(id, &states, &collection);
+        let scrutiny = Scrutiny { state: &self.model.state, id, states: &states, candidates: &found };
+        let is_strict =
+            since.group() == GroupId::MAIN && self.model.raise_to_default_stages().is_some_and(|raise| raise < since);
+        let fit = found.iter().filter(|candidate| !is_strict || scrutiny.may_be_evidence(candidate));
+        let candidates: Vec<Value> = fit.map(Candidate::as_canary).collect();
         match added.iter().find(|canary| !candidates.contains(canary)) {
             Some(canary) => {
                 Err(format!("{canary} becomes a canary of {id} at {at:.3?}, but only {} can", json!(candidates)))

@@ -281,6 +281,29 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "default stages",
+        &[Rollouts],
+        &[
+            "defaultStages set+small+staged poll set+small+staged delete+staged|txn+staged set+small set+small \
+             repair+staged|rollBack+staged get",
+            "inherit defaultStages poll ^set+small+staged ^propose+small+staged change publish+noRollout+staged|publish \
+             abort reject deletePolicy disinherit",
+            "defaultStages poll propose+small publish+noRollout set+small|comment revert+staged change \
+             publish+noRollout+staged|publish abort reject",
+            "revokeKey createKey+spanning ^defaultStages ^set+small ^propose+small+ownKey \
+             ^publish+noRollout+staged+ownKey ^reject",
+        ],
+    ),
+    quick(
+        "objections",
+        &[Rollouts],
+        &[
+            "revokeKey createKey+spanning poll poll+ownKey propose+small+rollout publish change abort reject",
+            "^requireStages|^requireStages+unchecked poll+unchecked propose+small publish canaries poll publish \
+             canaries abort reject",
+        ],
+    ),
+    quick(
         "stale rollouts",
         &[Rollouts],
         &["propose+rollout+small publish set+small advance+override advance+override change reject"],

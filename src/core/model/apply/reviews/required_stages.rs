@@ -4,7 +4,7 @@ use super::{Stepped, Subject, refuse, unless};
 use crate::model::apply::Transition;
 use crate::model::rollout::RolloutAttempt;
 use crate::model::{
-    ChangeRequest, ChangeState, Denial, Draft, Policies, Role, RolloutPlan, Shortcut, TxnOp, Verdict, View,
+    ChangeRequest, ChangeState, Denial, Draft, Hindsight, Policies, Role, RolloutPlan, Shortcut, TxnOp, Verdict, View,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -51,7 +51,11 @@ impl<V: View> Transition<'_, V> {
         if !lacks_evidence || subject.change.draft.publish_at.is_some() {
             unless(self.refused_as_no_repair(&policies, Shortcut::NoRollout, verdict))?;
         }
-        self.must_have_role(Role::Publisher, subject)
+        unless(self.refused_by_default_stages())?;
+        // A writer could make the same write directly.
+        let is_unstaged = self.command.write.hindsight.as_deref() == Some(&Hindsight::Unstaged);
+        let is_free = is_unstaged && !policies.require_stages() && policies.approvals() == 0;
+        self.must_have_role(if is_free { Role::Writer } else { Role::Publisher }, subject)
     }
 
     /// Whether it skips its stages. A policy that began to require them during its schedule prevents that.
@@ -99,7 +103,7 @@ impl<V: View> Transition<'_, V> {
 
     pub(super) fn revert_needs_stages(&mut self, change: &ChangeRequest) -> Result<bool, V::Error> {
         if !self.policies_of(&change.draft)?.require_stages() {
-            return Ok(false);
+            return Ok(self.refused_by_default_stages().is_some());
         }
         if !self.has_repairs() {
             return Ok(!change.is_repairable(self.view)?);

@@ -52,6 +52,9 @@ impl<V: View> Transition<'_, V> {
                  the first stage and an allowed principal, or publish with --no-rollout (\"noRollout\":true)",
             ));
         }
+        if let Some(Qualifier::Objection(objection)) = qualifier {
+            return refuse(Denial::Objection(objection.clone()));
+        }
         let lacks_evidence = qualifier == Some(&Qualifier::NoEvidence);
         let rollout = &mut subject.change.rollout;
         rollout.is_skipped = lacks_evidence || qualifier == Some(&Qualifier::NoRollout);

@@ -3,6 +3,7 @@
 mod canaries;
 mod fleets;
 mod losses;
+mod objection;
 mod offer;
 mod pick;
 mod reports;
@@ -151,6 +152,7 @@ fn rolling(canaries: usize, percent: u8) -> RolloutView {
         records: [].into(),
         bound: [].into(),
         is_widened: false,
+        checked: Some([].into()),
     }
 }
 

@@ -7,12 +7,15 @@
 //! | `history` | whether they take back whole revisions |
 //! | `effects` | whether each namespace gets the values that it had |
 //! | `earlier` | reads the secrets that a draft restores |
+//! | `default_stages` | whether a write would skip the default stages that its client asks for |
 
+mod default_stages;
 mod earlier;
 mod effects;
 mod history;
 mod request;
 
+pub(super) use self::default_stages::FindDefaultStages;
 pub use self::earlier::EarlierValue;
 pub(super) use self::earlier::GetEarlierValues;
 pub(super) use self::request::ExamineWrite;

@@ -39,6 +39,13 @@ pub(in crate::api) struct Examined {
     pub(super) guards: BTreeMap<Namespace, Guard>,
 }
 
+/// The stages that a repair would skip.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stages {
+    Required,
+    Default,
+}
+
 /// The operations of a write that stages may hold up.
 struct Subject {
     ops: Vec<TxnOp>,
@@ -68,7 +75,12 @@ impl ExamineWrite {
         Some((&review.home, request))
     }
 
-    fn subject(&self, view: &StateView) -> Result<Option<Subject>, StoreError> {
+    /// The operations of the write, if it has default stages to skip.
+    pub(super) fn ops(&self, view: &StateView) -> Result<Vec<TxnOp>, StoreError> {
+        Ok(self.subject(view, Stages::Default)?.map(|subject| subject.ops).unwrap_or_default())
+    }
+
+    fn subject(&self, view: &StateView, stages: Stages) -> Result<Option<Subject>, StoreError> {
         let state = model_view(view);
         let find = |id: &str| {
             let record = state.resource(ChangeRequest::KIND.byte, id)?;
@@ -95,15 +107,15 @@ impl ExamineWrite {
             }
         };
         for op in &ops {
-            if RolloutPlan::required_in(&state, op.name().0)?.is_some() {
+            if stages == Stages::Default || RolloutPlan::required_in(&state, op.name().0)?.is_some() {
                 return Ok(Some(Subject { ops, is_scheduled: false }));
             }
         }
         Ok(None)
     }
 
-    fn examine(&self, states: &States) -> Result<Option<Examined>, StoreError> {
-        let Some(Subject { ops, is_scheduled }) = self.subject(&states.own)? else { return Ok(None) };
+    pub(super) fn examine(&self, states: &States, stages: Stages) -> Result<Option<Examined>, StoreError> {
+        let Some(Subject { ops, is_scheduled }) = self.subject(&states.own, stages)? else { return Ok(None) };
         let way_back = WayBack::read(states, &ops)?;
         let effects = Effects::read(&states.own, &way_back)?;
         Ok(Some(Examined {
@@ -129,6 +141,6 @@ impl Rpc for ExamineWrite {
     type Response = Option<Examined>;
 
     async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
-        States::read(&on, move |states| Ok(Encoded::new(&self.examine(states)?))).await
+        States::read(&on, move |states| Ok(Encoded::new(&self.examine(states, Stages::Required)?))).await
     }
 }
