@@ -1,6 +1,5 @@
 //! `confman import`: sets entries from a file, in transactions.
 
-mod credentials;
 mod spring_consul;
 mod way_back;
 
@@ -9,7 +8,8 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 
 use super::formats::advice_for;
-use super::plan::notes::{self, Files, WarningOptions};
+use super::plan::consent::{Asking, WarningOptions};
+use super::plan::notes::{self, Files};
 use super::plan::{self, show, write};
 use crate::cli::connection::{ConnectionOptions, Format};
 use crate::cli::input::InputOptions;
@@ -104,7 +104,7 @@ transaction unknown, 130 and 143 interrupted.";
 
 pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
     let Import { dry_run, review, connection, .. } = arguments;
-    let (format, file) = (connection.format()?, read(arguments)?);
+    let (format, file) = (connection.format()?, read(arguments, &[])?);
     let remedies = &file.parsed.problems.remedies | &file.parsed.warnings.remedies;
     let early = Notes { problems: file.problems(), warnings: file.warnings(), remedies, ..Notes::default() };
     // An invalid name within a mapping is valid if the cluster has that mapping as one entry.
@@ -115,19 +115,24 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
     let imported = connection.run_linearizable(async |client| {
         let is_partial = file.parsed.is_partial;
         let way_back = way_back::of_file(&file.parsed, arguments);
-        let plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
+        let mut plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
         refusal = None;
         check(&plan.notes, is_partial, arguments)?;
-        tell(&plan, arguments)?;
-        if !*dry_run {
-            credentials::confirm(&plan, &arguments.warnings)?;
+        if let Some(file) = with_chosen_secrets(&plan, arguments)? {
+            plan = plan::make(&client, Wish::Files(vec![file]), Pace::Stream).await?;
+            check(&plan.notes, is_partial, arguments)?;
         }
+        tell(&plan, arguments);
+        let consent = arguments.warnings.decide(&plan.notes.warnings, Asking::unless(*dry_run));
         let (writer, mut report) = (review.writer(client.clone()), ProgressLines::new());
         if *dry_run {
             plan.steps.iter().for_each(|step| report.print(&planned_line(format, &plan, step)));
             if format == Format::Text && !plan.is_empty() {
                 output::remark(show::preview(&plan).trim_end());
             }
+        }
+        consent?;
+        if *dry_run {
             let how = if review.propose.is_some() { Review::Always } else { Review::Never };
             write::rehearse(&writer, &plan, how, true, None).await?;
             output::note(&format!("dry run: {}", summary(plan.steps.len(), &plan)));
@@ -139,9 +144,6 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
             let made = write::execute(&writer, &plan, plan.direct(false).writes, Purpose::NewValues, print).await?.done;
             output::note(&summary(made, &plan));
         }
-        if !*dry_run {
-            credentials::advise_erasure(&plan);
-        }
         if let Some(note) = way_back.or_else(|| way_back::of_plan(&plan, arguments)) {
             let is_written = plan.is_empty() || (!*dry_run && review.propose.is_none());
             output::note(&if is_written { note } else { format!("once it is written, {note}") });
@@ -149,6 +151,17 @@ pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
         report.finish()
     });
     refusal.map_or(imported, Err)
+}
+
+/// Reads the file again, if a person wants its credentials stored as secrets.
+fn with_chosen_secrets(plan: &Plan, arguments: &Import) -> Result<Option<File>, Failure> {
+    // A pipe cannot be read twice.
+    if arguments.dry_run || !arguments.file.as_ref().is_some_and(|file| file.is_file()) {
+        return Ok(None);
+    }
+    let chosen = arguments.warnings.offer_secrets(&plan.notes.warnings);
+    let patterns: Vec<String> = chosen.iter().map(|note| note.key.clone().unwrap_or_else(|| "*".to_owned())).collect();
+    if patterns.is_empty() { Ok(None) } else { read(arguments, &patterns).map(Some) }
 }
 
 /// The key of a whole file, without the prefix.
@@ -167,7 +180,8 @@ fn whole_key(arguments: &Import) -> Result<Option<String>, Failure> {
     }
 }
 
-fn read(arguments: &Import) -> Result<File, Failure> {
+/// `more_secrets` are patterns in addition to those of the options.
+fn read(arguments: &Import, more_secrets: &[String]) -> Result<File, Failure> {
     let whole_key = whole_key(arguments)?;
     let (name, bytes) = match arguments.file.as_ref().filter(|file| file.as_os_str() != "-") {
         Some(file) => (file.display().to_string(), std::fs::read(file)),
@@ -183,7 +197,11 @@ fn read(arguments: &Import) -> Result<File, Failure> {
         profiles: arguments.spring_profiles.clone(),
         prune: arguments.prune,
         allow_empty: arguments.allow_empty && arguments.namespace.is_some(),
-        secret_keys: if arguments.secret { vec!["*".to_owned()] } else { arguments.secret_keys.clone() },
+        secret_keys: if arguments.secret {
+            vec!["*".to_owned()]
+        } else {
+            [&arguments.secret_keys[..], more_secrets].concat()
+        },
         whole_key,
         ..FileOptions::default()
     };
@@ -215,7 +233,10 @@ fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Fail
         false => {}
     }
     if arguments.strict {
-        refuse(of(&notes.warnings, &[kind::FILE, kind::SOPS]), "Correct the file, or omit --strict")?;
+        refuse(
+            of(&notes.warnings, &[kind::FILE, kind::SOPS, kind::CHANGES_MEANING]),
+            "Correct the file, or omit --strict",
+        )?;
         refuse(of(&notes.warnings, &[kind::ROUND_TRIP]), "Keep the file as it is with --whole, or omit --strict")?;
     }
     refuse(of(&notes.problems, &[kind::EMPTY]), "To delete all entries, use --allow-empty with --namespace")?;
@@ -223,11 +244,11 @@ fn check(notes: &Notes, is_partial: bool, arguments: &Import) -> Result<(), Fail
 }
 
 /// Prints the skipped items and the warnings, with the options that help.
-fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
+fn tell(plan: &Plan, arguments: &Import) {
     notes::lines(&plan.notes.problems, &Files::new()).iter().for_each(|line| output::note(line));
-    let told = arguments.warnings.tell(plan, &Files::new());
+    arguments.warnings.print(plan, &Files::new());
     plan.notes.remedies.iter().for_each(|remedy| output::note(advice_for(*remedy)));
-    if credentials::exposed(plan).next().is_some() {
+    if !arguments.warnings.exposing(&plan.notes.warnings).is_empty() {
         output::note(match arguments.secret_keys.is_empty() {
             true => "add --secret-keys PATTERN to store some entries as secrets, or add --secret for all",
             false => "no pattern of --secret-keys matches these entries. It must match the whole key, in the same case",
@@ -240,7 +261,6 @@ fn tell(plan: &Plan, arguments: &Import) -> Result<(), Failure> {
     if let Some(warning) = spring_consul::warning(plan, arguments.whole) {
         output::note(&format!("warning: {warning}"));
     }
-    told
 }
 
 fn summary(changes: usize, plan: &Plan) -> String {

@@ -56,10 +56,10 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             below::note(&client, from).await;
         }
         let reason = format!("Promote {from} to {to}");
-        let made = plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::NewValues).await?;
+        let made = plan::carry_out(&client, &plan, (options, review, format), &reason, Purpose::NewValues).await;
         if plan.notes.skipped.iter().any(|note| note.kind == kind::SECRET) {
             output::note("name the key of a secret to include it");
         }
-        plan::report(&plan, &made, format, to, &format!("promoted {from} to {to}"))
+        plan::report(&plan, &made?, format, to, &format!("promoted {from} to {to}"))
     })
 }

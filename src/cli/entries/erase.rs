@@ -3,7 +3,6 @@
 use crate::cli::Failure;
 use crate::cli::connection::WriteOptions;
 use crate::cli::terminal::output;
-use crate::formats::shell_word;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -29,12 +28,6 @@ Examples:
   confman erase payments db.password
 
 Exit codes: 0 success, 1 not found or cancelled, 2 usage, 3 refused, 4 unavailable (run it again), 5 outcome unknown.";
-
-/// The command that erases an entry, for advice.
-pub(in crate::cli) fn command_line(namespace: &str, key: &str) -> String {
-    let separator = if key.starts_with('-') { "-- " } else { "" };
-    format!("confman erase {namespace} {separator}{}", shell_word(key))
-}
 
 pub(in crate::cli) fn run(Arguments { namespace, key, yes, options }: &Arguments) -> Result<(), Failure> {
     let format = options.format()?;

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 
+use super::warnings::Warnings;
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
 use crate::cli::Failure;
 use crate::cli::bulk::plan::notes::{self, Files};
@@ -14,8 +15,11 @@ use crate::cli::review::staged::{self, Purpose, WayBack};
 use crate::cli::terminal::diff::section;
 use crate::cli::terminal::times;
 use crate::client::{Client, Deleted, Error, RolledBack, Written};
-use crate::plan::{Pace, Wish};
+use crate::plan::{Pace, Wish, kind};
 use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Restore, Slug, TxnOp, TxnRequest, ValueType};
+
+/// The exit code if no node responds.
+const UNAVAILABLE: u8 = 4;
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
@@ -79,7 +83,7 @@ pub(in crate::cli) struct Rollback {
     /// The namespace.
     namespace: String,
     /// The key.
-    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run", "deny_warnings", "allow_warning"])]
+    #[arg(required_unless_present = "to", requires = "revision", conflicts_with_all = ["to", "keep_secrets", "dry_run"])]
     key: Option<String>,
     /// A revision of the entry, like 5:42.
     revision: Option<String>,
@@ -101,7 +105,7 @@ const ROLLBACK_EXAMPLES: &str = "\
 Sets the entry to the value and type that it had at the revision, as a new revision. Rolling back to a deletion
 deletes the entry. With --to, shows what changes in the whole namespace, asks on a terminal, and writes one transaction,
 or creates a draft where a policy wants approvals. Its parents do not change, and a secret remains one.
-Where a policy requires stages, a repair is immediate, and other values are rolled out.
+Where a policy has stages, a repair is immediate, and other values are rolled out.
 
 Examples:
   confman history payments db.url
@@ -278,6 +282,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     let format = options.format()?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
+            check_rollback(&client, arguments, key, revision).await?;
             let way_back = way_back(&client, namespace, key, revision).await?;
             if way_back.secrets.is_empty() {
                 return change::propose_op(&client, review, reason, way_back.txn.ops[0].clone()).await;
@@ -287,6 +292,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
         return change::print_created(format, &draft);
     }
     let rolled = options.run(async |client| {
+        check_rollback(&client, arguments, key, revision).await?;
         let rolled = review.writer(client.clone()).rollback(namespace, key, revision).await;
         rolled.as_ref().err().into_iter().filter(|error| error.is_rollout_required()).for_each(staged::tell_why_staged);
         let rolled = staged::unless_required(rolled).map_err(|error| {
@@ -310,7 +316,29 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     }
 }
 
-/// Makes a rollback that is not a repair, where a policy requires stages.
+/// Fails unless the warnings allow the rollback of one entry.
+async fn check_rollback(client: &Client, arguments: &Rollback, key: &str, revision: &str) -> Result<(), Failure> {
+    let namespace = arguments.namespace.clone();
+    let item = match history_item(client, &namespace, key, revision).await {
+        Ok(item) => item,
+        Err(failure) if failure.exit_code == UNAVAILABLE => return Err(failure),
+        // The rollback says what is wrong with the revision.
+        Err(_) => return Ok(()),
+    };
+    let HistoryItem { value, value_type, labels, secret, deleted, .. } = item;
+    let is_masked = value.is_none();
+    let new = NewValue { labels, secret, ..NewValue::new(value.unwrap_or_default(), value_type.unwrap_or_default()) };
+    let key = key.to_owned();
+    let op = if deleted { TxnOp::Delete { namespace, key } } else { TxnOp::set(namespace, key, new) };
+    // The history already shows a plain value to each reader.
+    let mut warnings = Warnings::of(client, &[op]).await?.without(kind::CREDENTIAL).without(kind::ASSIGNMENT);
+    if is_masked {
+        warnings = warnings.without(kind::EMPTY_SECRET).without(kind::UNSET_SECRET);
+    }
+    warnings.check(&arguments.plan.warnings)
+}
+
+/// Makes a rollback that is not a repair, where a policy has stages.
 fn rollback_in_stages(
     options: &WriteOptions,
     namespace: &str,
@@ -348,7 +376,7 @@ async fn way_back(client: &Client, namespace: &str, key: &str, revision: &str) -
     let op = if value.is_some() || !has_values {
         let labels = Some(labels.unwrap_or_default());
         let value_type = value_type.unwrap_or_default();
-        TxnOp::set(namespace, key, NewValue { value: value.unwrap_or_default(), value_type, labels, secret })
+        TxnOp::set(namespace, key, NewValue { labels, secret, ..NewValue::new(value.unwrap_or_default(), value_type) })
     } else {
         TxnOp::Delete { namespace, key }
     };

@@ -13,16 +13,16 @@ pub(super) mod warnings;
 use serde_json::json;
 
 use self::warnings::Warnings;
+use crate::cli::Failure;
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::connection::{Format, ReadOptions, WriteOptions};
 use crate::cli::namespaces::below;
 use crate::cli::output::{self, Listing, Screen, plain};
-use crate::cli::progress::Progress;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::terminal::times;
-use crate::cli::{Failure, namespaces};
 use crate::client::{Client, Deleted, Page};
-use crate::wire::{Entry, FullEntry, TxnOp, TxnRequest};
+use crate::wire::{Entry, FullEntry, TxnOp};
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]
@@ -64,6 +64,8 @@ pub(super) struct Delete {
     namespace: String,
     /// The key.
     key: String,
+    #[command(flatten)]
+    warnings: WarningOptions,
     #[command(flatten)]
     review: ReviewOptions,
     #[command(flatten)]
@@ -154,42 +156,6 @@ pub(super) async fn completed(client: &Client, namespace: &str, page: Page<Entry
     Ok(entries)
 }
 
-/// Reads all entries with this prefix, at a revision or a time if `at` is not empty. Fails if the namespace does not
-/// exist, which is probably a typo.
-pub(super) async fn read_all(client: &Client, namespace: &str, prefix: &str, at: &str) -> Result<Vec<Entry>, Failure> {
-    let (mut pages, mut entries) = (client.list_at(namespace, prefix, at)?, Vec::new());
-    let mut progress = Progress::of("entries", None);
-    while let Some(page) = pages.next_page().await? {
-        entries.extend(completed(client, namespace, page).await?);
-        progress.show(entries.len());
-    }
-    if entries.is_empty() {
-        below::note(client, namespace).await;
-    }
-    if entries.is_empty() && client.namespace(namespace).await?.is_none() {
-        return Err(namespaces::not_found(namespace));
-    }
-    Ok(entries)
-}
-
-/// Warns of each plain entry that a transaction makes a secret.
-pub(super) async fn warn_of_new_secrets(client: &Client, txn: &TxnRequest) {
-    for op in txn.ops.iter().filter(|op| matches!(op, TxnOp::SetSecret { secret: true, .. })) {
-        let (namespace, key) = op.name();
-        if client.masked().get(namespace, key).await.is_ok_and(|found| found.is_some_and(|entry| !entry.secret)) {
-            warn_of_old_values(&format!("{namespace}/{key}"));
-        }
-    }
-}
-
-/// Warns that an entry has become a secret.
-pub(super) fn warn_of_old_values(name: &str) {
-    output::note(&format!(
-        "{name} was not a secret before. Its old values remain readable in the history, the audit log and backups: change \
-         the password, and see `confman erase --help`"
-    ));
-}
-
 pub(super) fn get(arguments: &Get) -> Result<(), Failure> {
     let Get { namespace, key, at, own, resolve, options } = arguments;
     let format = options.format()?;
@@ -213,26 +179,23 @@ pub(super) fn not_found(namespace: &str, key: &str) -> Failure {
 }
 
 pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
-    let Delete { namespace, key, review, options } = arguments;
+    let Delete { namespace, key, warnings, review, options } = arguments;
     let format = options.format()?;
     let op = || TxnOp::Delete { namespace: namespace.clone(), key: key.clone() };
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
-            let warnings = Warnings::of(&client, &[op()]).await;
-            let draft = change::propose_op(&client, review, reason, op()).await?;
-            warnings.print();
-            Ok(draft)
+            Warnings::of(&client, &[op()]).await?.check(warnings)?;
+            change::propose_op(&client, review, reason, op()).await
         })?;
         return change::print_created(format, &draft);
     }
     let deleted = options.run(async |client| {
-        let warnings = Warnings::of(&client, &[op()]).await;
+        Warnings::of(&client, &[op()]).await?.check(warnings)?;
         let deleted = staged::unless_required(review.writer(client.clone()).delete(namespace, key).await)?;
         if matches!(deleted, Some(None)) {
             below::note(&client, namespace).await;
         }
-        warnings.print();
         Ok(deleted)
     })?;
     let deleted = match deleted {

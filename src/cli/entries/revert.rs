@@ -39,8 +39,9 @@ pub(in crate::cli) struct Arguments {
 
 const EXAMPLES: &str = "\
 Takes back exactly what the revision wrote, and keeps all later writes. Shows the old and the new values, asks on a
-terminal, and writes a new revision. It is refused if one of those entries has changed since. Where a policy wants
-approvals, it creates a draft instead. If the revision published a change, it reverts that change.
+terminal, and writes a new revision. It is refused if one of those entries has changed since. If the revision also wrote
+secrets, choose --secrets or --allow-warning unpaired-secret. Where a policy wants approvals,
+it creates a draft instead. If the revision published a change, it reverts that change.
 To return a namespace to an earlier state, use `confman rollback`.
 
 Examples:
@@ -134,7 +135,7 @@ fn wants_secrets(plan: &Plan, options: &PlanOptions) -> bool {
 
 fn tell_what_is_left_out(plan: &Plan, revisions: &str) {
     let skipped = &plan.notes.skipped;
-    if !skipped.is_empty() && !plan.is_empty() {
+    if has(skipped, kind::OUTSIDE) && !plan.is_empty() {
         output::note(&format!(
             "warning: this reverts only a part of {revisions}. Applications may never have run the result"
         ));
@@ -163,7 +164,7 @@ fn refuse_problems(plan: &Plan) -> Result<(), Failure> {
     } else if has(problems, kind::CHANGED) {
         "Revert the later revisions first, or return to an earlier state with `confman rollback`"
     } else if has(problems, kind::SECRET) || has(problems, kind::ERASED) {
-        "Omit --secrets to revert the other entries"
+        "To revert only the other entries, replace --secrets with --allow-warning unpaired-secret"
     } else {
         return Err(failure);
     };
@@ -189,8 +190,8 @@ async fn revert_change(
     let result = arguments.review.writer(client.clone()).act_on_change(id, ChangeAction::Revert).await?;
     if result.state != ChangeState::Draft {
         Ok(Made::Written(result.revision))
-    } else if result.rollout_required && result.approvals_needed == 0 {
-        let published = staged::repair_or_roll_out(client, result).await?;
+    } else if result.rollout.is_some() && result.approvals_needed == 0 {
+        let published = staged::repair_or_roll_out(&arguments.review.proposer(client.clone()), result).await?;
         Ok(Made::Written(published.published_revision.unwrap_or(published.revision)))
     } else {
         Ok(Made::Proposed(Box::new(change::summary(result))))

@@ -7,14 +7,16 @@ use std::path::PathBuf;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::warnings::Warnings;
-use super::{erase, nesting, not_found, warn_of_old_values};
+use super::{nesting, not_found};
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::connection::WriteOptions;
 use crate::cli::input::InputOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::{Failure, output};
 use crate::client::{Client, Error};
-use crate::plan::{Overridden, Typing, enclosing_keys, kind};
+use crate::plan::{Overridden, Typing, enclosing_keys};
+use crate::wire::nesting::LABEL as NESTING_LABEL;
 use crate::wire::{ChangeRequest, DraftRequest, Entry, FullEntry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
 
 #[derive(clap::Args)]
@@ -32,20 +34,25 @@ pub(in crate::cli) struct Set {
     file: Option<PathBuf>,
     #[command(flatten)]
     input: InputOptions,
-    /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. An entry that is a secret
-    /// remains one without this option.
+    /// Store the value encrypted. It is read from --file, from standard input, or from a prompt. A secret of one line
+    /// is stored without its line break. A secret remains one without this option, also an inherited one.
     #[arg(long)]
     secret: bool,
     /// The type of the value. A value that does not parse as its type is refused [default: the type of the entry, also
-    /// an inherited one, if the value parses as it, otherwise string].
+    /// an inherited one, otherwise string].
     #[arg(long = "type", value_name = "TYPE", value_enum)]
     value_type: Option<ValueType>,
-    /// Set a label. Can be repeated. The entry then has only these labels; without this option it keeps those it has.
+    /// Set a label. Can be repeated. The entry keeps its other labels.
     #[arg(long = "label", value_name = "NAME:VALUE")]
     labels: Vec<String>,
-    /// Remove all labels.
-    #[arg(long, conflicts_with = "labels")]
+    /// Remove the label with this name. Can be repeated.
+    #[arg(long = "remove-label", value_name = "NAME", conflicts_with = "no_labels")]
+    removed_labels: Vec<String>,
+    /// Remove all labels, except those of --label.
+    #[arg(long)]
     no_labels: bool,
+    #[command(flatten)]
+    warnings: WarningOptions,
     #[command(flatten)]
     review: ReviewOptions,
     #[command(flatten)]
@@ -53,7 +60,7 @@ pub(in crate::cli) struct Set {
 }
 
 const EXAMPLES: &str = "\
-Where a policy requires stages, the command rolls the value out, and ends when it is published.
+Where a policy has stages, the command rolls the value out, and ends when it is published.
 
 Examples:
   confman set payments db.url postgres://db-1/payments
@@ -75,7 +82,7 @@ impl Set {
                 Ok((self.input.file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
             }
             (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
-                Ok((rpassword::prompt_password("Secret value: ").map_err(|error| cannot("the secret", error))?, false))
+                Ok((crate::cli::terminal::secret::prompt("Secret value: ")?, false))
             }
             (None | Some("-"), _) => Ok((self.input.stdin_of_request()?, true)),
             (Some(_), _) if self.secret => {
@@ -92,100 +99,83 @@ impl Set {
 struct Input {
     text: String,
     is_piped: bool,
-    labels: Option<Labels>,
+    labels: Labels,
 }
 
 impl Input {
     fn read(arguments: &Set) -> Result<Input, Failure> {
         let (text, is_piped) = arguments.value()?;
-        if arguments.secret && text.is_empty() {
-            return Err(Failure::invalid("the secret is empty: nothing was written"));
-        }
-        if arguments.secret && text.ends_with('\n') && text.lines().count() == 1 {
-            output::note(
-                "the secret ends with a line break, which is stored too: use printf instead of echo to avoid that",
-            );
-        }
         let labels = arguments.labels.iter().map(|label| parse_label(label)).collect::<Result<Labels, Failure>>()?;
-        let labels = (arguments.no_labels || !labels.is_empty()).then_some(labels);
         Ok(Input { text, is_piped, labels })
     }
 
-    fn text_as(&self, value_type: ValueType) -> &str {
+    /// The output of another command ends with a line break, which is no part of a number or of a password.
+    fn text_as(&self, value_type: ValueType, is_secret: bool) -> &str {
         match value_type {
-            // The output of another command ends with a line break.
             ValueType::Number | ValueType::Boolean if self.is_piped => self.text.trim(),
+            ValueType::String if self.is_piped && is_secret && self.text.lines().count() == 1 => {
+                self.text.trim_end_matches(['\r', '\n'])
+            }
             _ => &self.text,
         }
     }
+
+    /// All labels that the entry has afterwards. `None` if no option changes them.
+    fn labels(&self, arguments: &Set, own: Option<&Entry>) -> Option<Labels> {
+        if arguments.no_labels {
+            return Some(self.labels.clone());
+        }
+        if self.labels.is_empty() && arguments.removed_labels.is_empty() {
+            return None;
+        }
+        let mut labels = own.and_then(|entry| entry.labels.clone()).unwrap_or_default();
+        // The label of the nesting has rules of its own.
+        labels.retain(|name, _| name != NESTING_LABEL && !arguments.removed_labels.contains(name));
+        labels.extend(self.labels.clone());
+        Some(labels)
+    }
 }
 
-/// A write that is ready to be sent.
-struct Prepared<'a> {
-    arguments: &'a Set,
-    new: NewValue,
-    lost_type: Option<ValueType>,
-    /// Whether the newest value in the history of the entry is plain.
-    was_plain: bool,
-    warnings: Warnings,
+/// Makes the new entry from the current one, and fails unless its warnings allow the write.
+async fn prepare(client: &Client, arguments: &Set, input: &Input) -> Result<NewValue, Failure> {
+    let Set { namespace, key, warnings: options, .. } = arguments;
+    let effective = client.effective().masked().get(namespace, key).await?;
+    let replaces_secret = effective.as_ref().is_some_and(|entry| entry.secret);
+    let is_secret = arguments.secret || replaces_secret;
+    if arguments.secret && !replaces_secret && input.text.trim().is_empty() {
+        return Err(Failure::invalid("the secret is empty: nothing was written"));
+    }
+    let value_type = match arguments.value_type {
+        Some(value_type) => value_type,
+        None => {
+            let old = overridden(client, arguments, effective.as_ref()).await?;
+            let typing = Typing::over(old, is_secret, |old| input.text_as(old, is_secret));
+            typing.lost.map_or(Ok(typing.value_type), |lost| Err(misfit(arguments, lost)))?
+        }
+    };
+    let labels = input.labels(arguments, effective.as_ref().filter(|entry| entry.from.is_none()));
+    let mut new = NewValue {
+        labels: nesting::labels_to_send(key, labels, effective.as_ref()),
+        secret: is_secret.then_some(true),
+        ..NewValue::new(input.text_as(value_type, is_secret), value_type)
+    };
+    let mut ops = [operation(arguments, &new)];
+    let warnings = Warnings::after_offer(client, &mut ops, options).await?;
+    warnings.check_advising(options, "Use --secret to store a value encrypted")?;
+    if matches!(ops, [TxnOp::SetSecret { secret: true, .. }]) {
+        new.secret = Some(true);
+        new.value = input.text_as(value_type, true).to_owned();
+    }
+    Ok(new)
 }
 
-impl<'a> Prepared<'a> {
-    /// The type comes from a read that must succeed. The warnings may time out.
-    async fn read(client: &Client, arguments: &'a Set, input: &Input) -> Result<Prepared<'a>, Failure> {
-        let Set { namespace, key, secret, value_type, .. } = arguments;
-        let is_needed = value_type.is_none() || *secret || key.contains(['.', ':', '_', '[']);
-        let effective = if is_needed { client.effective().masked().get(namespace, key).await? } else { None };
-        let own = effective.as_ref().filter(|entry| entry.from.is_none());
-        let typing = match *value_type {
-            Some(value_type) => Typing { value_type, lost: None },
-            None => {
-                let old = overridden(client, arguments, effective.as_ref()).await?;
-                Typing::over(old, *secret, |old| input.text_as(old))
-            }
-        };
-        let labels = nesting::labels_to_send(key, input.labels.clone(), effective.as_ref());
-        let new = NewValue {
-            value: input.text_as(typing.value_type).to_owned(),
-            value_type: typing.value_type,
-            labels,
-            secret: secret.then_some(true),
-        };
-        let was_plain = match own {
-            Some(own) => !own.secret,
-            None => *secret && was_deleted_as_plain(client, namespace, key).await == Some(true),
-        };
-        let mut warnings = Warnings::of(client, &[operation(arguments, &new)]).await.without(kind::OLD_VALUES);
-        if typing.lost.is_some() {
-            warnings = warnings.without(kind::TYPE_CHANGE);
-        }
-        Ok(Prepared { arguments, new, lost_type: typing.lost, was_plain, warnings })
-    }
-
-    fn print_warnings(&self) {
-        self.warnings.print();
-        if self.warnings.has_credential() {
-            let Set { namespace, key, .. } = self.arguments;
-            let erase = erase::command_line(namespace, key);
-            output::note(&format!("use --secret to store a value encrypted. Then `{erase}` removes the plain one"));
-        }
-    }
-
-    /// Says what the write has done to the entry, besides its value.
-    fn print_effects(&self) {
-        let Set { namespace, key, secret, review, .. } = self.arguments;
-        if let Some(lost) = self.lost_type.map(ValueType::as_str) {
-            let change = match review.propose {
-                Some(_) => "the draft changes the type".to_owned(),
-                None => format!("the type changed from {lost}"),
-            };
-            let remedy = format!("If that is a mistake, set a valid value with --type {lost}");
-            output::note(&format!("{change} to string, because the value does not parse as {lost}. {remedy}"));
-        }
-        if *secret && self.was_plain {
-            warn_of_old_values(&format!("{namespace}/{key}"));
-        }
-    }
+/// The refusal of a value that does not parse as the type of its entry. It does not quote the value.
+fn misfit(Set { namespace, key, .. }: &Set, value_type: ValueType) -> Failure {
+    let name = value_type.as_str();
+    let valid =
+        if value_type == ValueType::Boolean { "true or false".to_owned() } else { format!("a valid {name} value") };
+    Failure::refused(format!("{namespace}/{key} has the type {name}, and the value does not parse as that"))
+        .advise(format!("Nothing was written. Give {valid}, or change the type with --type string"))
 }
 
 pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
@@ -196,23 +186,21 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
         let draft = options.run(async |client| propose(&client, arguments, &input, reason).await)?;
         return change::print_created(format, &draft);
     }
-    let (prepared, written) = options.run(async |client| {
-        let prepared = Prepared::read(&client, arguments, &input).await?;
+    let (new, written) = options.run(async |client| {
+        let new = prepare(&client, arguments, &input).await?;
         let writer = review.writer(client);
-        let written = writer.put_entry(namespace, key, &prepared.new).await;
-        Ok((prepared, staged::unless_required(written)?))
+        let written = writer.put_entry(namespace, key, &new).await;
+        Ok((new, staged::unless_required(written)?))
     })?;
-    prepared.print_warnings();
     let verb = |is_new| if is_new { "created" } else { "updated" };
     let (did, mut entry) = match written {
         Some(written) => (verb(written.created), written.now),
         None => {
-            let written = staged::run_op(options, operation(arguments, &prepared.new))?;
+            let written = staged::run_op(options, operation(arguments, &new))?;
             let entry = written.entry(options).ok_or_else(|| not_found(namespace, key))?;
             (if written.is_unchanged() { "unchanged" } else { verb(entry.version == 1) }, entry)
         }
     };
-    prepared.print_effects();
     if entry.secret == Some(true) {
         entry.value = None;
     }
@@ -234,17 +222,15 @@ pub(in crate::cli) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -
 }
 
 async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) -> Result<ChangeRequest, Failure> {
-    let prepared = Prepared::read(client, arguments, input).await?;
+    let new = prepare(client, arguments, input).await?;
     // A draft may have old values with duplicate keys, but this value is new.
-    if let Err(error) = prepared.new.value_type.check_new(&prepared.new.value) {
-        let why = if arguments.secret { "the secret does not parse as its type".to_owned() } else { error.to_string() };
+    if let Err(error) = new.value_type.check_new(&new.value) {
+        let why =
+            if new.secret.is_some() { "the secret does not parse as its type".to_owned() } else { error.to_string() };
         return Err(Failure::refused(why));
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
-    let created =
-        client.create_change(DraftRequest { ops: vec![operation(arguments, &prepared.new)], ..empty }).await?;
-    prepared.print_warnings();
-    prepared.print_effects();
+    let created = client.create_change(DraftRequest { ops: vec![operation(arguments, &new)], ..empty }).await?;
     Ok(change::summary(created))
 }
 
@@ -264,11 +250,6 @@ async fn overridden(client: &Client, arguments: &Set, effective: Option<&Entry>)
         }
     }
     Ok(None)
-}
-
-async fn was_deleted_as_plain(client: &Client, namespace: &str, key: &str) -> Option<bool> {
-    let newest = client.masked().revisions(namespace, key).ok()?.next_page().await.ok()??;
-    Some(newest.items.iter().find(|item| !item.deleted)?.secret.is_none())
 }
 
 fn parse_label(text: &str) -> Result<(String, String), Failure> {

@@ -1,13 +1,13 @@
 //! `confman txn`.
 
 use super::warnings::Warnings;
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::connection::{Format, WriteOptions};
 use crate::cli::input::InputOptions;
 use crate::cli::review::change::{self, ReviewOptions};
 use crate::cli::review::staged;
 use crate::cli::{Failure, output};
 use crate::client::Client;
-use crate::plan::kind;
 use crate::wire::{self, TxnOutcome, TxnRequest};
 
 #[derive(clap::Args)]
@@ -17,6 +17,8 @@ pub(in crate::cli) struct Arguments {
     file: String,
     #[command(flatten)]
     input: InputOptions,
+    #[command(flatten)]
+    warnings: WarningOptions,
     #[command(flatten)]
     review: ReviewOptions,
     #[command(flatten)]
@@ -47,28 +49,26 @@ pub(in crate::cli) fn read(file: &str, input: &InputOptions) -> Result<TxnReques
     })
 }
 
-async fn check(client: &Client, txn: &TxnRequest) -> Warnings {
-    super::warn_of_new_secrets(client, txn).await;
-    Warnings::of(client, &txn.ops).await.without(kind::OLD_VALUES)
+/// Fails unless the warnings allow the transaction.
+async fn check(client: &Client, txn: &mut TxnRequest, options: &WarningOptions) -> Result<(), Failure> {
+    let warnings = Warnings::after_offer(client, &mut txn.ops, options).await?;
+    warnings.check_advising(options, "Add \"secret\":true to store a value encrypted")
 }
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
-    let Arguments { file, input, review, options } = arguments;
+    let Arguments { file, input, warnings, review, options } = arguments;
     let format = options.format()?;
-    let txn = read(file, input)?;
+    let mut txn = read(file, input)?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async move |client| {
-            let warnings = check(&client, &txn).await;
-            let draft = change::propose(&client, review, reason, txn).await?;
-            warnings.print();
-            Ok(draft)
+            check(&client, &mut txn, warnings).await?;
+            change::propose(&client, review, reason, txn).await
         })?;
         return change::print_created(format, &draft);
     }
     let response = options.run(async |client| {
-        let warnings = check(&client, &txn).await;
+        check(&client, &mut txn, warnings).await?;
         let response = staged::unless_required(review.writer(client).txn(&txn).await)?;
-        warnings.print();
         Ok(response)
     })?;
     let response = match response {

@@ -1,16 +1,16 @@
-//! The warnings of `set`, `delete`, `txn` and a draft. They are found before the write, and printed if it is accepted.
+//! The warnings of `set`, `delete`, `txn`, `rollback` and a draft. They are found before the write, and may stop it.
 
+use crate::cli::Failure;
+use crate::cli::bulk::plan::consent::WarningOptions;
 use crate::cli::bulk::plan::notes::{self, Files};
-use crate::client::Client;
-use crate::plan::{self, kind};
-use crate::wire::{PlanNote, TxnOp};
+use crate::client::{Client, Error};
+use crate::plan::{self, Excerpt, Secrets, kind};
+use crate::wire::{NewValue, PlanNote, TxnOp};
 
 pub(in crate::cli) struct Warnings(Vec<PlanNote>);
 
 impl From<Vec<PlanNote>> for Warnings {
     fn from(mut all: Vec<PlanNote>) -> Warnings {
-        // The response to the write has this one in X-Confman-Warning.
-        all.retain(|warning| !plan::overrides_own_secret(warning));
         // What follows the sign may be a password.
         for warning in all.iter_mut().filter(|warning| warning.kind == kind::ASSIGNMENT) {
             if let Some((name, _)) = warning.key.as_deref().and_then(|key| key.split_once('=')) {
@@ -22,21 +22,76 @@ impl From<Vec<PlanNote>> for Warnings {
 }
 
 impl Warnings {
-    pub async fn of(client: &Client, ops: &[TxnOp]) -> Warnings {
-        Warnings::from(client.check_write(ops).await)
+    /// Asks a node. If that cannot check all in time, the command reads the entries and checks them itself.
+    pub async fn of(client: &Client, ops: &[TxnOp]) -> Result<Warnings, Failure> {
+        // The cluster refuses a transaction without operations, and the edit of a draft may keep all that it has.
+        let mut all = if ops.is_empty() { Vec::new() } else { client.check_write(ops).await };
+        if all.iter().any(|warning| warning.kind == kind::UNCHECKED) {
+            let own = match Box::pin(plan::read_and_check(client, ops.to_vec())).await {
+                Ok(own) => own,
+                Err(error @ Error::Unavailable { .. }) => return Err(error.into()),
+                // The write gets its own answer. Until then, only its values can be judged.
+                Err(_) => {
+                    let mut own = plan::check(ops.to_vec(), Excerpt::default(), Secrets::Given);
+                    own.retain(|warning| warning.kind == kind::CREDENTIAL || warning.kind == kind::SOPS);
+                    own
+                }
+            };
+            all.retain(|warning| !own.contains(warning));
+            all.splice(..0, own);
+        }
+        Ok(Warnings::from(all))
     }
 
-    /// Removes a kind that the command reports itself, even if the check times out.
+    /// Like [`Warnings::of`]. On a terminal, it first offers to turn plain credentials into secrets.
+    pub async fn after_offer(
+        client: &Client,
+        ops: &mut [TxnOp],
+        options: &WarningOptions,
+    ) -> Result<Warnings, Failure> {
+        let warnings = Warnings::of(client, ops).await?;
+        let chosen = options.offer_secrets(&warnings.0);
+        if chosen.is_empty() {
+            return Ok(warnings);
+        }
+        for op in ops.iter_mut() {
+            let (namespace, key, new) = op.clone().into_new_value();
+            let is_named =
+                |note: &&PlanNote| note.namespace.as_ref() == Some(&namespace) && note.key.as_ref() == Some(&key);
+            if let Some(new) = new.filter(|_| chosen.iter().any(is_named)) {
+                *op = TxnOp::set(namespace, key, NewValue { secret: Some(true), ..new });
+            }
+        }
+        Warnings::of(client, ops).await
+    }
+
+    /// Removes a kind that the command reports itself, or that does not apply to it.
     pub fn without(mut self, kind: &str) -> Warnings {
         self.0.retain(|warning| warning.kind != kind);
         self
     }
 
-    pub fn has_credential(&self) -> bool {
-        self.0.iter().any(|warning| warning.kind == kind::CREDENTIAL)
+    /// Removes the warnings that a draft already had.
+    pub fn besides(mut self, known: &[PlanNote]) -> Warnings {
+        self.0.retain(|warning| !known.contains(warning));
+        self
     }
 
-    pub fn print(&self) {
-        notes::warn(&self.0, &Files::new());
+    /// Prints those of `all` that these lack.
+    pub fn print_further(&self, all: Vec<PlanNote>) {
+        notes::warn(&Warnings::from(all).besides(&self.0).0, &Files::new());
+    }
+
+    /// Prints them, and fails unless the write may go on.
+    pub fn check(&self, options: &WarningOptions) -> Result<(), Failure> {
+        options.check(&self.0)
+    }
+
+    /// Like [`Warnings::check`]. A refusal because of a plain credential begins with `remedy`.
+    pub fn check_advising(&self, options: &WarningOptions, remedy: &str) -> Result<(), Failure> {
+        self.check(options).map_err(|failure| match failure.advice.clone() {
+            Some(advice) if !options.exposing(&self.0).is_empty() => failure.advise(format!("{remedy}. {advice}")),
+            _ => failure,
+        })
     }
 }

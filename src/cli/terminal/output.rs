@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::event::{PollFd, PollFlags, poll};
 use serde::Serialize;
@@ -147,9 +148,10 @@ pub(in crate::cli) fn note_withheld(keys: &[String]) {
 
 /// Asks whether to go on, if a person is there to answer.
 pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    if !can_ask() {
         return Ok(());
     }
+    HAS_ASKED.store(true, Ordering::Relaxed);
     // If stderr is closed, the answer is empty: no confirmation.
     let _ = write!(io::stderr(), "{} [y/N] ", harmless(question));
     let mut answer = String::new();
@@ -158,14 +160,26 @@ pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
     if agrees { Ok(()) } else { Err(Failure::failed("cancelled: nothing was changed")) }
 }
 
+/// Whether a person is there to answer a question.
+pub(in crate::cli) fn can_ask() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+static HAS_ASKED: AtomicBool = AtomicBool::new(false);
+
+/// Whether this process has waited for a person. Its running time then says nothing about the cluster.
+pub(in crate::cli) fn has_asked() -> bool {
+    HAS_ASKED.load(Ordering::Relaxed)
+}
+
 /// Whether a person is there, and agrees.
 pub(in crate::cli) fn offer(question: &str) -> bool {
-    io::stdin().is_terminal() && io::stderr().is_terminal() && confirm(question).is_ok()
+    can_ask() && confirm(question).is_ok()
 }
 
 /// Like [`confirm`], for what cannot be undone. Without a terminal, only `--yes` agrees.
 pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Failure> {
-    match (yes, io::stdin().is_terminal() && io::stderr().is_terminal()) {
+    match (yes, can_ask()) {
         (true, _) => Ok(()),
         (false, true) => confirm(question),
         (false, false) => {

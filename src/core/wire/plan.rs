@@ -13,7 +13,8 @@ const ANY: &str = "^";
 #[cfg(feature = "node")]
 pub(super) const NAMESPACE: &str = "^[A-Za-z0-9][A-Za-z0-9._/-]*$";
 
-/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert` and `check`.
+/// What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert`, `parents`, `check`
+/// and `outline`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -41,6 +42,15 @@ pub struct PlanRequest {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_object")]
     pub revert: Option<PlanRevert>,
+    /// New parents of the namespace. The plan then has only warnings and problems.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some")]
+    pub parents: Option<Vec<String>>,
+    /// A plan that the client has made itself. The response has only the warnings that the client cannot find: those of
+    /// instances, and of descendants that it may not read.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "some_objects")]
+    pub outline: Option<Vec<super::PlanOutline>>,
 }
 
 /// A file, with the options of `confman import`.
@@ -253,7 +263,8 @@ pub struct PlanValue {
 pub struct PlanNote {
     /// Warnings that stop: `empty-secret`, `placeholder`, `sops`, `ciphertext`, `credential`, `overrides-secret`,
     /// `unpaired-secret`, `broken-reference`, `variable-clash`, `stops-instances`, `changes-meaning`, `no-entries`,
-    /// `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `unresolved-reference`, `round-trip`,
+    /// `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `possible-credential`,
+    /// `unresolved-reference`, `round-trip`,
     /// `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `secret-reference`, `disarms-revert`, `old-values`,
     /// `unknown-parent`, `unknown-instances`, `layout`, `replaced-keys`, `unchecked`.
     /// Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`,

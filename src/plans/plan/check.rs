@@ -2,24 +2,50 @@
 //!
 //! Their plan is made from an [`Excerpt`], so its cost does not depend on the size of a namespace.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::make::{self, Source};
 use super::state::State;
 use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, general_note, kind, note};
 use crate::formats::shell_word;
 use crate::model::references::has_references;
-use crate::wire::{PlanNote, TxnOp, ValueType};
+use crate::wire::{PlanNote, PlanOutline, TxnOp, ValueType};
 
 /// Whether operations have the values of their secrets.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Secrets {
     Given,
+    /// Given to a cluster below format level 7, in which a write takes nothing from the entry that it overrides.
+    GivenBeforeUpgrade,
     Masked,
 }
 
 /// The warnings of a transaction. Of several operations on one entry, the last one counts.
 pub fn check(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> Vec<PlanNote> {
-    let mut state = State::from(excerpt);
+    check_with_outline(ops, excerpt, secrets).0
+}
+
+/// Like [`check()`], with the outline from which a node finds the [other warnings](super::Reach).
+pub fn check_with_outline(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> (Vec<PlanNote>, Vec<PlanOutline>) {
+    check_in(excerpt.into(), ops, secrets)
+}
+
+/// Like [`check()`], from all entries of the written namespaces and their relatives. It is slower, and has no limit.
+pub async fn read_and_check<S: Source>(source: &S, ops: Vec<TxnOp>) -> Result<Vec<PlanNote>, S::Error> {
+    let written: BTreeSet<String> = ops.iter().map(|op| op.name().0.to_owned()).collect();
+    let mut state = make::list(source, written.clone()).await?;
+    let heirs = written.iter().flat_map(|namespace| state.family.heirs(namespace)).map(str::to_owned);
+    let affected = heirs.chain(written.iter().cloned()).collect();
+    make::load(source, &mut state, affected).await?;
+    let is_listed = state.is_listed;
+    let (mut warnings, outline) = check_in(state, ops, Secrets::Given);
+    if is_listed && !outline.is_empty() {
+        warnings.extend(source.reach(outline).await?);
+    }
+    Ok(warnings)
+}
+
+fn check_in(mut state: State, ops: Vec<TxnOp>, secrets: Secrets) -> (Vec<PlanNote>, Vec<PlanOutline>) {
     let mut steps = BTreeMap::new();
     for op in ops {
         let (namespace, key, mut new) = op.into_new_value();
@@ -30,20 +56,25 @@ pub fn check(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> Vec<PlanNot
         if secrets == Secrets::Masked && state.own(&namespace, &key).is_some_and(|old| old.secret) {
             new.iter_mut().for_each(|new| new.value.clear());
         }
+        if let Some(new) = &mut new {
+            new.keeps_type &= secrets == Secrets::Given;
+        }
         state.stored.entry(namespace.clone()).or_default();
         let step = Step::new(&namespace, &key, new);
         steps.insert((namespace, key), step);
     }
     let wanted = Wanted { steps: steps.into_values().collect(), ..Wanted::default() };
-    let mut plan = Plan::new(state, wanted, Pace::Atomic).with_warnings();
+    let plan = Plan::new(state, wanted, Pace::Atomic);
+    // The plain values of a draft are stored already.
+    let mut plan = if secrets == Secrets::Given { plan.with_secret_overrides() } else { plan }.with_warnings();
 
     let mut warnings = std::mem::take(&mut plan.notes.warnings);
     if secrets == Secrets::Masked {
-        warnings.retain(|warning| warning.kind != kind::EMPTY_SECRET);
+        warnings.retain(|warning| warning.kind != kind::EMPTY_SECRET && warning.kind != kind::UNSET_SECRET);
     }
-    // These are usual in a file, so only single operations are warned of them.
-    for warning in plan.unresolved_values() {
-        if !warnings.contains(&warning) {
+    // These are usual in a file, so only single operations are warned of them. A draft may come from a file.
+    for warning in plan.unresolved_values(secrets == Secrets::Given) {
+        if !warnings.iter().any(|other| other.key == warning.key && other.message == warning.message) {
             warnings.push(warning);
         }
     }
@@ -56,7 +87,7 @@ pub fn check(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -> Vec<PlanNot
     if plan.state.limited_to.is_some() {
         warnings.push(unchecked("not all related entries could be read"));
     }
-    warnings
+    (warnings, plan.outline())
 }
 
 /// The warnings of a plan with these steps. The simulator computes them from a state of its own.
@@ -70,13 +101,6 @@ pub fn unchecked(why: &str) -> PlanNote {
     general_note(kind::UNCHECKED, format!("could not check for all mistakes: {why}"))
 }
 
-/// Says that the deletes of a namespace reach descendants which the caller may not read.
-pub fn unreadable_heirs(namespace: &str) -> PlanNote {
-    let why = "it has descendants that you may not read, and they may need the deleted entries. The role reader on them \
-               would show that";
-    note(kind::UNREADABLE_HEIRS, namespace, None, why)
-}
-
 fn reference_in_secret(step: &Step) -> Option<PlanNote> {
     let new = step.new.as_ref()?;
     let why = "the secret contains ${, which begins a reference if it is read with --resolve. There, $${ stands for \
@@ -88,6 +112,11 @@ fn reference_in_secret(step: &Step) -> Option<PlanNote> {
 /// Other tools take `NAME=VALUE`, so `confman set web PORT=8080 HOST=x` is a likely mistake.
 fn assignment(step: &Step) -> Option<PlanNote> {
     let (name, value) = step.key.split_once('=').filter(|(name, _)| !name.is_empty())?;
+    let new = step.new.as_ref()?;
+    // A key like `cn=admin` with an ordinary value is meant as it is.
+    if new.secret != Some(true) && !new.value.is_empty() && !new.value.contains('=') {
+        return None;
+    }
     let is_credential = credentials::evidence(name, ValueType::String, value).is_some();
     let value = if value.is_empty() || is_credential { "VALUE" } else { value };
     let command = format!("confman set {} {} {}", step.namespace, shell_word(name), shell_word(value));

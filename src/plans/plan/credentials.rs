@@ -1,5 +1,8 @@
-//! Guesses what a value is from its key and its form. Each guess takes time in proportion to the value.
+//! Guesses from its key and its form whether a value is a credential. Each guess takes time in proportion to the value.
+//!
+//! [`strong_evidence`] stops a write, so it leaves out settings and placeholders. [`evidence`] includes them.
 
+use super::placeholders::{is_ciphertext, is_placeholder, is_reference};
 use crate::wire::ValueType;
 
 /// How the name of a credential ends, in lower case and without separators.
@@ -10,8 +13,45 @@ const ENDINGS: &[&str] = &[
 ];
 /// These count only as a word of their own: `db.pass`, and not `bypass`.
 const LAST_WORDS: &[&str] = &["pass", "pwd"];
+/// The endings of a credential that a person chooses. It may be a number, or any word.
+const PASSWORDS: &[&str] = &["password", "passwd", "passphrase", "pass", "pwd"];
 /// The names of Kubernetes Secrets in Helm charts.
 const REFERENCES: &[&str] = &["existingsecret", "pullsecret"];
+/// After the name of a credential, these say which one it is: `API_TOKEN_PROD`.
+#[rustfmt::skip]
+const QUALIFIERS: &[&str] = &[
+    "prod", "production", "live", "staging", "stage", "dev", "development", "test", "qa", "uat", "local", "old", "new",
+    "previous", "current", "next", "primary", "secondary", "replica", "backup", "admin", "root", "ro", "rw", "readonly",
+    "eu", "us", "value", "plain", "base",
+];
+/// After the name of a credential, these name a setting about it: `TOKEN_URL`.
+#[rustfmt::skip]
+const ATTRIBUTES: &[&str] = &[
+    "url", "uri", "endpoint", "host", "file", "path", "dir", "location", "name", "names", "id", "arn", "ref", "env", "var",
+    "header", "cookie", "field", "param", "parameter", "attribute", "column", "table", "query", "claim", "prefix",
+    "suffix", "type", "format", "pattern", "regex", "regexp", "min", "max", "length", "size", "policy", "rules",
+    "strength", "complexity", "history", "algorithm", "alg", "algo", "encoder", "encoding", "encryption", "hash", "hasher",
+    "hashers", "hashing", "scheme", "method", "mode", "provider", "class", "store", "storage", "source", "backend",
+    "manager", "command", "cmd", "issuer", "audience", "scope", "ttl", "timeout", "expiry", "expiration", "expires",
+    "lifetime", "validity", "age", "interval", "rotation", "reset", "change", "recovery", "enabled", "required", "auth",
+    "authentication", "validator", "validators", "validation", "check", "label", "hint", "prompt", "message", "text",
+    "title", "subject", "template", "placeholder", "error", "version", "region", "namespace", "user", "username",
+];
+/// The values of switches.
+#[rustfmt::skip]
+const SWITCHES: &[&str] = &[
+    "true", "false", "yes", "no", "on", "off", "0", "1", "enabled", "disabled", "required", "optional", "auto", "default",
+    "always", "never", "include", "omit", "same-origin",
+];
+/// A value that begins like this says where a credential is.
+const LOCATIONS: &[&str] = &["./", "../", "~/", "file:", "classpath:", "env:", "vault:", "arn:"];
+
+/// A private key has one of these, as text or in base64.
+#[rustfmt::skip]
+const PRIVATE_KEYS: &[&str] = &[
+    "PRIVATE KEY-----", "PRIVATE KEY BLOCK-----", "AGE-SECRET-KEY-1", "PuTTY-User-Key-File-", "LS0tLS1CRUdJTiBQUklWQVRF",
+    "LS0tLS1CRUdJTiBSU0EgUFJJVkFU", "LS0tLS1CRUdJTiBFQyBQUklWQVRF", "LS0tLS1CRUdJTiBPUEVOU1NIIFBSSVZB",
+];
 
 /// The prefixes that issuers give their tokens, each with the least number of characters after it.
 #[rustfmt::skip]
@@ -22,83 +62,143 @@ const PREFIXES: &[(&str, usize)] = &[
     ("cfm_", 32),
 ];
 
-/// What people write until they have the real value, in lower case and without separators.
-#[rustfmt::skip]
-const PLACEHOLDERS: &[&str] = &[
-    "changeme", "changeit", "changethis", "replaceme", "fixme", "todo", "tbd", "placeholder", "redacted", "hidden",
-    "masked", "secret", "none", "null", "undefined", "dummy", "setme", "notset",
-];
+/// Decides whether a name and its value are a credential.
+type Judge = fn(&str, &str) -> bool;
 
-fn letters(text: &str) -> String {
-    text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
-}
-
-fn is_credential_name(name: &str) -> bool {
-    let name = name.trim_end_matches(|c: char| !c.is_ascii_alphabetic());
-    let (all, word) = (letters(name), name.rsplit(|c: char| !c.is_ascii_alphabetic()).next().unwrap_or_default());
-    let ends_with = |endings: &[&str]| endings.iter().any(|ending| all.ends_with(ending));
-    (ends_with(ENDINGS) && !ends_with(REFERENCES)) || LAST_WORDS.iter().any(|last| word.eq_ignore_ascii_case(last))
-}
-
-/// Whether a value names another one, like `${DB_PASSWORD}`.
-fn is_reference(value: &str) -> bool {
-    let is_variable =
-        |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-    let brackets = [("${", "}"), ("$(", ")"), ("{{", "}}"), ("#{", "}"), ("<", ">"), ("%", "%"), ("__", "__")];
-    brackets.iter().any(|(start, end)| value.starts_with(start) && value.ends_with(end))
-        || value.strip_prefix('$').is_some_and(is_variable)
-}
-
-pub(super) fn is_empty(value_type: ValueType, value: &str) -> bool {
-    value_type.as_text(value).trim().is_empty()
-}
-
-pub(super) fn is_placeholder(value: &str) -> bool {
-    let (value, word) = (value.trim(), letters(&value[..value.floor_char_boundary(64)]));
-    let is_mask = value.chars().all(|c| matches!(c, '*' | 'x' | 'X' | '.' | '?' | '-' | '\u{2022}'));
-    let is_request = word.starts_with("your") && (word.ends_with("here") || is_credential_name(&word));
-    is_mask || is_request || is_reference(value) || PLACEHOLDERS.contains(&word.as_str())
-}
-
-/// Whether it has a value that sops has encrypted. A list of those is one entry.
-pub(super) fn is_sops(value: &str) -> bool {
-    value.contains("ENC[AES256_GCM,")
-}
-
-/// Why a value looks like a credential.
+/// Why a value may be a credential.
 pub(super) fn evidence(key: &str, value_type: ValueType, value: &str) -> Option<&'static str> {
-    if value_type == ValueType::Boolean || !is_content(value_type.as_text(value).trim()) {
+    let is_named = |name: &str, value: &str| is_content(value) && is_credential_name(name);
+    find(key, value_type, value, is_named).or_else(|| strong_evidence(key, value_type, value))
+}
+
+/// Why a value is taken for a working credential.
+pub(super) fn strong_evidence(key: &str, value_type: ValueType, value: &str) -> Option<&'static str> {
+    find(key, value_type, value, is_credential)
+}
+
+fn find(key: &str, value_type: ValueType, value: &str, judge: Judge) -> Option<&'static str> {
+    let text = value_type.as_text(value).trim();
+    if value_type == ValueType::Boolean || !is_content(text) {
         return has_token_as_default(value).then_some("it has the form of a token");
     }
-    if matches!(value_type, ValueType::String | ValueType::Number) && is_credential_name(key) {
+    if matches!(value_type, ValueType::String | ValueType::Number) && judge(key, text) {
         return Some("by its name");
     }
-    if value.contains("PRIVATE KEY-----") || value.contains("PRIVATE KEY BLOCK-----") {
+    if PRIVATE_KEYS.iter().any(|mark| value.contains(mark)) {
         return Some("it has a private key");
     }
-    if value.split("://").skip(1).any(has_password) {
+    if value.split("://").skip(1).filter_map(password_of).any(|password| judge("password", password)) {
         return Some("it has a URL with a password");
     }
     if has_token(value) || has_token_as_default(value) {
         return Some("it has the form of a token");
     }
+    if is_kubernetes_secret(value) {
+        return Some("it is a Kubernetes Secret");
+    }
     // A whole file is a string.
     let is_yaml_file = [".yaml", ".yml"].iter().any(|extension| key.ends_with(extension));
     let value_type = if is_yaml_file { ValueType::Yaml } else { value_type };
-    (has_assignment(value_type, value) || has_variable(value)).then_some("a part of it has such a name")
+    (has_assignment(value_type, value, judge) || has_variable(value, judge)).then_some("a part of it has such a name")
+}
+
+/// A text in lower case and without separators.
+pub(super) fn letters(text: &str) -> String {
+    text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect()
+}
+
+/// The words of a name in lower case: `dbPassword_2` has `db` and `password`.
+pub(super) fn words(name: &str) -> Vec<String> {
+    let mut words = Vec::<String>::new();
+    let mut previous = ' ';
+    for letter in name.chars() {
+        if letter.is_ascii_alphabetic() {
+            let continues = previous.is_ascii_uppercase() || (previous.is_ascii_lowercase() && letter.is_lowercase());
+            match words.last_mut().filter(|_| continues) {
+                Some(word) => word.push(letter.to_ascii_lowercase()),
+                None => words.push(letter.to_ascii_lowercase().to_string()),
+            }
+        }
+        previous = letter;
+    }
+    words
+}
+
+/// Whether a name ends like that of a credential.
+pub(super) fn is_credential_name(name: &str) -> bool {
+    ending(&words(name)).is_some()
+}
+
+/// The ending of a credential that these words have. An ending has at most three words.
+fn ending(words: &[String]) -> Option<&'static str> {
+    let last = words.last()?;
+    let tail = words[words.len().saturating_sub(3)..].concat();
+    if REFERENCES.iter().any(|ending| tail.ends_with(ending)) {
+        return None;
+    }
+    let found = ENDINGS.iter().find(|ending| tail.ends_with(**ending));
+    found.or_else(|| LAST_WORDS.iter().find(|word| **word == last.as_str())).copied()
+}
+
+/// Whether any word of a name is that of a credential, and the value could be one.
+fn is_credential(name: &str, value: &str) -> bool {
+    let words = words(name);
+    let Some((end, ending)) = (1..=words.len()).rev().find_map(|end| Some((end, ending(&words[..end])?))) else {
+        return false;
+    };
+    let rest = &words[end..];
+    let is_password = PASSWORDS.contains(&ending);
+    let is_qualified = rest.iter().all(|word| QUALIFIERS.contains(&word.as_str()));
+    if is_setting(value) || rest.iter().any(|word| ATTRIBUTES.contains(&word.as_str())) {
+        false
+    } else if is_qualified {
+        is_password || value.len() > QUANTITY_BYTES_MAX || !is_quantity(value)
+    } else {
+        // The further words are unknown, so the value must speak for itself.
+        let is_variable = !name.contains(|c: char| c.is_ascii_lowercase()) && !LAST_WORDS.contains(&ending);
+        let is_word = value.len() >= 6 && !value.contains([' ', ',']) && !is_quantity(value);
+        is_word && ((is_password && is_variable) || value.contains(|c: char| c.is_ascii_digit()))
+    }
+}
+
+/// A longer number is not a limit, like that of `max_token`.
+const QUANTITY_BYTES_MAX: usize = 10;
+
+/// Whether it is a number, perhaps with a unit, like `3600s` or `PT15M`.
+fn is_quantity(value: &str) -> bool {
+    let value = value.strip_prefix("PT").unwrap_or(value);
+    let unit = value.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.' || c == '-');
+    let is_unit = unit.len() <= 3 || ["seconds", "minutes", "hours", "days"].contains(&unit.trim());
+    unit.len() < value.len() && is_unit && !unit.contains(|c: char| c.is_ascii_digit())
+}
+
+/// Whether a value is known not to be a password: a switch, a location, a label, a placeholder or ciphertext.
+fn is_setting(value: &str) -> bool {
+    // A key in base64 may begin with a slash too.
+    let is_path = value.starts_with('/') && (value.contains('.') || !value.contains(|c: char| c.is_ascii_uppercase()));
+    let is_url =
+        value.split_once("://").is_some_and(|(scheme, _)| scheme.bytes().all(|byte| byte.is_ascii_lowercase()));
+    let is_location = is_path || is_url || LOCATIONS.iter().any(|start| value.starts_with(start));
+    let is_label = value.contains(' ') && !value.contains('\n') && value.to_ascii_lowercase().contains("password");
+    let is_switch = SWITCHES.iter().any(|word| value.eq_ignore_ascii_case(word));
+    !is_content(value) || is_switch || is_location || is_label || is_placeholder(value) || is_ciphertext(value)
 }
 
 fn is_content(value: &str) -> bool {
     !matches!(value, "" | "true" | "false" | "null") && !is_reference(value)
 }
 
-/// Of the rest of a URL after `://`.
-fn has_password(rest: &str) -> bool {
-    let authority = rest.split(|c: char| c.is_whitespace() || "/?#\"".contains(c)).next().unwrap_or_default();
-    authority
-        .rsplit_once('@')
-        .and_then(|(user, _)| user.split_once(':'))
-        .is_some_and(|(_, password)| is_content(password))
+/// The password in the rest of a URL after `://`.
+fn password_of(rest: &str) -> Option<&str> {
+    let authority = rest.split(|c: char| c.is_whitespace() || "/?#\"".contains(c)).next()?;
+    let (user, _) = authority.rsplit_once('@')?;
+    user.split_once(':').map(|(_, password)| password)
+}
+
+fn is_kubernetes_secret(value: &str) -> bool {
+    let has_kind = value.lines().any(|line| line.trim_end() == "kind: Secret")
+        || [r#""kind":"Secret""#, r#""kind": "Secret""#].iter().any(|member| value.contains(member));
+    has_kind && value.contains("apiVersion") && (value.contains("data") || value.contains("stringData"))
 }
 
 fn has_token(text: &str) -> bool {
@@ -125,7 +225,7 @@ fn is_token(word: &str) -> bool {
 }
 
 /// Finds `Password=...` in a connection string, and `"password": ...` in a document.
-fn has_assignment(value_type: ValueType, value: &str) -> bool {
+fn has_assignment(value_type: ValueType, value: &str, judge: Judge) -> bool {
     let parts = Vec::from_iter(value.split_inclusive(['=', ':']));
     parts.windows(2).any(|pair| {
         let (name, sign) = pair[0].split_at(pair[0].len() - 1);
@@ -134,18 +234,19 @@ fn has_assignment(value_type: ValueType, value: &str) -> bool {
         let name = name.rsplit(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).next().unwrap_or_default();
         let content = pair[1].trim_start_matches([' ', '"', '\'']);
         let is_nested = content.starts_with(['{', '[', '$', '<', '\n']) || pair[1].trim_start().starts_with("\"\"");
+        // The parts end at a colon, so this is the scheme of a URL.
+        let is_nested = is_nested || ["http:", "https:", "file:"].contains(&content);
         let content = content.split([';', '&', ',', '"', '\'', '}', '\n']).next().unwrap_or_default();
-        (sign == "=" || is_member) && !is_nested && is_content(content.trim()) && is_credential_name(name)
+        (sign == "=" || is_member) && !is_nested && judge(name, content.trim())
     })
 }
 
 /// Finds an item like `{"name":"DB_PASSWORD","value":"..."}`, as containers have them.
-fn has_variable(value: &str) -> bool {
+fn has_variable(value: &str, judge: Judge) -> bool {
     let words =
         Vec::from_iter(value.split(|c: char| c.is_whitespace() || "\"',:".contains(c)).filter(|it| !it.is_empty()));
     words.windows(4).any(|words| {
-        let is_item = matches!(words, ["name", name, "value", _] if is_credential_name(name));
-        is_item && !words[3].starts_with(['}', '-', '{']) && is_content(words[3])
+        matches!(words, ["name", name, "value", value] if !value.starts_with(['}', '-', '{']) && judge(name, value))
     })
 }
 
@@ -161,10 +262,16 @@ mod tests {
         for (key, value_type, value) in [
             ("db.password", Text, "hunter2"),
             ("api.token", Text, &default),
-            ("DB_PASS", Text, "x"),
+            ("DB_PASS", Text, "a"),
+            ("DB_PASSWORD_PROD", Text, "lantern"),
+            ("DB_PASSWORD_REPORTING", Text, "lantern"),
+            ("passwords.password.billing", Text, "lantern-5521"),
+            ("apiKeyStaging", Text, "a"),
+            ("manifest", Text, "apiVersion: v1\nkind: Secret\ndata:\n  a: YQ==\n"),
+            ("settings", Text, "<a>\n-----BEGIN PRIVATE KEY-----\n</a>"),
             ("Smtp:Password2", Number, "1234"),
-            ("stripe.apiKey", Text, "x"),
-            ("AWS_SECRET_ACCESS_KEY", Text, "x"),
+            ("stripe.apiKey", Text, "a"),
+            ("AWS_SECRET_ACCESS_KEY", Text, "/aB3+x"),
             ("id", Text, &aws),
             ("header", Text, &github),
             ("session", Text, "eyJhbGc.eyJzdWI.c2ln"),
@@ -176,11 +283,16 @@ mod tests {
             ("env", Json, r#"[{"name":"DB_PASSWORD","value":"b"}]"#),
             ("users", Yaml, "- name: a\n  token: b\n"),
         ] {
-            assert!(evidence(key, value_type, value).is_some(), "{key} {value}");
+            assert!(strong_evidence(key, value_type, value).is_some(), "{key} {value}");
         }
         for (key, value_type, value) in [
             ("password.min-length", Number, "12"),
             ("token.url", Text, "https://login.example.org:8443/token?a=b@c"),
+            ("password.encoder", Text, "argon2id"),
+            ("password_encryption", Text, "scram-sha-256"),
+            ("TOKEN_REFRESH", Text, "3600000ms"),
+            ("token.signer", Text, "internal"),
+            ("PASSWORD_FILE", Text, "/run/secrets/db"),
             ("cache.bypass", Text, "never"),
             ("sort.key", Text, "name"),
             ("require.password", Boolean, "true"),
@@ -202,21 +314,19 @@ mod tests {
     }
 
     #[test]
-    fn placeholders_are_told_from_passwords() {
-        for value in [
-            "CHANGE_ME",
-            "changeme\n",
-            "<password>",
-            "${DB_PASSWORD}",
-            "$TOKEN",
-            "****",
-            "your-api-key-here",
-            "(secret)",
+    fn settings_and_placeholders_are_only_weak_evidence() {
+        for (key, value) in [
+            ("DB_PASSWORD", "changeme"),
+            ("db.password", "ENC(c2VjcmV0)"),
+            ("require_password", "Yes"),
+            ("max_token", "4096"),
+            ("proxy_pass", "http://backend"),
+            ("tls.private_key", "/etc/ssl/shop.key"),
+            ("login.password", "Enter your password"),
+            ("db.url", "postgres://user:password@localhost/shop"),
         ] {
-            assert!(is_placeholder(value), "{value}");
-        }
-        for value in ["hunter2", "$2b$12$abc", "x7", "todo-4711", "yourself"] {
-            assert!(!is_placeholder(value), "{value}");
+            assert!(evidence(key, Text, value).is_some(), "{key}");
+            assert_eq!(strong_evidence(key, Text, value), None, "{key}");
         }
     }
 }

@@ -19,9 +19,12 @@ pub const UNSET_SECRET: &str = "unset-secret";
 pub const UNPAIRED_SECRET: &str = "unpaired-secret";
 pub const OVERRIDES_SECRET: &str = "overrides-secret";
 pub const CREDENTIAL: &str = "credential";
+pub const POSSIBLE_CREDENTIAL: &str = "possible-credential";
+/// Only nodes of version 0.6.0 send it.
 pub const OLD_VALUES: &str = "old-values";
 pub const UNKNOWN_PARENT: &str = "unknown-parent";
 pub const UNKNOWN_HEIRS: &str = "unknown-heirs";
+/// Only nodes of version 0.6.0 send it.
 pub const UNREADABLE_HEIRS: &str = "unreadable-heirs";
 pub const STOPS_INSTANCES: &str = "stops-instances";
 pub const UNKNOWN_INSTANCES: &str = "unknown-instances";
@@ -72,6 +75,7 @@ const WARNINGS: &[(&str, Severity)] = &[
     (FILE, Severity::Deniable),
     (TYPE_CHANGE, Severity::Deniable),
     (UNSET_SECRET, Severity::Deniable),
+    (POSSIBLE_CREDENTIAL, Severity::Deniable),
     (UNRESOLVED_REFERENCE, Severity::Deniable),
     (ROUND_TRIP, Severity::Deniable),
     (UNKNOWN_HEIRS, Severity::Deniable),
@@ -91,7 +95,7 @@ const WARNINGS: &[(&str, Severity)] = &[
 const IMPLIED: &[(&str, &str)] = &[
     (EMPTY_SECRET, UNSET_SECRET),
     (PLACEHOLDER, UNSET_SECRET),
-    (CREDENTIAL, UNSET_SECRET),
+    (CREDENTIAL, POSSIBLE_CREDENTIAL),
     (BROKEN_REFERENCE, UNRESOLVED_REFERENCE),
 ];
 

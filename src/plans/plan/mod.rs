@@ -11,13 +11,17 @@
 //! | `make.rs` | reads what a wish needs |
 //! | `state.rs`, `family.rs` | what is: entries, and parents |
 //! | `files.rs`, `wishes.rs` | what files want; what edits, promotions and rollbacks want |
+//! | `inherited.rs` | the items of a file that only repeat inherited entries |
 //! | `revert/` | what a revert wants |
 //! | `nesting.rs` | the label `nested.joined` of steps |
 //! | `effects.rs` | effective entries before and after, and the namespaces that a step reaches |
 //! | `kind.rs` | the kinds of notes, and which warnings stop a write |
-//! | `warnings.rs`, `credentials.rs` | what is probably a mistake |
+//! | `warnings.rs`, `guards.rs`, `pairs.rs` | what is probably a mistake |
+//! | `credentials.rs`, `placeholders.rs` | what a value looks like |
 //! | `types.rs`, `enclosing.rs` | the type of a value without one; keys within an inherited `json` entry |
+//! | `overrides.rs` | what a step takes from the entry that it overrides |
 //! | `check.rs`, `excerpt.rs` | the warnings of single writes, from few entries |
+//! | `outline.rs`, `reach.rs`, `exposure.rs` | what only a node can find: harm to hidden descendants, and to instances |
 //! | `way_back.rs` | what an imported file loses on its way back |
 //! | `route.rs`, `drafts.rs` | the order of writes, their transactions, and their change requests |
 //! | `limits.rs` | the checks of quotas and schemas that a dry run cannot make |
@@ -30,13 +34,24 @@ mod effects;
 mod enclosing;
 #[cfg(feature = "node")]
 mod excerpt;
+#[cfg(feature = "node")]
+mod exposure;
 mod family;
 #[cfg(feature = "node")]
 mod files;
+mod guards;
+#[cfg(feature = "node")]
+mod inherited;
 pub mod kind;
 mod limits;
 mod make;
 mod nesting;
+mod outline;
+mod overrides;
+mod pairs;
+mod placeholders;
+#[cfg(feature = "node")]
+mod reach;
 mod references;
 mod replaced_keys;
 mod revert;
@@ -53,22 +68,25 @@ mod wishes;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[cfg(feature = "node")]
-pub use self::check::{Secrets, check, check_steps, unchecked, unreadable_heirs};
+pub use self::check::{Secrets, check, check_steps, check_with_outline, read_and_check, unchecked};
 pub use self::drafts::Drafts;
 pub use self::effects::{Effect, Seen};
-pub use self::enclosing::enclosing_keys;
 #[cfg(feature = "node")]
 pub use self::excerpt::Excerpt;
+#[cfg(feature = "node")]
+pub use self::exposure::{Follower, unknown_instances};
 use self::family::Family;
 pub use self::family::is_within;
 #[cfg(feature = "node")]
 pub use self::files::{File, FileOptions};
 pub use self::make::{Listed, Source, Unplanned, Wish, make};
+#[cfg(feature = "node")]
+pub use self::reach::{IN_HIDDEN_DESCENDANT, Reach};
 pub use self::revert::{Events, Revert, writes_entry};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
 pub use self::types::{Overridden, Typing};
-pub use self::warnings::overrides_own_secret;
+pub use crate::model::enclosing_keys;
 use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// See the module.
@@ -142,6 +160,9 @@ struct Wanted {
     removed: Option<String>,
     /// The namespaces in which the wish decides how keys are nested.
     nesting: BTreeMap<String, nesting::Nesting>,
+    /// How files spell the values of steps, by namespace and key.
+    #[cfg(feature = "node")]
+    spellings: BTreeMap<String, BTreeMap<String, crate::formats::spelling::Spelling>>,
     notes: Notes,
 }
 
@@ -150,10 +171,14 @@ impl Step {
         Step { namespace: namespace.to_owned(), key: key.to_owned(), new, line: None, origin: None, is_unread: false }
     }
 
+    /// Whether it gives its entry an earlier value.
+    fn restores_entry(&self) -> bool {
+        self.origin.as_ref().is_some_and(|origin| origin.namespace == self.namespace && origin.key == self.key)
+    }
+
     /// Whether it gives its entry an earlier secret.
     fn restores_secret(&self) -> bool {
-        let is_own = |origin: &Entry| origin.namespace == self.namespace && origin.key == self.key;
-        self.origin.as_ref().is_some_and(|origin| origin.secret && is_own(origin))
+        self.restores_entry() && self.origin.as_ref().is_some_and(|origin| origin.secret)
     }
 
     fn note(&self, kind: &str, message: impl Into<String>) -> PlanNote {
@@ -163,7 +188,11 @@ impl Step {
 
 /// A note about a namespace, or about one of its keys.
 pub fn note(kind: &str, namespace: &str, key: Option<&str>, message: impl Into<String>) -> PlanNote {
-    PlanNote { namespace: Some(namespace.to_owned()), key: key.map(str::to_owned), ..general_note(kind, message.into()) }
+    PlanNote {
+        namespace: Some(namespace.to_owned()),
+        key: key.map(str::to_owned),
+        ..general_note(kind, message.into())
+    }
 }
 
 /// A note about a whole write.
@@ -181,6 +210,7 @@ pub fn is_unchanged(old: &Entry, new: &NewValue) -> bool {
 impl Plan {
     /// Keeps what changes something. The warnings follow when the heirs are read.
     fn new(state: State, wanted: Wanted, pace: Pace) -> Plan {
+        let wanted = overrides::with_kept_types(&state, wanted);
         let Wanted { steps: wanted, mut settings, removed, mut notes, .. } = nesting::labelled(&state, wanted);
         let (mut steps, mut deletes) = (Vec::with_capacity(wanted.len()), Vec::new());
         for mut step in wanted {

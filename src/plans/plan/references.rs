@@ -49,8 +49,9 @@ impl Plan {
     }
 
     /// The values that steps set or uncover, if their references do not resolve. What was there before does not matter.
+    /// With `may_stop`, one that misspells a key is broken. Any other may be meant for the program, like `${HOME}`.
     #[cfg(feature = "node")]
-    pub(super) fn unresolved_values(&self) -> Vec<PlanNote> {
+    pub(super) fn unresolved_values(&self, may_stop: bool) -> Vec<PlanNote> {
         let mut found = Vec::new();
         for namespace in self.namespaces() {
             let mut resolver = self.resolver(|key| self.after(namespace, key));
@@ -58,11 +59,21 @@ impl Plan {
                 if let Some(new) = self.after(namespace, &step.key)
                     && let Err(Unresolved::Broken(why)) = resolver.resolve(&step.key, referent(new))
                 {
-                    found.push(warning(namespace, &step.key, &why));
+                    let is_broken = may_stop && self.misses_key(namespace, &step.key, new.value.unwrap_or_default());
+                    let kind = if is_broken { kind::BROKEN_REFERENCE } else { kind::UNRESOLVED_REFERENCE };
+                    found.push(note(kind, namespace, Some(&step.key), warning(namespace, &step.key, &why).message));
                 }
             }
         }
         found
+    }
+
+    /// Whether a value of one line refers to itself or to a missing key, by a name that is not that of a variable.
+    #[cfg(feature = "node")]
+    fn misses_key(&self, namespace: &str, key: &str, value: &str) -> bool {
+        let names = value.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+        let mut keys = names.filter(|name| name.contains(char::is_lowercase) && !name.contains([':', ' ']));
+        !value.trim_end().contains('\n') && keys.any(|name| name == key || self.after(namespace, name).is_none())
     }
 
     fn resolver<'a>(&'a self, find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolver<impl FnMut(&str) -> Found, Unread> {
@@ -70,7 +81,7 @@ impl Plan {
     }
 
     /// Those of a namespace, before or after the plan.
-    fn referring_keys<'a>(&'a self, namespace: &'a str) -> Vec<&'a str> {
+    pub(super) fn referring_keys<'a>(&'a self, namespace: &'a str) -> Vec<&'a str> {
         let stored = self.state.entries(namespace).map(|entry| (&entry.key, &entry.value));
         let new = self.steps_of(namespace).filter_map(|step| Some((&step.key, &step.new.as_ref()?.value)));
         stored.chain(new).filter(|(_, value)| has_references(value)).map(|(key, _)| key.as_str()).collect()
@@ -87,7 +98,7 @@ fn warning(namespace: &str, key: &str, why: &str) -> PlanNote {
     note(kind::BROKEN_REFERENCE, namespace, Some(key), format!("its references would not resolve: {why}"))
 }
 
-fn referent(seen: Seen<'_>) -> Referent {
+pub(super) fn referent(seen: Seen<'_>) -> Referent {
     let Some(value) = seen.value else { return Referent::masked() };
     let text = seen.value_type.as_text(value).to_owned();
     Referent { text, is_string: seen.value_type == ValueType::String, is_secret: false, has_defaults: true }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Effect, Plan, Step, credentials, general_note, kind, note, types};
+use super::{Effect, Plan, Step, general_note, kind, note, types};
 use crate::wire::{PlanNote, Variables};
 
 impl Plan {
@@ -22,7 +22,9 @@ impl Plan {
         // One warning says enough.
         let of_secrets = overrides.iter().filter(|it| it.kind == kind::OVERRIDES_SECRET);
         let named = BTreeSet::from_iter(of_secrets.map(|it| (&it.namespace, &it.key)));
-        found.retain(|it| it.kind != kind::CREDENTIAL || !named.contains(&(&it.namespace, &it.key)));
+        let is_of_credential =
+            |note: &PlanNote| note.kind == kind::CREDENTIAL || note.kind == kind::POSSIBLE_CREDENTIAL;
+        found.retain(|note| !is_of_credential(note) || !named.contains(&(&note.namespace, &note.key)));
         found.extend(overrides);
         found.extend(self.types_of_heirs(&affected));
         for namespace in &self.notes.with_credentials {
@@ -35,6 +37,7 @@ impl Plan {
                 ));
             }
         }
+        found.extend(self.unpaired_secrets());
         found.extend(self.variable_clashes(&affected));
         found.extend(self.broken_references(&affected));
         found.extend(self.by_key.keys().flat_map(|namespace| self.replaced_keys(namespace)));
@@ -61,33 +64,6 @@ impl Plan {
             return None;
         };
         Some(general_note(kind::UNKNOWN_HEIRS, why))
-    }
-
-    fn of_value(&self, step: &Step) -> Vec<PlanNote> {
-        let Some(new) = &step.new else { return Vec::new() };
-        let is_secret = new.secret == Some(true);
-        let doubt = if credentials::is_sops(&new.value) {
-            Some(step.note(kind::SOPS, "the value is still encrypted with sops. Decrypt the file first"))
-        } else if !is_secret {
-            let evidence = credentials::evidence(&step.key, new.value_type, &new.value);
-            evidence.map(|why| {
-                step.note(kind::CREDENTIAL, format!("it looks like a credential ({why}), and is not a secret"))
-            })
-        } else if step.is_unread {
-            // The plan has not read this secret.
-            None
-        } else if credentials::is_empty(new.value_type, &new.value) {
-            Some(step.note(kind::EMPTY_SECRET, "the secret gets an empty value"))
-        } else {
-            let is_placeholder = credentials::is_placeholder(&new.value);
-            is_placeholder.then(|| step.note(kind::PLACEHOLDER, "the secret gets what looks like a placeholder"))
-        };
-        let old_values = (is_secret && self.replaced(step).is_some_and(|old| !old.secret)).then(|| {
-            let why = "it was not a secret before. Its old values remain readable in the history, the audit log and \
-                       backups: change the password";
-            step.note(kind::OLD_VALUES, why)
-        });
-        doubt.into_iter().chain(old_values).collect()
     }
 
     /// The types that change only for an heir, because it has the key from another parent before or afterwards.
@@ -145,7 +121,8 @@ impl Plan {
                     let step = self.step(new.source, key);
                     let is_uncovered = step.is_none() && self.step(old.source, key).is_some();
                     if old.is_secret() && old.source != *namespace && !new.is_secret() && !is_uncovered {
-                        let why = overriding(namespace) + old.source;
+                        let why =
+                            format!("a plain value overrides the secret that {namespace} inherits from {}", old.source);
                         let warning = note(kind::OVERRIDES_SECRET, new.source, Some(key), why);
                         found
                             .entry((new.source, *key))
@@ -158,7 +135,7 @@ impl Plan {
     }
 
     /// `confman run` starts nothing if two keys are one variable.
-    fn variable_clashes(&self, affected: &[&str]) -> Vec<PlanNote> {
+    pub(super) fn variable_clashes(&self, affected: &[&str]) -> Vec<PlanNote> {
         if self.settings.is_empty() && self.steps.iter().all(|step| self.replaced(step).is_some()) {
             return Vec::new();
         }
@@ -175,8 +152,12 @@ impl Plan {
                 continue;
             }
             for namespace in affected {
-                let keys =
-                    Vec::from_iter(rivals.iter().map(|it| it.1).filter(|key| self.after(namespace, key).is_some()));
+                let has_variable = |(name, key): &&(String, &str)| {
+                    let own_name =
+                        |seen: super::Seen<'_>| Variables::name_of(key, Variables::keeps_name(seen.labels)).ok();
+                    self.after(namespace, key).and_then(own_name).is_some_and(|own| own == *name)
+                };
+                let keys: Vec<&str> = rivals.iter().filter(has_variable).map(|(_, key)| *key).collect();
                 let Some(key) = keys.iter().rfind(|key| self.before(namespace, key).is_none()) else { continue };
                 let Some(other) = keys.iter().find(|other| *other != key) else { continue };
                 let source = self.after(namespace, key).map_or(*namespace, |seen| seen.source);
@@ -204,16 +185,6 @@ impl Plan {
         };
         self.by_key.keys().filter_map(warn).collect()
     }
-}
-
-/// The message of [`kind::OVERRIDES_SECRET`], up to the namespace of the secret.
-fn overriding(heir: &str) -> String {
-    format!("a plain value overrides the secret that {heir} inherits from ")
-}
-
-/// Whether it warns of a secret that the written namespace inherits, and not only one of its descendants.
-pub fn overrides_own_secret(warning: &PlanNote) -> bool {
-    warning.namespace.as_ref().is_some_and(|written| warning.message.starts_with(&overriding(written)))
 }
 
 fn type_change(effect: &Effect<'_>) -> Option<PlanNote> {

@@ -29,8 +29,8 @@ fn set_keeps_an_inherited_type_and_still_replays() {
     }
     assert_eq!(admin.get("config/prod/a")["type"], "boolean");
     narrow.says("set prod a false", 0, "version 2");
-    assert_eq!(narrow.says("set prod b maybe", 0, "from boolean to string").matches("the type").count(), 1);
-    narrow.says("set prod a False", 0, "--type boolean");
+    narrow.says("set prod b maybe", 3, "has the type boolean");
+    narrow.says("set prod b maybe --type string", 0, "from boolean to string");
 }
 
 #[test]
@@ -40,22 +40,28 @@ fn single_writes_warn_once_of_each_mistake() {
     admin.says("set base db.host h", 0, "the namespace base is new");
     admin.put_secret("base/token", "t");
     admin.inherit("prod", &["base"]).expect(201);
-    for (words, input, expected) in [
-        ("set prod url ${db.host}", "", ""),
-        ("set prod typo ${db.hsot}", "", "\"db.hsot\", which does not exist"),
-        ("set prod password hunter2", "", "looks like a credential"),
-        ("set prod mq.password hunter2", "", "Then `confman erase prod mq.password` removes the plain one"),
-        ("set prod token hunter2", "", "overrides a secret"),
-        ("set prod DB_HOST h", "", "the variable DB_HOST"),
-        ("set prod PORT=8080 HOST=x", "", "`confman set prod PORT 8080`"),
-        ("set prod key --secret", "a${hunter2", "the secret contains ${"),
-        ("txn -", r#"{"ops":[{"set":{"namespace":"prdo","key":"k","value":"v"}}]}"#, "prdo is new"),
-        ("set prod Mq:Host h", "", ""),
-        ("set prod queue x${Mq:Host}", "", ""),
-        ("delete prod Mq:Host", "", "would be taken as a default"),
-        ("delete base db.host", "", "prod/url: its references would not resolve"),
+    // Each row has the kind that stops it, if any.
+    for (words, input, kind, expected) in [
+        ("set prod url ${db.host}", "", "", ""),
+        ("set prod typo ${db.hsot}", "", "broken-reference", "\"db.hsot\", which does not exist"),
+        ("set prod home ${HOME}", "", "", "\"HOME\", which does not exist"),
+        ("set prod password hunter2", "", "credential", "looks like a credential"),
+        ("set prod token hunter2", "", "", ""),
+        ("set prod DB_HOST h", "", "variable-clash", "the variable DB_HOST"),
+        ("set prod PORT=8080 HOST=x", "", "assignment", "`confman set prod PORT 8080`"),
+        ("set prod key --secret", "a${hunter2", "", "the secret contains ${"),
+        ("txn -", r#"{"ops":[{"set":{"namespace":"prdo","key":"k","value":"v"}}]}"#, "", "prdo is new"),
+        ("set prod Mq:Host h", "", "", ""),
+        ("set prod queue x${Mq:Host}", "", "", ""),
+        ("delete prod Mq:Host", "", "broken-reference", "would be taken as a default"),
+        ("delete base db.host", "", "broken-reference", "prod/url: its references would not resolve"),
     ] {
-        let (code, printed) = admin.run(words, input);
+        let (mut code, mut printed) = admin.run(words, input);
+        if !kind.is_empty() {
+            let option = format!("--allow-warning {kind}");
+            assert!(code == 3 && printed.contains(&option) && !printed.contains("hunter2"), "{words}: {printed}");
+            (code, printed) = admin.run(&format!("{words} {option}"), input);
+        }
         assert!(code == 0 && printed.contains(expected) && !printed.contains("hunter2"), "{words}: {printed}");
         assert_eq!(printed.matches("warning:").count(), usize::from(!expected.is_empty()), "{words}: {printed}");
     }
@@ -96,9 +102,10 @@ fn a_reviewer_sees_the_warnings_that_the_grants_allow() {
     assert_eq!(warnings(&admin.show(&change)), ["broken-reference base url", "broken-reference hidden link"]);
 
     let reviewer = User::with(&cluster, json!({ "name": "r", "grants": [{ "role": "publisher", "prefix": "base" }] }));
-    assert_eq!(warnings(&reviewer.show(&change)), ["broken-reference base url", "unreadable-heirs base -"]);
+    assert_eq!(warnings(&reviewer.show(&change)), ["broken-reference base url", "broken-reference base host"]);
     let with_digest = format!("approve --digest {}", text(&change["digest"]));
-    for words in ["show", "show -o json", "approve", &with_digest, "publish"] {
+    reviewer.says(&format!("change publish {}", text(&change["id"])), 3, "--allow-warning broken-reference");
+    for words in ["show", "show -o json", "approve", &with_digest, "publish --allow-warning broken-reference"] {
         reviewer.says(&format!("change {words} {}", text(&change["id"])), 0, "would not resolve");
     }
     assert!(warnings(&admin.show(&change)).is_empty());
@@ -127,15 +134,16 @@ fn set_takes_the_type_of_an_inherited_member_and_keeps_text_over_a_null() {
         assert_eq!(admin.get(&format!("config/prod/{encoded}"))["type"], value_type, "{key}");
     }
     admin.says("set prod net.list[0].port 3", 0, "replaces the whole list");
-    admin.says("set prod login.user v", 0, "a part of the inherited secret");
+    admin.says("set prod login.user v", 0, "created");
+    assert_eq!(admin.get("config/prod/login.user")["secret"], true);
 }
 
 #[test]
 fn set_explains_an_assignment_and_does_not_repeat_its_password() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    let printed = admin.says("set app DB_PASSWORD=hunter3 X=y", 0, "DB_PASSWORD VALUE");
-    assert_eq!(printed.matches("hunter3").count(), 1, "{printed}");
+    let printed = admin.says("set app DB_PASSWORD=hunter3 X=y", 3, "DB_PASSWORD VALUE");
+    assert!(!printed.contains("hunter3"), "{printed}");
     admin.says("set app PORT=80", 2, "instead of KEY=VALUE");
     admin.says("set app A=1 B=2 C=3", 2, "instead of KEY=VALUE");
 }

@@ -8,7 +8,8 @@ use serde_json::json;
 use super::layout::{self, Found};
 use super::proposal::{self, Proposal};
 use super::report::Report;
-use crate::cli::bulk::plan::notes::{self, Files, WarningOptions};
+use crate::cli::bulk::plan::consent::{Asking, WarningOptions};
+use crate::cli::bulk::plan::notes::{self, Files};
 use crate::cli::bulk::plan::{self, show, write};
 use crate::cli::connection::ConnectionOptions;
 use crate::cli::input::InputOptions;
@@ -45,7 +46,7 @@ pub(in crate::cli) struct Apply {
     settings_only: bool,
     #[command(flatten)]
     input: InputOptions,
-    /// Do not ask on a terminal.
+    /// Do not ask on a terminal. A warning of harm still stops the command.
     #[arg(long, short)]
     yes: bool,
     #[command(flatten)]
@@ -83,12 +84,13 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
         refusal = None;
         notes::refuse_problems(&plan.notes.problems, &names)?;
         let (writer, mut out) = (review.writer(client.clone()), Report::new(format, &plan, &names));
-        let told = arguments.warnings.tell(&plan, &names);
+        arguments.warnings.print(&plan, &names);
         let how = if review.propose.is_some() { Review::Always } else { Review::IfNeeded };
         let route = write::rehearse(&writer, &plan, how, *check, Some(&names)).await?;
         let drafts = plan.drafts(&route.draft);
         out.plan(&route, &drafts, &without_file(&client, &names, arguments).await?);
         let summary = show::summary(&plan);
+        let told = arguments.warnings.decide(&plan.notes.warnings, Asking::unless(arguments.yes || *check));
         let outcome = if told.is_err() || (*check && plan.is_empty()) {
             told
         } else if *check {

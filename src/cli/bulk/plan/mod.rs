@@ -3,11 +3,13 @@
 //! | file | contents |
 //! |---|---|
 //! | here | options, and all steps for `promote`, `revert`, `rollback --to` and `namespaces delete` |
+//! | `consent.rs` | whether a write goes on despite its warnings |
 //! | `notes.rs` | warnings and problems as text |
 //! | `revisions.rs` | what the recent changes tell about the revisions of a revert |
 //! | `show.rs` | the steps as a diff, as rows and as JSON |
 //! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
 
+pub(in crate::cli) mod consent;
 pub(in crate::cli) mod notes;
 pub(in crate::cli) mod revisions;
 pub(in crate::cli) mod show;
@@ -15,7 +17,8 @@ pub(in crate::cli) mod write;
 
 use serde_json::json;
 
-use self::notes::{Files, WarningOptions};
+use self::consent::{Asking, WarningOptions};
+use self::notes::Files;
 use crate::cli::connection::Format;
 use crate::cli::output::{self, Screen, count};
 use crate::cli::review::change::{self, ReviewOptions};
@@ -31,11 +34,11 @@ pub(in crate::cli) struct PlanOptions {
     /// Show the changes, and let the cluster check them, without making them.
     #[arg(long)]
     pub dry_run: bool,
-    /// Do not ask on a terminal.
+    /// Do not ask on a terminal. A warning of harm still stops the command.
     #[arg(long, short)]
     pub yes: bool,
     #[command(flatten)]
-    warnings: WarningOptions,
+    pub warnings: WarningOptions,
 }
 
 /// What became of a plan.
@@ -67,7 +70,7 @@ pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Res
     })
 }
 
-/// Prints the steps and the notes of a plan. Fails if it has problems, or warnings that are denied.
+/// Prints the steps and the notes of a plan. Fails if it has problems, or warnings that stop it.
 pub(in crate::cli) fn present(plan: &Plan, options: &PlanOptions, format: Format) -> Result<(), Failure> {
     notes::refuse_problems(&plan.notes.problems, &Files::new())?;
     if format == Format::Text && !plan.is_empty() {
@@ -76,7 +79,8 @@ pub(in crate::cli) fn present(plan: &Plan, options: &PlanOptions, format: Format
         let has_rows = !screen.is_terminal() && !plan.is_revert();
         output::print_painted(&if has_rows { show::rows(plan, screen) } else { show::text(plan, screen) })?;
     }
-    options.warnings.tell(plan, &Files::new())
+    options.warnings.print(plan, &Files::new());
+    options.warnings.decide(&plan.notes.warnings, Asking::unless(options.yes || options.dry_run))
 }
 
 fn changes(plan: &Plan) -> String {
@@ -153,7 +157,7 @@ async fn restore_unread(
     if let Some(reason) = &review.propose {
         return Ok(Made::Proposed(Box::new(change::propose_way_back(client, review, reason, &way_back).await?)));
     }
-    let draft = way_back.prepare(client, reason).await?;
+    let draft = way_back.prepare(&review.proposer(client.clone()), reason).await?;
     if draft.approvals_needed > 0 {
         return Ok(Made::Proposed(Box::new(change::summary(draft))));
     }

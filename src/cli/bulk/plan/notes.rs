@@ -1,12 +1,10 @@
 //! The warnings and problems of a plan as text.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use clap::builder::PossibleValuesParser;
+use std::collections::BTreeMap;
 
 use crate::cli::Failure;
-use crate::cli::output::{self, count};
-use crate::plan::{Plan, kind};
+use crate::cli::output;
+use crate::plan::kind;
 use crate::wire::PlanNote;
 
 /// The maximum number of lines in a list.
@@ -16,19 +14,6 @@ const PLACES_MAX: usize = 8;
 
 /// The name of the file of each namespace, if there are several files.
 pub(in crate::cli) type Files = BTreeMap<String, String>;
-
-#[derive(clap::Args)]
-pub(in crate::cli) struct WarningOptions {
-    /// Write nothing if there is a warning, like a type that changes, or a password that is not a secret.
-    #[arg(long)]
-    deny_warnings: bool,
-    /// Accept the warnings of this kind, also with --deny-warnings. They are still printed. Can be repeated.
-    #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(kind::warnings()))]
-    allow_warning: Vec<String>,
-    /// Print each warning. By default, those of one kind are summed up.
-    #[arg(long)]
-    all_warnings: bool,
-}
 
 fn line(note: &PlanNote, files: &Files) -> String {
     let file = note.namespace.as_ref().and_then(|namespace| files.get(namespace));
@@ -85,8 +70,8 @@ pub(in crate::cli) fn warn<'a>(warnings: impl IntoIterator<Item = &'a PlanNote>,
 }
 
 /// Like [`warn`], with one warning for each kind.
-fn warn_briefly(notes: &[PlanNote], files: &Files) {
-    let (facts, warnings): (Vec<_>, Vec<_>) = notes.iter().partition(|note| kind::only_informs(&note.kind));
+pub(super) fn warn_briefly<'a>(notes: impl Iterator<Item = &'a PlanNote>, files: &Files) {
+    let (facts, warnings): (Vec<_>, Vec<_>) = notes.partition(|note| kind::only_informs(&note.kind));
     lines(facts, files).iter().for_each(|line| output::note(line));
     for notes in by_kind(warnings).into_values() {
         output::note(&format!("warning: {}", line(notes[0], files)));
@@ -116,36 +101,4 @@ fn by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>) -> BTreeMap<&'a st
 /// Like [`lines`], but many warnings of one kind do not hide those of another.
 pub(in crate::cli) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
     by_kind(notes).into_values().flat_map(|notes| lines(notes, files)).collect()
-}
-
-impl WarningOptions {
-    /// Prints what a plan skips, and its warnings. Fails if those are denied.
-    pub fn tell(&self, plan: &Plan, files: &Files) -> Result<(), Failure> {
-        lines(&plan.notes.skipped, files).iter().for_each(|line| output::note(&format!("skipped {line}")));
-        // Whoever is stopped by the warnings must correct each of them.
-        if self.all_warnings || self.deny_warnings {
-            warn(&plan.notes.warnings, files);
-        } else {
-            warn_briefly(&plan.notes.warnings, files);
-        }
-        let denied = plan.notes.warnings.iter().filter(|note| self.denies(note));
-        let kinds = Vec::from_iter(denied.map(|note| &note.kind));
-        if kinds.is_empty() {
-            return Ok(());
-        }
-        let what = format!("the plan has {}", count(kinds.len(), "warning", "warnings"));
-        let options =
-            String::from_iter(BTreeSet::from_iter(kinds).iter().map(|kind| format!(" --allow-warning {kind}")));
-        let advice = format!("Nothing was written. Correct the causes, omit --deny-warnings, or add{options}");
-        Err(Failure::refused(what).advise(advice))
-    }
-
-    /// Whether the user has said that warnings of this kind are fine.
-    pub fn allows(&self, note: &PlanNote) -> bool {
-        self.allow_warning.contains(&note.kind)
-    }
-
-    fn denies(&self, note: &PlanNote) -> bool {
-        self.deny_warnings && kind::is_deniable(&note.kind) && !self.allows(note)
-    }
 }

@@ -43,7 +43,7 @@ pub(in crate::cli) async fn rehearse(
         output::note(&format!("could not check {what}"));
     }
     if rehearsal.needs_stages && route.batches().next().is_some() {
-        output::note("a policy requires stages for these entries, unless the write is a repair");
+        output::note("a policy has stages for these entries, unless the write is a repair");
     }
     Ok(route)
 }

@@ -27,13 +27,17 @@ fn each_mistake_has_a_warning_without_its_value() {
         ("prod", "own: ''", &[], "empty-secret own"),
         ("prod", "own: <hunter2>", &[], "placeholder own"),
         ("prod", "own: ENC[AES256_GCM,data:hunter2]", &[], "sops own"),
-        ("prod", "key: hunter2", &[], "overrides-secret key"),
+        ("prod", "own: ENC(hunter2)", &[], "ciphertext own"),
+        ("prod", "key: ''", &[], "empty-secret key"),
+        ("prod", "new: <hunter2>", &["new"], "unset-secret new"),
+        ("prod", "new.password: ENC(hunter2)", &[], "possible-credential new.password"),
+        ("prod", "key: hunter2", &[], ""),
         ("prod", "key: hunter2", &["k*"], ""),
         ("prod", "db.password: hunter2", &[], "credential db.password"),
         ("prod", "url: redis://:hunter2@cache", &[], "credential url"),
         ("prod", "db.password: hunter2", &["*.password"], ""),
         ("prod", "other: hunter2", &["*.password"], "file prod"),
-        ("prod", "plain: hunter2", &["*"], "old-values plain"),
+        ("prod", "plain: hunter2", &["*"], ""),
     ] {
         let warnings = model.plan(import(namespace, text, secret_keys)).notes.warnings;
         assert_eq!(kinds(&warnings), expected, "{text}");
@@ -62,7 +66,7 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
     model.inherit("prod", &["base"]).put("staging:net.on", "false");
     let object = r#"{"on":true,"list":[{"port":1},{"port":2}],"size":null}"#;
     for (key, value, secret) in [("net", object, None), ("tag", "null", None), ("login", "{}", Some(true))] {
-        let new = NewValue { value: value.to_owned(), value_type: ValueType::Json, labels: None, secret };
+        let new = NewValue { secret, ..NewValue::new(value, ValueType::Json) };
         model.apply(TxnOp::set("base".to_owned(), key.to_owned(), new));
     }
     let outcome = |wish| {
@@ -73,18 +77,22 @@ fn a_key_within_an_inherited_object_takes_the_type_of_its_member() {
     };
     for (text, expected) in [
         ("net.on=false", "boolean"),
-        ("net.on=maybe", "string type-change"),
         ("net.other=1", "string"),
         ("net.list[1].port=3", "number"),
         ("net.list[0].port=3", "number replaced-keys"),
         ("net.size=1.5", "json"),
         ("net.size=1.10", "string"),
         ("tag=1.10", "string"),
-        ("login.user=u", "string overrides-secret"),
+        ("login.user=u", "string"),
     ] {
         let options = FileOptions { format: Some(crate::formats::Source::Properties), ..FileOptions::default() };
         assert_eq!(outcome(Wish::Files(vec![file("prod", text, options)])), expected, "{text}");
     }
+    let options = FileOptions { format: Some(crate::formats::Source::Properties), ..FileOptions::default() };
+    assert_eq!(
+        kinds(&model.plan(Wish::Files(vec![file("prod", "net.on=maybe", options)])).notes.problems),
+        "invalid net.on"
+    );
     assert_eq!(outcome(import("prod", "net: {'on': 'false'}", &[])), "string type-change");
     assert_eq!(outcome(promotion("staging", "prod", &[])), "string type-change");
 }

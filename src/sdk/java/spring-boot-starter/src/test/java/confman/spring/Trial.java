@@ -67,8 +67,16 @@ abstract class Trial {
         return Node.shared().run(words);
     }
 
+    /** Runs a command that writes. The tests use plain passwords, placeholders, and several spellings of one key. */
+    private static String write(String... words) {
+        String[] allowed = {
+            "--allow-warning=credential", "--allow-warning=broken-reference", "--allow-warning=variable-clash"
+        };
+        return confman(StringUtils.concatenateStringArrays(words, allowed));
+    }
+
     void set(String key, String value, String... options) {
-        confman(StringUtils.concatenateStringArrays(new String[] {"set", namespace, key, value}, options));
+        write(StringUtils.concatenateStringArrays(new String[] {"set", namespace, key, value}, options));
     }
 
     void setSecret(String key, String value, String type) throws IOException {
@@ -79,15 +87,15 @@ abstract class Trial {
     /** Replaces all entries in one revision. */
     void store(String... lines) throws IOException {
         Path file = Files.write(folder.resolve("entries.properties"), List.of(lines));
-        confman("import", file.toString(), "--namespace", namespace, "--prune");
+        write("import", file.toString(), "--namespace", namespace, "--prune");
     }
 
     /** Starts a rollout that waits in its only stage, and returns the ID of its change. */
     String rollOut(String key, String value) {
         awaitInstance("current");
-        String draft = confman("set", namespace, key, value, "--propose", "Try", "--rollout", "100%", "-o", "json");
+        String draft = write("set", namespace, key, value, "--propose", "Try", "--rollout", "100%", "-o", "json");
         String id = new Yaml().<Map<String, Object>>load(draft).get("id").toString();
-        confman("change", "publish", id);
+        write("change", "publish", id);
         return id;
     }
 
