@@ -158,6 +158,10 @@ points! {
     LargeValue = "a value of twenty kilobytes was written",
     /// A policy refused a direct write, because it requires approvals.
     ChangeRequired = "a write needed a change request",
+    /// A policy refused a write to a source of Spring that is less protected.
+    WeakSource = "a source of Spring was too weak",
+    /// An approval was refused, because one admin stood behind it and an author or another approval.
+    SameMaker = "an approval had the maker of another party",
     /// A policy refused a request that would have skipped its stages.
     RolloutRequired = "a request needed stages",
     /// A schema refused a value.

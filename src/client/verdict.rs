@@ -73,6 +73,7 @@ fn depends_on_state(error: &Error) -> bool {
         Slug::ApprovalMissing,
         Slug::ChangeStale,
         Slug::ChangeConflict,
+        Slug::WeakSource,
     ];
     error.is_rollout_required() || error.slug().is_some_and(|slug| state_dependent.contains(&slug))
 }

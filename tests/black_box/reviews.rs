@@ -1,7 +1,9 @@
 //! Changes, policies and hooks, on real nodes.
 
 mod hooks;
+mod makers;
 mod reviewers;
+mod weak_sources;
 
 use serde_json::json;
 

@@ -37,6 +37,10 @@ pub fn of_exchange(trace: &Trace, exchange: &Exchange, told: Option<&Answered>, 
         (.., "compacted") => Point::AskedBelowTheFloor,
         (.., "version-unknown") => Point::VersionUnknown,
         (.., "change-required") => Point::ChangeRequired,
+        (.., "weak-source") => Point::WeakSource,
+        (.., "forbidden") if told.body["detail"].as_str().is_some_and(|detail| detail.contains("would not count")) => {
+            Point::SameMaker
+        }
         (.., "rollout-required") => Point::RolloutRequired,
         (.., "schema-violation") => Point::SchemaViolated,
         (.., "approval-missing") => Point::ApprovalMissing,

@@ -82,8 +82,12 @@ impl Laws {
             .iter()
             .map(|(group, head)| Ok((*group, self.lock().durable.of(*group).committed_up_to(*head)?)));
         let replayed = entries.collect::<Result<_, String>>().map_err(|what| (None, what));
-        let replayed =
-            replayed.and_then(|it| Model::replay(Logs::new(ending.registry, it), &exchanges, &ending.audited));
+        let replayed = replayed.and_then(|entries| {
+            let mut logs = Logs::new(ending.registry, entries);
+            let has = |name: &str, wanted: &str| ending.settings.get(name).is_some_and(|value| value == wanted);
+            logs.withholds_sources = has("protocols.spring", "off") || has("protocols.springSources", "reviewed");
+            Model::replay(logs, &exchanges, &ending.audited)
+        });
         let mut model = replayed.map_err(|(exchange, what)| note(model::NAME, exchange, Err(what))).ok();
         if let Some(model) = &mut model {
             model.settings = ending.settings;
@@ -102,6 +106,7 @@ impl Laws {
             let Some(model) = &mut model else { continue };
             model.note_crash(exchange);
             note(model::NAME, Some(exchange), model.judge_order(exchange));
+            note(model::NAME, Some(exchange), model.judge_profiles(exchange).and(model.judge_makers(exchange)));
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
                 note(model::NAME, Some(exchange), model.judge(exchange, told));

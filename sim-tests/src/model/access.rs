@@ -69,6 +69,11 @@ impl Caller {
         self.grants.iter().any(|(role, prefix)| role.includes(needed) && covers(prefix))
     }
 
+    /// The prefixes on which it is an admin.
+    pub fn administered(&self) -> impl Iterator<Item = &str> {
+        self.grants.iter().filter(|(role, _)| *role == Role::Admin).map(|(_, prefix)| prefix.as_str())
+    }
+
     pub fn reads(&self, namespace: &str) -> bool {
         self.has(Role::Reader, Some(namespace))
     }
@@ -316,6 +321,7 @@ impl Model {
             (request.ticket.is_some() || (!has_key && self.may_be_invalid(exchange)), (401, "unauthorized")),
             (has_ended, after_end),
             (self.may_expire_at_once(exchange), (400, "invalid-request")),
+            (self.may_be_early_for_unchecked(exchange), (409, "upgrade-in-progress")),
         ];
         if required.iter().any(is) || explained.iter().any(|(applies, refusal)| *applies && is(refusal)) {
             return Ok(true);

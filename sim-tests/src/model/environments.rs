@@ -112,6 +112,7 @@ impl Writing<'_> {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
         let overridden = self.obeys_approvals([path])?.or(self.obeys_stages([path])?);
+        let overridden = self.obeys_profiles([path])?.or(overridden);
         self.keeps_required_keys(path, &[], new)?;
         let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };
         Ok(vec![("detail", format!("parents: {names}").into()), ("override", overridden.into())])
@@ -124,23 +125,30 @@ impl Writing<'_> {
 
     /// The operations of a request as they are stored.
     pub(super) fn kept_secrets(&self, ops: &[(Name, Option<Content>)]) -> Result<Ops, Expected> {
-        let kept = |name, content: &Option<Content>| content.as_ref().map(|it| self.kept_secret(name, it)).transpose();
+        let kept =
+            |name, content: &Option<Content>| content.as_ref().map(|it| self.kept_secret(name, it, ops)).transpose();
         ops.iter().map(|(name, content)| Ok((name.clone(), kept(name, content)?))).collect()
     }
 
     /// The content as it is stored. The leader also encrypts the value of a secret that is deleted just before the write.
-    pub(super) fn kept_secret(&self, name: &Name, content: &Content) -> Result<Content, Expected> {
+    pub(super) fn kept_secret(
+        &self,
+        name: &Name,
+        content: &Content,
+        ops: &[(Name, Option<Content>)],
+    ) -> Result<Content, Expected> {
         let id = Id::Entry(name.clone());
         let was_secret = self.state.changes(&id).any(|change| change.after.as_deref().is_some_and(is_secret));
-        let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
+        let is_over_secret =
+            self.state.latest(&id).is_some_and(is_secret) || self.is_secret_override(name, content, ops);
         let is_sealed = match self.stamp.is_dry_run {
             true => is_over_secret || self.stamp.seen_secrets.contains(&id),
             false => {
-                was_secret
-                    && self
-                        .logs
-                        .entry(self.stamp.at)
-                        .is_some_and(|it| it.sealed.contains(name) || is_over_secret && it.restored.contains(name))
+                let is_encrypted = |logged: &super::logs::Logged| {
+                    logged.sealed.contains(name) || is_over_secret && logged.restored.contains(name)
+                };
+                self.logs.entry(self.stamp.at).is_some_and(is_encrypted)
+                    && (was_secret || is_over_secret || content.secret.is_none() && self.was_secret_override(name))
             }
         };
         match content.secret {
@@ -166,7 +174,7 @@ impl Reading<'_> {
 
     /// An old plain value reads like a secret while its entry is one. The node must hide it if that holds in all
     /// states within the bounds of the request. It may if that holds in any state from `since` on, because a watch keeps
-    /// its events. `is_hidden` then tells what it has done.
+    /// its events. `is_hidden` then tells what it has done. From level 7 on, it stays hidden after that.
     pub(super) fn veiled_since<'v>(
         &self,
         entry: &'v Value,
@@ -192,7 +200,8 @@ impl Reading<'_> {
         let least = bounds.filter(|version| self.logs.index_in(owner, *version).is_some()).max();
         let must_hide = states_from(since.max(least)).all(makes_secret);
         let mut row = Cow::Borrowed(entry);
-        if states_from(since).any(makes_secret) && (must_hide || is_hidden()) {
+        let is_of_secret = states_from(since).any(makes_secret) && (must_hide || is_hidden());
+        if is_of_secret || self.is_veiled(entry).or_else(&is_hidden) {
             row.to_mut()["secret"] = true.into();
         }
         row

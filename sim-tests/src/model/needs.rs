@@ -11,6 +11,7 @@ use super::Model;
 use super::logs::Does;
 use super::real_time::session;
 use super::request::{Credential, Moment, Op, Read, Request, Step, Tree, Write};
+use super::reviews::changes::changed;
 use super::reviews::may_have_stages;
 use super::state::{Change, Id, State};
 use super::tree::consul_name;
@@ -114,6 +115,9 @@ impl Model {
             let protects = |policy: &Value| policy["approvals"] != 0 || told.body["rolloutRequired"] == true;
             let reads_others = scope.born.len() > 1
                 && matches!(&request.op, Op::Write(Write::SetPolicy { policy, .. }) if protects(policy));
+            let searches = self.may_search_profiles(&request.op);
+            needs.repeats += u32::from(searches);
+            let reads_others = reads_others || searches;
             let is_done =
                 !told.status.is_server_error() && request.consul.is_none() && !reads_others && !is_in_all_groups;
             let proposed = last.filter(|last| is_done && told.version.is_some_and(|it| it.group() == last.group()));
@@ -215,6 +219,28 @@ impl Model {
         all.rev().find(|(_, logged)| logged.does == own).map(|(at, _)| *at)
     }
 
+    /// Whether a write may reach a source of Spring with profiles in another group. Its node then asks that group.
+    fn may_search_profiles(&self, op: &Op) -> bool {
+        let is_cut = |namespace: &str| self.logs.routes.groups_under(namespace).len() > 1;
+        let rows = |path: &str| {
+            self.state.changes(&Id::Namespace(path.to_owned())).filter_map(|change| change.after.as_deref())
+        };
+        let has_cut_heir =
+            self.state.namespaces().any(|path| is_cut(path) && rows(path).any(|row| row["parents"].is_array()));
+        let written: Vec<&str> = match op {
+            Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_) | Step::Revert)) => {
+                let drafts = self.state.changes(&Id::Change(id.clone())).filter_map(|change| change.after.as_deref());
+                drafts.flat_map(changed).collect()
+            }
+            Op::Write(Write::Set(..) | Write::Delete(..) | Write::RollBack(..) | Write::Txn { .. })
+            | Op::Write(Write::SetNamespace { .. } | Write::DeleteNamespace(..) | Write::DeleteTree(_)) => {
+                op.namespaces()
+            }
+            _ => return false,
+        };
+        has_cut_heir || written.into_iter().any(is_cut)
+    }
+
     fn scope(&self, op: &Op, known: u64) -> Scope {
         let logs = &self.logs;
         let born = Vec::from_iter(logs.groups().filter(|group| logs.birth(*group) <= known));
@@ -230,6 +256,7 @@ impl Model {
             Op::Read(Read::Spring(_)) if self.has_setting("protocols.springSources", "reviewed") => false,
             Op::Read(_) => !op.spans_groups() && !owners.is_empty(),
             Op::Write(Write::Erase(_)) => false,
+            Op::Write(_) if self.may_search_profiles(op) => false,
             Op::Write(_) => !op.names().is_empty(),
         };
         Scope { groups: if is_of_namespace { owners } else { born.clone() }, born, is_of_namespace }

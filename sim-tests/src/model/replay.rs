@@ -12,9 +12,9 @@ use super::environments::is_secret;
 use super::logs::{Checked, Does, Logged, Logs};
 use super::members::MemberAudit;
 use super::pattern::Variables;
-use super::request::{Condition, Op, Request, Step, Write};
+use super::request::{Condition, Name, Op, Request, Step, Write};
 use super::splits::{self, Splits};
-use super::state::{Id, Stamp, State, text};
+use super::state::{Change, Id, Stamp, State, text};
 use super::writes::Writing;
 use super::{Expected, Model, consul, real_time, reviews};
 use crate::exemptions::Excuses;
@@ -29,6 +29,8 @@ pub type Audited = BTreeMap<LogId, Vec<Value>>;
 pub struct Executions {
     /// By request: the version and the response for each of its log entries. A node may propose a write again.
     responses: Lookup<String, Vec<(LogId, Expected)>>,
+    /// The same for a write with values whose idempotency key has a receipt. Its leader proposes nothing.
+    repeats: Lookup<String, Vec<(LogId, Expected)>>,
     /// The log entry that has changed something: by request, and by operation.
     effects: Lookup<String, LogId>,
     of_operations: Lookup<String, LogId>,
@@ -36,6 +38,8 @@ pub struct Executions {
     pub keyrings: Vec<LogId>,
     /// The entries of group 0 after which a split is in progress, each with the time at which it was first on a disk.
     pub splitting: Vec<(LogId, Duration)>,
+    /// The format level of each group.
+    pub levels: BTreeMap<GroupId, Level>,
     /// See [`Model::fired`].
     pub fired: Vec<(LogId, WallTime)>,
     /// What leaders have decided about rollouts, each with the time of the run.
@@ -87,7 +91,8 @@ impl Executions {
             }
             Ok(())
         };
-        let all = self.responses.get(&exchange.id).into_iter().flatten().map(check);
+        let all =
+            [&self.responses, &self.repeats].into_iter().filter_map(|all| all.get(&exchange.id)).flatten().map(check);
         all.reduce(Result::or).unwrap_or_else(|| Err("no committed entry has this write".to_owned()))
     }
 }
@@ -121,6 +126,14 @@ impl Model {
                 dry_runs.entry(version).or_default().push(exchange);
             }
         }
+        let mut repeatable: BTreeMap<&str, Vec<&Exchange>> = BTreeMap::new();
+        for exchange in exchanges.iter().filter(|exchange| !exchange.request.is_dry_run) {
+            if let Some(key) = &exchange.request.idempotency_key
+                && !exchange.request.op.contents().is_empty()
+            {
+                repeatable.entry(key).or_default().push(exchange);
+            }
+        }
         // No write of a group depends on one of another group after its split.
         for (group, entries) in &logs.entries {
             let mut time: WallTime = born_at.get(group).copied().unwrap_or_default();
@@ -133,6 +146,7 @@ impl Model {
                     request: request.to_owned(),
                     is_dry_run: false,
                     is_forbidden: false,
+                    is_weak_source: false,
                     seen_secrets: Vec::new(),
                     asked: by_id.get(request).map(|exchange| exchange.began).unwrap_or_default(),
                     answered: by_id.get(request).and_then(|exchange| Some(exchange.response.as_ref()?.0)),
@@ -142,6 +156,8 @@ impl Model {
                     replay.secrets.expire(*at, time);
                     for routes @ (born, _) in logs.routes.0.iter().filter(|(born, _)| logs.birth(*born) == at.index.0) {
                         born_at.insert(*born, time);
+                        let level = replay.executions.levels.get(group).copied().unwrap_or_default();
+                        replay.executions.levels.insert(*born, level);
                         replay.splits.switch(routes, &replay.state, *at).map_err(|what| (None, what))?;
                         replay.state.change(&stamp(""), "group.split", "", Id::Group(born.to_string()), None);
                     }
@@ -155,6 +171,15 @@ impl Model {
                             return Err(failed(format!("its entry {at} has the time {time}")));
                         }
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
+                        // An erasure changes the receipts of change requests.
+                        let is_erasure = matches!(exchange.request.op, Op::Write(Write::Erase(_)));
+                        let own = exchange.request.idempotency_key.as_deref().and_then(|key| repeatable.get(key));
+                        let all = is_erasure.then(|| repeatable.values()).into_iter().flatten();
+                        for repeat in
+                            own.into_iter().chain(all).flatten().filter(|repeat| logged.seen <= repeat.ended())
+                        {
+                            replay.repeat(repeat, stamp(&repeat.id), exchange);
+                        }
                     }
                     Does::Fire { change, agreed, request } => replay.fire(change, *agreed, stamp(request), checked),
                     Does::Roll { change, step, request } => {
@@ -189,8 +214,15 @@ impl Model {
                     }
                     Does::RaiseLevel(level) => {
                         replay.level = replay.level.max(*level);
+                        if *group != GroupId::MAIN || !replay.splits.is_copying() {
+                            let own = replay.executions.levels.entry(*group).or_default();
+                            *own = (*own).max(*level);
+                        }
                         members.raise(*level);
                         replay.state.derives_labels |= *level >= Level::EVIDENCE;
+                        if *level >= Level::PRIVATE_PAST && (*group != GroupId::MAIN || !replay.splits.is_copying()) {
+                            replay.state.private_since.push(*at);
+                        }
                     }
                     Does::Requester { actor, request } => members.request(actor, request),
                     Does::Members(new) if *group == GroupId::MAIN => {
@@ -212,8 +244,15 @@ impl Model {
                 }
                 for exchange in dry_runs.get(at).into_iter().flatten() {
                     let is_forbidden = exchange.response.as_ref().is_some_and(|(_, told)| told.status() == 403);
-                    let stamp = Stamp { is_dry_run: true, is_forbidden, ..stamp(&exchange.id) };
-                    let seen_secrets = secrets_deleted_during(exchange, &replay.state, &by_id);
+                    let told = exchange.response.as_ref().map(|(_, response)| Answered::of(0, response));
+                    let is_weak_source = told.is_some_and(|told| told.slug() == "weak-source");
+                    let stamp = Stamp { is_dry_run: true, is_forbidden, is_weak_source, ..stamp(&exchange.id) };
+                    let mut seen_secrets = secrets_deleted_during(exchange, &replay.state, &by_id);
+                    let is_during = |change: &Change| change.stamp.answered.is_none_or(|end| end >= exchange.began);
+                    let was_override =
+                        |name: &&Name| replay.state.inherited_secret_before(name, &[], (&logs, *at), is_during);
+                    seen_secrets
+                        .extend(exchange.request.op.names().into_iter().filter(was_override).cloned().map(Id::Entry));
                     if !seen_secrets.is_empty() {
                         replay.dry_run(exchange, Stamp { seen_secrets, ..stamp.clone() });
                     }
@@ -286,9 +325,40 @@ impl<'a> Replay<'a> {
     /// Performs a write in the state that its response names, and undoes it.
     fn dry_run(&mut self, exchange: &'a Exchange, mut stamp: Stamp) {
         let (Op::Write(write), changes) = (&exchange.request.op, self.state.changes.len()) else { return };
-        let response = self.respond(exchange, write, &mut stamp, None);
-        self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
+        let before_upgrade =
+            Some(write.with_strings()).filter(|old| old != write && self.logs.has_served_without_kept_kinds());
+        for write in before_upgrade.iter().chain([write]) {
+            let response = self.respond(exchange, write, &mut stamp, None);
+            self.executions.responses.entry(exchange.id.clone()).or_default().extend(response);
+            self.state.undo(changes);
+        }
+    }
+
+    /// Records what a write gets from its receipt, just after the log entry of `cause`.
+    fn repeat(&mut self, exchange: &'a Exchange, stamp: Stamp, cause: &Exchange) {
+        let request = &exchange.request;
+        let (Op::Write(write), Some(caller)) = (&request.op, self.secrets.caller(&request.credential)) else { return };
+        let receipts =
+            request.idempotency_key.clone().and_then(|key| self.receipts.get(&(caller.principal.clone(), key)));
+        let Some(receipts) = receipts else { return };
+        let firsts: Vec<LogId> = receipts.iter().map(|(first, ..)| *first).collect();
+        let changes = self.state.changes.len();
+        let response = self.respond(exchange, write, &mut Stamp { is_dry_run: true, ..stamp }, None);
         self.state.undo(changes);
+        let is_mismatch = |expected: &Expected| text(&expected.body["type"]).ends_with("/idempotency-mismatch");
+        let Some(response) = response.filter(|(first, expected)| firsts.contains(first) && !is_mismatch(expected))
+        else {
+            return;
+        };
+        let all = self.executions.repeats.entry(exchange.id.clone()).or_default();
+        let is_done =
+            |(end, told): &(Duration, _)| *end < exchange.began && axum::http::Response::status(told).is_success();
+        if matches!(&cause.request.op, Op::Write(Write::Erase(name)) if request.op.names().contains(&name))
+            && cause.response.as_ref().is_some_and(is_done)
+        {
+            all.clear();
+        }
+        all.push(response);
     }
 
     fn fire(&mut self, change: &str, agreed: WallTime, stamp: Stamp, checked: Option<&Checked>) {
@@ -306,13 +376,14 @@ impl<'a> Replay<'a> {
     }
 
     fn writing<'w>(&'w mut self, caller: &'w Caller, stamp: &'w Stamp, checked: Option<&'w Checked>) -> Writing<'w> {
-        let Replay { state, logs, audited, splits, .. } = self;
+        let Replay { state, logs, audited, splits, executions, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
         Writing {
             state,
             caller,
             stamp,
+            level: executions.levels.get(&stamp.at.group()).copied().unwrap_or_default(),
             floor,
             took_effect,
             events,
@@ -356,13 +427,15 @@ impl<'a> Replay<'a> {
             let first = *first;
             let is_unsure = expected.status == Expected::UNSURE;
             let mut again = expected.clone();
-            if same.credential != request.credential {
+            let has_other_key = same.credential != request.credential;
+            if has_other_key {
                 reviews::show_again(&mut again.body, &caller);
             }
             match write {
                 Write::RollBack(..) => self.writing(&caller, stamp, None).erase_in_entry_again(&mut again.body),
                 _ => self.writing(&caller, stamp, None).erase_in_change_again(&mut again.body, first),
             }
+            super::veil::show_digest_again(&mut again.body, has_other_key);
             return Some(if is_same || is_unsure { (first, again) } else { mismatch });
         }
         let completed = request.consul.map(|_| Op::Write(write.clone()));

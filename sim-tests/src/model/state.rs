@@ -44,6 +44,8 @@ pub struct Stamp {
     pub is_dry_run: bool,
     /// Whether a dry run has got 403. No log entry has its verdict.
     pub is_forbidden: bool,
+    /// The same for `weak-source`.
+    pub is_weak_source: bool,
     /// The deleted secrets that the leader has still seen when it prepared a dry run.
     pub seen_secrets: Vec<Id>,
     /// When its request has reached a node. Zero if no client has sent it.
@@ -83,8 +85,12 @@ pub struct State {
     pub by_time: Vec<usize>,
     /// What the policies of its descendants ask of each namespace.
     pub heirs: BTreeMap<String, Heirs>,
+    /// The makers of the API keys that have been created or rotated from format level 7 on, by their names.
+    pub makers: BTreeMap<String, Vec<Value>>,
     /// Whether writes get the label of joined names, which they do from format level 5 on.
     pub derives_labels: bool,
+    /// The entries with which the groups have reached format level 7, from which on the past of a secret is private.
+    pub private_since: Vec<LogId>,
 }
 
 impl fmt::Display for Id {

@@ -3,8 +3,9 @@
 pub mod nesting;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use confman_core::base::LogId;
+use confman_core::base::{Level, LogId};
 use serde_json::{Value, json};
 
 use super::Expected;
@@ -22,6 +23,8 @@ pub struct Writing<'a> {
     pub state: &'a mut State,
     pub caller: &'a Caller,
     pub stamp: &'a Stamp,
+    /// The format level of the group.
+    pub level: Level,
     /// The oldest index of the history.
     pub floor: u64,
     /// Whether the cluster has changed anything. It decides only where the manual leaves a choice.
@@ -41,6 +44,7 @@ pub struct Writing<'a> {
 
 impl Writing<'_> {
     pub fn write(mut self, write: &Write) -> Result<Expected, Expected> {
+        let write = &self.with_kept_types(write)?;
         let (first, overridden) = (self.state.changes.len(), self.obeys_policies(write)?);
         let violated = self.violated_by(write);
         let expected = self.perform(write)?;
@@ -103,7 +107,7 @@ impl Writing<'_> {
         Ok(match write {
             Write::Set(name, content, condition) => {
                 self.meets(&Id::Entry(name.clone()), condition)?;
-                let set = (name.clone(), Some(self.kept_secret(name, content)?));
+                let set = (name.clone(), Some(self.kept_secret(name, content, &[])?));
                 let (_, content) = self.state.with_nesting(&[set], &self.now()).remove(0);
                 self.put(name, &content.expect("a set has a content"))
             }
@@ -120,8 +124,10 @@ impl Writing<'_> {
                 if let Some(erased) = self.erased_revision(name, *to) {
                     return Err(erasure::refusal(erased));
                 }
-                let is_over_secret = self.state.latest(&id).is_some_and(is_secret);
-                let content = if is_over_secret { self.kept_secret(name, &content)? } else { content };
+                let content = self.restored_content(name, *to, content)?;
+                let is_over_secret =
+                    self.state.latest(&id).is_some_and(is_secret) || self.is_secret_override(name, &content, &[]);
+                let content = if is_over_secret { self.kept_secret(name, &content, &[])? } else { content };
                 let expected = self.put(name, &content);
                 // The caller may lack the right, and a node that lags the key.
                 if is_secret(&expected.body) { expected.with("value", optional(&content.value)) } else { expected }
@@ -192,9 +198,14 @@ impl Writing<'_> {
                     "createdAt": stamp.time(), "createdBy": stamp.actor, "expiresAt": expires_at,
                     "secrets": Some(secrets).filter(|secrets| !secrets.is_empty()),
                 });
+                self.record_makers(&row, Duration::ZERO);
                 Expected { status: 201, ..self.put_key("key.create", row) }
             }
-            Write::RotateKey { name, .. } => self.put_key("key.rotate", self.managed(name)?),
+            Write::RotateKey { name, keep_old } => {
+                let key = self.managed(name)?;
+                self.record_makers(&key, *keep_old);
+                self.put_key("key.rotate", key)
+            }
             Write::RevokeKey(name) => {
                 let key = self.managed(name)?;
                 let revoked = self.remove("key.revoke", &innermost(&key), Id::Key(name.clone()))?;
@@ -340,6 +351,7 @@ pub fn content_of(entry: &Value) -> Content {
     Content {
         value: text(&entry["value"]).to_owned(),
         value_type: text(&entry["type"]).to_owned(),
+        keeps_type: false,
         labels: Some(labels),
         secret: entry["secret"].as_bool(),
     }

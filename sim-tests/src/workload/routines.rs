@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::draw::Draw;
 use super::kinds::Kind;
 use super::memory::KnownChange;
+use super::reviews::REVIEWER;
 use crate::confidential::ADMIN_KEY;
 use crate::plain::Plain;
 use crate::schedule::{NAMESPACES, Share};
@@ -31,8 +32,25 @@ pub(super) const ROUTINE_KINDS: &[Kind] = &[
         let members = json!({ "approvals": d.pick(&[1, 1, 2]), "selfApproval": d.one_in(3) });
         d.set_policy(members)
     }),
+    ("ignoreSpring", 0, |d| {
+        let members = json!({ "approvals": 1, "spring": d.one_in(4) });
+        d.set_policy(members)
+    }),
+    ("createAdmin", 0, |d| d.create_key(d.own_api_key(), "admin")),
+    ("createReviewer", 0, |d| d.create_key(d.own_reviewer(), "publisher")),
+    ("rotateReviewer", 0, |d| {
+        let body = json!({ "keepOld": d.pick(&[None, Some("3000d")]) });
+        Plain::post(format!("/api/v1/keys/{}/rotate", d.own_reviewer()), Some(body))
+    }),
     ("requireStages", 0, |d| {
-        let members = json!({ "rollout": d.stages(), "rolloutRequired": true });
+        let mut members = json!({ "rollout": d.stages(), "rolloutRequired": true });
+        if d.has_option(Share::Unchecked) {
+            members["rolloutAcceptUnchecked"] = true.into();
+        }
+        d.set_policy(members)
+    }),
+    ("defaultStages", 0, |d| {
+        let members = json!({ "rollout": d.stages(), "rolloutRequired": false });
         d.set_policy(members)
     }),
 ];
@@ -59,6 +77,15 @@ impl Draw<'_> {
     /// The name of the API key that belongs to the entry.
     pub(super) fn own_api_key(&self) -> String {
         format!("key{}", self.name.1.replace(|letter: char| !letter.is_ascii_digit(), ""))
+    }
+
+    /// The name of a second key, with which clients approve changes.
+    fn own_reviewer(&self) -> String {
+        format!("{REVIEWER}-of-{}", self.own_api_key())
+    }
+
+    fn create_key(&self, name: String, role: &str) -> Plain {
+        Plain::post("/api/v1/keys", Some(json!({ "name": name, "grants": [{ "role": role, "prefix": self.name.0 }] })))
     }
 
     /// A role on the namespace, and a lower one on its parent.

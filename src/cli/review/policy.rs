@@ -157,7 +157,9 @@ fn row(policy: Policy) -> Vec<Cell> {
 
 fn stages(policy: &Policy) -> Option<String> {
     let plan = super::stages::describe(policy.rollout.as_ref()?.as_ref()?, policy.rollout_min_outcomes);
-    Some(if policy.rollout_required == Some(true) { plan + "; required" } else { plan })
+    let required = if policy.rollout_required == Some(true) { "; required" } else { "" };
+    let unchecked = if policy.rollout_accept_unchecked == Some(true) { "; accepts unchecked instances" } else { "" };
+    Some(format!("{plan}{required}{unchecked}"))
 }
 
 fn describe(policy: &Policy) -> String {
@@ -165,6 +167,7 @@ fn describe(policy: &Policy) -> String {
     let own = if *self_approval { "yes" } else { "no" };
     let mut text = format!("policy         {prefix}\napprovals      {approvals}\nself-approval  {own}\n");
     text.extend(policy.check_formats.map(|_| "check-formats  yes\n"));
+    text.extend(policy.spring.map(|_| "spring         no\n"));
     text.extend(policy.required.as_ref().map(|keys| format!("required       {}\n", keys.join(" "))));
     text.extend(stages(policy).map(|plan| format!("rollout        {plan}\n")));
     text += &format!("updated        {updated_at} by {updated_by}\nrevision       {revision}\n");

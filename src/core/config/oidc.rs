@@ -57,18 +57,25 @@ pub struct SignInConfig {
     pub sends_audience: bool,
 }
 
-/// The name of the issuer of `[auth.oidc]`.
-const MAIN: &str = "oidc";
-
 impl IssuerConfig {
+    /// The name of the issuer of `[auth.oidc]`.
+    pub const MAIN: &'static str = "oidc";
+
     /// The issuer of `[auth.oidc]`.
     pub fn main(oidc: OidcConfig) -> IssuerConfig {
         let (templates, grant_claims) = (Vec::new(), Vec::new());
-        IssuerConfig { name: MAIN.to_owned(), oidc, templates, grant_claims, keys_url: None, token_file: None }
+        IssuerConfig {
+            name: IssuerConfig::MAIN.to_owned(),
+            oidc,
+            templates,
+            grant_claims,
+            keys_url: None,
+            token_file: None,
+        }
     }
 
     pub fn is_main(&self) -> bool {
-        self.name == MAIN
+        self.name == IssuerConfig::MAIN
     }
 
     /// Its table in the configuration file, which begins the names of its settings.
@@ -128,7 +135,8 @@ pub(super) fn read(auth: &Section<'_, '_>, folder: &Path) -> Vec<IssuerConfig> {
 
 fn read_issuer(section: &Section<'_, '_>, folder: &Path) -> Option<IssuerConfig> {
     let is_plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-    let is_name = |text: &str| (1..=32).contains(&text.len()) && text.chars().all(is_plain) && text != MAIN;
+    let is_name =
+        |text: &str| (1..=32).contains(&text.len()) && text.chars().all(is_plain) && text != IssuerConfig::MAIN;
     let rule = "it must be 1 to 32 characters of a-z, 0-9 and `-`, like \"github\", and not \"oidc\"";
     let name = section.required_string("name", rule, is_name);
     let rule = "it must be a URL, with https:// except on loopback addresses";

@@ -1,6 +1,7 @@
 //! `[protocols]`: the APIs of other products that a node serves.
 
 use super::section::Section;
+use crate::model::SpringMode;
 
 /// The settings of `[protocols]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -9,6 +10,17 @@ pub struct ProtocolsConfig {
     pub spring: bool,
     /// Whether Spring gets no source that needs fewer approvals than its profile.
     pub spring_needs_reviews: bool,
+}
+
+impl ProtocolsConfig {
+    /// Which sources the clients of Spring Cloud Config get.
+    pub fn spring_mode(&self) -> SpringMode {
+        match (self.spring, self.spring_needs_reviews) {
+            (false, _) => SpringMode::Off,
+            (true, true) => SpringMode::Reviewed,
+            (true, false) => SpringMode::All,
+        }
+    }
 }
 
 impl Default for ProtocolsConfig {

@@ -5,6 +5,7 @@ mod groups;
 mod heirs;
 mod hooks;
 mod inheritance;
+mod makers;
 mod membership;
 mod namespaces;
 mod policies;
@@ -13,6 +14,8 @@ mod required_stages;
 mod resources;
 mod reviews;
 mod secrets;
+mod spring;
+mod types;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,6 +50,11 @@ pub trait View {
     /// The state that the current one of a key has replaced, if [`View::key_at`] has it.
     fn previous_state(&self, _namespace: &Namespace, _key: &Key) -> Result<Option<KeyState>, Self::Error> {
         Ok(None)
+    }
+    /// Whether a revision after this index has written the entry as a secret, and history still has it. Always false
+    /// below [`Level::PRIVATE_PAST`].
+    fn has_secret_after(&self, _namespace: &Namespace, _key: &Key, _after: LogIndex) -> Result<bool, Self::Error> {
+        Ok(false)
     }
     /// The entry or tombstone of the first key that begins with `prefix` and is greater than `after`.
     fn next_key(
@@ -233,7 +241,7 @@ impl<'a, V: View> Transition<'a, V> {
                 if receipt.fingerprint != once.fingerprint {
                     return Ok((self.at, Outcome::IdempotencyMismatch));
                 }
-                return Ok((receipt.revision, receipt.outcome(&self.command.write.op, principal)));
+                return Ok((receipt.revision, receipt.outcome(&self.command.write, principal)));
             }
             // The receipt has expired, but was not removed yet. Its row in the index by time goes too.
             let (since, revision) = (receipt.since, receipt.revision);
@@ -241,7 +249,7 @@ impl<'a, V: View> Transition<'a, V> {
             self.effects.changes.push(Change::Forget(place));
         }
         let outcome = self.execute()?;
-        if let Some(result) = StoredOutcome::of(&self.command.write.op, &outcome) {
+        if let Some(result) = StoredOutcome::of(&self.command.write, &outcome) {
             let (fingerprint, at) = (once.fingerprint, self.effects.log_time);
             let receipt = Receipt { fingerprint, revision: self.at, at, since: now, result };
             let (principal, key) = (principal.clone(), once.key.clone());
@@ -253,6 +261,9 @@ impl<'a, V: View> Transition<'a, V> {
 
     fn execute(&mut self) -> Result<Outcome, V::Error> {
         if let Some(refusal) = self.misrouted() {
+            return Ok(refusal);
+        }
+        if let Some(refusal) = self.refused_by_types()? {
             return Ok(refusal);
         }
         if let Some(refusal) = self.refused_by_policy()? {
@@ -316,6 +327,7 @@ impl<'a, V: View> Transition<'a, V> {
                 if *level > self.view.level() {
                     self.effects.changes.push(Change::Level { level: *level, by: by.clone() });
                     self.migrate_connections(*level)?;
+                    self.migrate_profiles(*level)?;
                 }
                 Ok(Outcome::None)
             }
@@ -406,7 +418,8 @@ impl<'a, V: View> Transition<'a, V> {
         content: &Content,
         source: Option<LogId>,
     ) -> Result<Outcome, V::Error> {
-        match self.kept_secret(name, content, before.as_ref(), source) {
+        let overrides = super::secret_overrides(self.view, &self.command.write, &[(name.0, name.1, content)])?;
+        match self.kept_secret(name, content, before.as_ref(), &overrides, source) {
             Ok(content) => {
                 self.set(before, name.0, name.1, &content).map(|(entry, created)| Outcome::Set { entry, created })
             }
@@ -487,7 +500,15 @@ impl<'a, V: View> Transition<'a, V> {
             (KeyState::Live(old), _) if old.content.is_erased() => Ok(Outcome::Erased { refused_at: self.at }),
             (KeyState::Live(old), before) => {
                 // A rollback also removes labels that were added later.
-                let content = Content { labels: Some(old.content.labels.unwrap_or_default()), ..old.content };
+                let mut content = Content { labels: Some(old.content.labels.unwrap_or_default()), ..old.content };
+                if !content.is_sealed && self.view.has_secret_after(namespace, key, revision.index)? {
+                    let sealed = self.command.write.clearance.as_ref().and_then(|clearance| clearance.sealed.as_ref());
+                    let values = sealed.filter(|sealed| sealed.source == revision).map(|sealed| &sealed.values);
+                    match values.and_then(|values| values.get(&(namespace.clone(), key.clone()))) {
+                        Some(value) => content.seal(value.clone()),
+                        None => return Ok(Outcome::Unchecked),
+                    }
+                }
                 self.set_one(before, (namespace, key), &content, Some(revision))
             }
             (KeyState::Deleted(_), Some(KeyState::Live(before))) => {

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{ApiKeyName, ApiKeyState, ChangeRequest, Namespace, Policies, View};
+use super::makers::{Demand, Party};
+use super::{ApiKeyName, ApiKeyState, ChangeRequest, Denial, Namespace, Policies, View};
 use crate::base::{Level, LogId, WallTime};
 
 /// By principal. An approval from before format level 4 has no terms, and counts everywhere.
@@ -50,12 +51,55 @@ impl ApprovalTerms {
         let (changed, mut all) = (Vec::from_iter(change.draft.changed()), Vec::new());
         for part in changed.chunks(if view.level() >= Level::TEAMS { 1 } else { usize::MAX }) {
             let (policies, namespace) = (Policies::above(view, part)?, part[0].clone());
-            let covers =
-                |principal| self.0.get(principal).is_none_or(|terms: &Terms| terms.namespaces.contains(&namespace));
-            let has = change.approvers_under(&policies).filter(|principal| covers(*principal)).count() as u32;
-            let needs = policies.approvals();
-            all.extend((has < needs).then_some(Shortfall { namespace, has, needs }));
+            let counts = policies.0.iter().map(|(prefix, (_, policy))| {
+                let has = self.counted(change, &policies, Demand { prefix, namespace: &namespace }).len() as u32;
+                (has, policy.approvals)
+            });
+            let worst = counts.filter(|(has, needs)| has < needs).max_by_key(|(has, needs)| (needs - has, *needs));
+            all.extend(worst.map(|(has, needs)| Shortfall { namespace, has, needs }));
         }
         Ok(all)
+    }
+
+    /// The principals whose approvals count for one of the policies of a namespace. Of those with a common maker, the
+    /// earliest one counts.
+    pub(super) fn counted<'a>(
+        &self,
+        change: &'a ChangeRequest,
+        policies: &Policies,
+        demand: Demand<'_>,
+    ) -> Vec<&'a String> {
+        let mut counted = Vec::new();
+        for principal in change.approvers_under(policies) {
+            let covers = self.0.get(principal).is_none_or(|terms| terms.namespaces.contains(demand.namespace));
+            let party = change.parties.approver(principal);
+            if covers && party.is_none_or(|party| change.refusal_of(party, &counted, policies, demand).is_none()) {
+                counted.push(principal);
+            }
+        }
+        counted
+    }
+}
+
+impl ChangeRequest {
+    /// Why an approval does not count beside those of `counted`.
+    pub(super) fn refusal_of(
+        &self,
+        approver: &Party,
+        counted: &[&String],
+        policies: &Policies,
+        demand: Demand<'_>,
+    ) -> Option<Denial> {
+        let denial = |maker: &str, is_writer| Denial::SameMaker {
+            maker: maker.to_owned(),
+            policy: demand.prefix.clone(),
+            is_writer,
+        };
+        if !policies.allow_self_approval()
+            && let Some(maker) = self.parties.behind_writer(approver, &self.writers, demand)
+        {
+            return Some(denial(maker, true));
+        }
+        self.parties.behind_approver(approver, counted, demand).map(|maker| denial(maker, false))
     }
 }

@@ -9,9 +9,10 @@ use super::approvals::Shortfall;
 use super::codec::encoded_bytes;
 use super::required_stages::RolloutTerms;
 use super::rollout::RolloutSummary;
+use super::veil::is_secret;
 use super::{
-    CHANGE_BYTES_MAX, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Policies, Reach, Record, TxnOp,
-    View, lineage_in,
+    CHANGE_BYTES_MAX, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, Policies, Reach, Record,
+    TxnOp, View, lineage_in,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -113,7 +114,7 @@ impl ChangeView {
         if applying.is_none()
             && let Some(edits) = edits
         {
-            shown.change.last_edits = Some(without_secrets(view, edits)?);
+            shown.change.last_edits = Some(without_secrets(view, &shown.change, edits)?);
         }
         if shown.change.state.is_pending() {
             for Shortfall { namespace, has, needs } in terms.shortfalls(view, &shown.change)? {
@@ -121,11 +122,13 @@ impl ChangeView {
             }
             shown.inherited = inherited(view, &shown.change, record)?;
         }
+        shown.change.parties = Parties::default();
         Ok(shown)
     }
 
     /// Hides the plain values of entries that have become secrets.
     fn veil_old_values<V: View>(&mut self, view: &V, applying: Option<LogId>) -> Result<(), V::Error> {
+        let veiled = self.change.veiled_proposals(view)?;
         let ChangeRequest { draft, base, published, .. } = &mut self.change;
         // While it is being published, the view lacks its entries.
         let is_being_published = published.is_some_and(|(at, _)| Some(at) == applying);
@@ -136,9 +139,13 @@ impl ChangeView {
                 old.content.veil();
             }
         }
-        let bases = base.iter_mut().flatten().map(|entry| (&entry.namespace, &entry.key, &mut entry.content));
-        for (namespace, key, content) in bases.chain(draft.txn.contents_mut()) {
-            if is_secret(view, namespace, key)? {
+        for Entry { namespace, key, content, revision, .. } in base.iter_mut().flatten() {
+            if is_secret(view, namespace, key)? || view.has_secret_after(namespace, key, revision.index)? {
+                content.veil();
+            }
+        }
+        for (namespace, key, content) in draft.txn.contents_mut() {
+            if veiled.contains(&(namespace.clone(), key.clone())) {
                 content.veil();
             }
         }
@@ -160,13 +167,10 @@ impl ChangeView {
     }
 }
 
-fn is_secret<V: View>(view: &V, namespace: &Namespace, key: &Key) -> Result<bool, V::Error> {
-    Ok(matches!(view.key(namespace, key)?, Some(KeyState::Live(now)) if now.content.is_sealed))
-}
-
-fn without_secrets<V: View>(view: &V, mut edits: Edits) -> Result<Edits, V::Error> {
-    for ((namespace, key), was) in &mut edits.replaced {
-        if is_secret(view, namespace, key)? {
+fn without_secrets<V: View>(view: &V, change: &ChangeRequest, mut edits: Edits) -> Result<Edits, V::Error> {
+    let veiled = change.veiled_proposals(view)?;
+    for (name, was) in &mut edits.replaced {
+        if veiled.contains(name) || is_secret(view, &name.0, &name.1)? {
             was.hide();
         }
     }

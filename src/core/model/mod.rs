@@ -21,19 +21,23 @@ mod denial;
 mod effects;
 mod entry;
 mod erasure;
+mod findings;
 mod grants;
 mod hook;
 mod inheritance;
 mod keyring;
+mod makers;
 mod membership;
 pub mod mentions;
 mod name;
 mod namespace;
 pub mod nesting;
 mod new_checks;
+mod objection;
 mod once;
 mod op;
 mod outcome;
+mod overrides;
 mod people;
 #[cfg(test)]
 mod pinned;
@@ -47,9 +51,12 @@ mod resource;
 mod rollout;
 mod routes;
 mod rules;
+mod spring;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod txn;
+mod untyped;
+mod veil;
 
 pub use api_key::{ApiKeyName, ApiKeyState, Credential, NewApiKey, SecretHash};
 pub use apply::{View, apply, apply_membership, apply_unchanged};
@@ -77,12 +84,15 @@ pub use denial::Denial;
 pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub use erasure::Erasure;
+pub use findings::Findings;
 pub use grants::TOKEN_GRANTS_MAX;
 pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
 pub use hook::{Attempt, EndedHook, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl, SigningSecret};
 pub(crate) use inheritance::HeirPolicies;
 pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, depth_first, lineage, lineage_in};
 pub use keyring::Keyring;
+pub(crate) use makers::Parties;
+pub use makers::{Maker, Origin};
 pub use membership::Requester;
 #[cfg(feature = "node")]
 pub use name::UNPRINTABLE;
@@ -91,13 +101,14 @@ pub use namespace::{NamespaceRecord, NamespaceState};
 pub use new_checks::NewChecks;
 #[cfg(feature = "node")]
 pub use new_checks::SchemaSet;
+pub use objection::Objection;
 pub use once::{
     Fingerprint, IdempotencyKey, InvalidIdempotencyKey, KEPT_FOR, Once, Receipt, ReceiptPlace, StoredOutcome,
 };
 pub use op::{CursorKey, Op};
 pub use outcome::{Applied, Outcome};
+pub use overrides::{Assignment, MEMBER_SEPARATORS, enclosing_keys, secret_overrides};
 pub use people::{ClaimValue, ClusterGrant, PrincipalName};
-#[cfg(feature = "node")]
 pub use policy::Protection;
 pub use policy::{
     Checked, Clearance, NewValues, Policies, Policy, SchemaPolicies, SealedValues, Violation, key_matches,
@@ -117,4 +128,6 @@ pub use rollout::{RequiredPlan, with_descendants};
 pub use routes::{Routes, Slots, Take, slot_of};
 pub(crate) use rules::Connections;
 pub use rules::{HeirRules, Rule};
+pub use spring::{SpringMode, SpringSource};
 pub use txn::{Compare, FailedCompare, InvalidTxn, OpResult, Txn, TxnOp};
+pub use untyped::{Misfit, Untyped, kept_types};

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     ChangeView, Condition, Content, Denial, Entry, FailedCompare, Key, Labels, Limits, Namespace, NamespaceState, Op,
-    OpResult, Outcome,
+    OpResult, Outcome, ValueType, Write,
 };
 use crate::base::{LogId, SteadyTime, WallTime, sha256};
 
@@ -145,6 +145,13 @@ pub enum StoredOutcome {
         namespace: NamespaceState,
         created: bool,
     },
+    /// Like `SetKeepingLabels`, for a value without a type that has kept another one than `string`.
+    SetKeepingType {
+        version: u64,
+        created_at: WallTime,
+        labels: Labels,
+        value_type: ValueType,
+    },
     #[serde(skip)]
     Erased {
         refused_at: LogId,
@@ -167,7 +174,8 @@ pub(super) fn has_expired(since: SteadyTime, now: SteadyTime) -> bool {
 
 impl StoredOutcome {
     /// The outcome to store. `None` if the command is not a client's, or if its idempotency key was refused.
-    pub(super) fn of(op: &Op, outcome: &Outcome) -> Option<StoredOutcome> {
+    pub(super) fn of(write: &Write, outcome: &Outcome) -> Option<StoredOutcome> {
+        let op = &write.op;
         Some(match outcome {
             Outcome::Set { entry, .. } => {
                 let Entry { version, created_at, .. } = *entry;
@@ -175,6 +183,9 @@ impl StoredOutcome {
                 match op {
                     Op::Rollback { .. } => {
                         StoredOutcome::RolledBack { version, created_at, content: entry.content.clone() }
+                    }
+                    Op::Set { content, .. } if write.untyped().is_some() && content.value_type != ValueType::String => {
+                        StoredOutcome::SetKeepingType { version, created_at, labels, value_type: content.value_type }
                     }
                     Op::Set { content, .. } if content.labels.clone().unwrap_or_default() != labels => {
                         StoredOutcome::SetKeepingLabels { version, created_at, labels }
@@ -213,6 +224,8 @@ impl StoredOutcome {
             Outcome::Reviewed { change, created } => {
                 StoredOutcome::Reviewed { change: change.clone(), created: *created }
             }
+            // The node of the request sends the write again.
+            Outcome::Denied(denial) if matches!(**denial, Denial::ProfilesUnknown { .. }) => return None,
             Outcome::Denied(denial) => StoredOutcome::Denied(denial.clone()),
             Outcome::ResourceSet { .. } | Outcome::ResourceExists => return None,
             Outcome::None | Outcome::IdempotencyMismatch | Outcome::Unchecked => return None,
@@ -222,7 +235,12 @@ impl StoredOutcome {
 
 impl Receipt {
     /// The outcome of the first request, for a repeat of it.
-    pub(super) fn outcome(&self, op: &Op, actor: &str) -> Outcome {
+    pub(super) fn outcome(&self, write: &Write, actor: &str) -> Outcome {
+        // The leader may have given an untyped value the type that its entry has now.
+        let as_sent = |content: &Content| {
+            let value_type = if write.untyped().is_some() { ValueType::String } else { content.value_type };
+            Content { value_type, ..content.clone() }
+        };
         let set = |namespace: &Namespace, key: &Key, content: Content, version, created_at| Outcome::Set {
             entry: Entry {
                 namespace: namespace.clone(),
@@ -237,12 +255,19 @@ impl Receipt {
             // The version starts at 1 when the key was absent.
             created: version == 1,
         };
-        match (self.result.clone(), op) {
+        match (self.result.clone(), &write.op) {
             (StoredOutcome::Set { version, created_at }, Op::Set { namespace, key, content }) => {
-                set(namespace, key, content.clone(), version, created_at)
+                set(namespace, key, as_sent(content), version, created_at)
             }
             (StoredOutcome::SetKeepingLabels { version, created_at, labels }, Op::Set { namespace, key, content }) => {
-                set(namespace, key, Content { labels: Some(labels), ..content.clone() }, version, created_at)
+                set(namespace, key, Content { labels: Some(labels), ..as_sent(content) }, version, created_at)
+            }
+            (
+                StoredOutcome::SetKeepingType { version, created_at, labels, value_type },
+                Op::Set { namespace, key, content },
+            ) => {
+                let content = Content { labels: Some(labels), value_type, ..content.clone() };
+                set(namespace, key, content, version, created_at)
             }
             (StoredOutcome::RolledBack { version, created_at, content }, Op::Rollback { namespace, key, .. }) => {
                 set(namespace, key, content, version, created_at)
@@ -267,6 +292,7 @@ impl Receipt {
             (
                 StoredOutcome::Set { .. }
                 | StoredOutcome::SetKeepingLabels { .. }
+                | StoredOutcome::SetKeepingType { .. }
                 | StoredOutcome::RolledBack { .. }
                 | StoredOutcome::NamespaceSet { .. },
                 _,
@@ -291,7 +317,7 @@ impl Receipt {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Revisions, ValueType};
+    use crate::model::Revisions;
 
     fn set(value: &str) -> Op {
         Op::Set {

@@ -86,6 +86,8 @@ fn resources() {
         check_bodies::<RuleSources>(pins);
         check_bodies::<super::ClusterGrant>(pins);
         check_bodies::<super::PrincipalName>(pins);
+        check_bodies::<super::makers::Makers>(pins);
+        check_bodies::<super::spring::ProfileMark>(pins);
         for kind in ResourceKind::all() {
             pins.require(&format!("Body.{}", kind.byte));
         }

@@ -35,6 +35,12 @@ pub struct Policy {
     /// See [`RolloutPlan::min_outcomes`].
     #[serde(skip)]
     pub rollout_min_outcomes: Option<u64>,
+    /// Whether instances that check nothing can pass its required stages.
+    #[serde(skip)]
+    pub rollout_accept_unchecked: Option<bool>,
+    /// False if no application reads its namespaces with Spring, so that it asks nothing of other sources.
+    #[serde(skip)]
+    pub spring: Option<bool>,
 }
 
 impl Resource for Policy {
@@ -50,7 +56,7 @@ impl Resource for Policy {
         actions: &["policy.set", "policy.delete", "policy.override"],
     };
 
-    annexes!(TEAMS: [checks_formats, required, rollout], EVIDENCE: [rollout_required, rollout_min_outcomes]);
+    annexes!(TEAMS: [checks_formats, required, rollout], EVIDENCE: [rollout_required, rollout_min_outcomes], DEFAULT_STAGES: [rollout_accept_unchecked, spring]);
 
     fn describe(&self) -> String {
         let Policy { approvals, self_approval, schemas, .. } = self;
@@ -69,12 +75,17 @@ impl Resource for Policy {
             rollout: self.rollout.or(before.rollout).filter(|plan| *plan != RolloutPlan::default()),
             rollout_required: self.rollout_required.or(before.rollout_required).filter(|required| *required),
             rollout_min_outcomes: self.rollout_min_outcomes.or(before.rollout_min_outcomes).filter(|min| *min > 0),
+            rollout_accept_unchecked: self
+                .rollout_accept_unchecked
+                .or(before.rollout_accept_unchecked)
+                .filter(|accepts| *accepts),
+            spring: self.spring.or(before.spring).filter(|is_used| !is_used),
             ..self
         };
         if policy.has_stages() {
             policy
         } else {
-            Policy { rollout_required: None, rollout_min_outcomes: None, ..policy }
+            Policy { rollout_required: None, rollout_min_outcomes: None, rollout_accept_unchecked: None, ..policy }
         }
     }
 
@@ -84,8 +95,7 @@ impl Resource for Policy {
 }
 
 /// What a write to a namespace must go through.
-#[cfg(feature = "node")]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Protection {
     pub approvals: u32,
     /// How many of them must be of others than the author.
@@ -93,7 +103,6 @@ pub struct Protection {
     pub requires_stages: bool,
 }
 
-#[cfg(feature = "node")]
 impl Protection {
     /// The demands of all policies above a namespace.
     pub fn of(policies: &Policies) -> Protection {
@@ -127,7 +136,9 @@ impl Policy {
         let required = required.map(|keys| format!(", required: {keys}"));
         let binds = self.rollout_required.map(|binds| format!(", rolloutRequired: {binds}"));
         let min_outcomes = self.rollout_min_outcomes.map(|min| format!(", rolloutMinOutcomes: {min}"));
-        [formats, required, rollout, binds, min_outcomes].into_iter().flatten().collect()
+        let unchecked = self.rollout_accept_unchecked.map(|accepts| format!(", rolloutAcceptUnchecked: {accepts}"));
+        let spring = self.spring.map(|is_used| format!(", spring: {is_used}"));
+        [formats, required, rollout, binds, min_outcomes, unchecked, spring].into_iter().flatten().collect()
     }
 }
 

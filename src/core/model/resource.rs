@@ -8,7 +8,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::connections::{Connection, ConnectionCount, RuleSources};
+use super::makers::Makers;
 use super::repair::RevertMark;
+use super::spring::ProfileMark;
 use super::{
     Action, CanaryMark, ChangeRequest, ClosedChange, ClusterEvent, ClusterGrant, Digest, EndedHook, Erasure,
     FailedChange, Grants, HeirPolicies, HeirRules, Hook, Inheritance, Keyring, Missing, Namespace, Op, OpenChange,
@@ -39,6 +41,8 @@ static KINDS: &[Declared] = &[
     declared::<RuleSources>(),
     declared::<ClusterGrant>(),
     declared::<PrincipalName>(),
+    declared::<Makers>(),
+    declared::<ProfileMark>(),
 ];
 
 /// The content of a [`Record`]. Its encoding is a stored format.

@@ -43,6 +43,15 @@ pub struct SetPolicyRequest {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
     #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
     pub rollout_min_outcomes: Option<u64>,
+    /// Whether instances that check nothing can pass required stages. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_accept_unchecked: Option<bool>,
+    /// False if no application reads these namespaces with Spring. Otherwise, Spring's other sources can only be written
+    /// if they are as well protected. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub spring: Option<bool>,
 }
 
 /// The rules for a namespace and all namespaces below it.
@@ -78,6 +87,15 @@ pub struct Policy {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::whole::some_whole")]
     #[cfg_attr(feature = "node", schemars(range(max = 1_000_000_000), extend("examples" = [])))]
     pub rollout_min_outcomes: Option<u64>,
+    /// Whether instances that check nothing can pass required stages. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub rollout_accept_unchecked: Option<bool>,
+    /// False if no application reads these namespaces with Spring. Otherwise, Spring's other sources can only be written
+    /// if they are as well protected. A request without it keeps what the policy has.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::object::some")]
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    pub spring: Option<bool>,
     /// Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]

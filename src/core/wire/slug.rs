@@ -120,6 +120,8 @@ slugs! {
     SecretConflict = "secret-conflict", 409, "Secret conflict";
     /// This node lacks the master key of the cluster. Another node may have it.
     SecretUnavailable = "secret-unavailable", 503, "Secret unavailable";
+    /// Spring would give these values to a profile that needs more approvals, or stages. Nothing was written.
+    WeakSource = "weak-source", 409, "Weak source";
 }
 
 impl fmt::Display for Slug {
@@ -140,7 +142,7 @@ mod tests {
             different-groups group-conflict upgrade-in-progress not-a-member \
             version-not-reached version-unknown compacted no-leader not-leader outcome-unknown rate-limited overloaded \
             storage-full not-implemented internal change-required schema-violation approval-missing change-stale \
-            change-conflict hook-not-allowed inheritance-conflict secret-conflict secret-unavailable";
+            change-conflict hook-not-allowed inheritance-conflict secret-conflict secret-unavailable weak-source";
         let ours: Vec<&str> = Slug::ALL.iter().map(|slug| slug.as_str()).collect();
         assert_eq!(ours, contract.split_whitespace().collect::<Vec<_>>());
     }

@@ -82,7 +82,7 @@ pub(crate) async fn set_value(node: &Node, value: &str) -> Entry {
         IdempotencyKey::parse(&format!("after-{:?}", node.apply.status().applied).replace(' ', "")).expect("a key");
     let condition = Condition::default();
     let once = Some(Box::new(Once { key, fingerprint: Fingerprint::of_request(&op, &condition) }));
-    let operation = Write { op, condition, once, credential: None, clearance: None, hindsight: None };
+    let operation = Write { condition, once, ..op.into() };
     let actor = "admin".to_owned();
     let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
     let Outcome::Set { entry, .. } = node.services.main().write(request).await.expect("it writes").outcome else {

@@ -20,7 +20,7 @@ const PROBLEMS: &[(u16, &[&str])] = &[
     (406, &["not-acceptable"]),
     (409, &["namespace-not-empty", "membership-conflict", "group-conflict", "api-key-exists", "quota-exceeded"]),
     (409, &["approval-missing", "change-stale", "change-conflict", "inheritance-conflict", "secret-conflict"]),
-    (409, &["upgrade-in-progress", "version-unknown"]),
+    (409, &["upgrade-in-progress", "version-unknown", "weak-source"]),
     (410, &["compacted", "cursor-expired"]),
     (412, &["precondition-failed"]),
     (413, &["payload-too-large"]),

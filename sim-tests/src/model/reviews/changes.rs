@@ -1,15 +1,15 @@
 //! A change request as a row. It has the members that the API shows, except those that depend on other rows. It also
 //! has `home`, the namespace with which it moves, `writers`, the principals that have written or edited it, and `terms`,
-//! the namespaces and the API key of each approval. `rollouts.rs` adds more.
+//! the namespaces and the API key of each approval. `rollouts.rs` and `makers.rs` add more.
 
 use std::collections::BTreeSet;
 
 use confman_core::base::{GroupId, LogId, WallTime};
 use serde_json::{Value, json};
 
-use super::items;
 use super::policies::Policies;
 use super::rollouts::{self, is_rolling};
+use super::{items, makers};
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::erasure::has_erased;
@@ -100,12 +100,12 @@ pub fn is_stale(change: &Value, state: &State, cut: &Cut) -> bool {
 pub fn missing(change: &Value, state: &State, cut: &Cut) -> Vec<Value> {
     let of = |namespace| {
         let policies = Policies::above(state, cut, [namespace]);
-        let counts = |principal: &&Value| {
-            items(&change["terms"][text(principal)]["namespaces"]).contains(&json!(namespace))
-                && (policies.allow_self_approval() || !items(&change["writers"]).contains(principal))
+        let lacks = |(prefix, policy): (&String, &&Value)| {
+            let has = makers::counted(change, &policies, (prefix, namespace)).len() as u64;
+            policy["approvals"].as_u64().unwrap_or(0).saturating_sub(has)
         };
-        let has = items(&change["approvals"]).iter().map(|it| &it["principal"]).filter(counts).count();
-        (has < policies.approvals()).then(|| json!({ "namespace": namespace, "count": policies.approvals() - has }))
+        let count = policies.0.iter().map(lacks).max().unwrap_or(0);
+        (count > 0).then(|| json!({ "namespace": namespace, "count": count }))
     };
     changed(change).into_iter().filter_map(of).collect()
 }
@@ -165,11 +165,15 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         item["stale"] = is_stale.into();
         item["inherited"] = inherited(change, item, state, cut).filter(|_| is_pending).into();
         let is_veiled = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
+        let is_base_veiled = item["base"].is_object() && state.is_veiled_in(logs, &item["base"], cut);
+        let is_proposal_veiled = state.veils_proposal(logs, change, item, cut);
         let is_apart = !is_open(change) && logs.owner(&name(item).0) != logs.owner(text(&change["home"]));
         for member in ["base", "live", "proposed", "inherited"] {
             match item[member].is_object() && member != "inherited" {
                 true if is_apart => (item[member]["secret"], item[member]["value"]) = (any(), any()),
                 true if is_veiled => item[member]["secret"] = true.into(),
+                true if member == "base" && is_base_veiled => item[member]["secret"] = true.into(),
+                true if member == "proposed" && is_proposal_veiled => item[member]["secret"] = true.into(),
                 _ => {}
             }
             if is_secret(&item[member]) {
@@ -192,12 +196,17 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
     };
     shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
     rollouts::show(&mut shown, state, cut);
+    shown["digest"] = state.digest_for(logs, change, caller, cut);
     let editors = BTreeSet::from_iter(items(&change["writers"]).iter().filter(|it| **it != change["author"]).map(text));
     shown["editors"] = json!(Some(editors).filter(|all| !all.is_empty()));
+    shown["parties"] = Value::Null;
+    shown["plain"] = Value::Null;
     (shown["terms"], shown["reviewed"]) = (Value::Null, Value::Null);
     shown["edited"] = is_pending.then(|| change["edited"].clone()).into();
     for item in shown["edited"].get_mut("entries").and_then(Value::as_array_mut).into_iter().flatten() {
-        if state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret) {
+        let own = items(&change["diff"]).iter().find(|own| name(own) == name(item));
+        let is_veiled = own.is_some_and(|own| state.veils_proposal(logs, change, own, cut));
+        if is_veiled || state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret) {
             item["proposed"] = Value::Null;
         }
     }
@@ -234,7 +243,7 @@ pub fn read(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &C
             sources.iter().skip(1).filter_map(|it| state.row(&Id::Entry((it.clone(), key.clone())), &then));
         let Some(entry) = entries.next() else { continue };
         if sources.iter().all(|it| logs.owner(it) == logs.owner(home)) {
-            show_once_inherited(item, entry, state, cut);
+            show_once_inherited(item, entry, state, logs, cut);
         } else {
             // It is shown until the split that separates them.
             item["inherited"] = any();
@@ -245,11 +254,11 @@ pub fn read(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &C
 }
 
 /// Adds an earlier entry of an ancestor to an item. Its value may have become a secret, or may be erased.
-fn show_once_inherited(item: &mut Value, entry: &Value, state: &State, cut: &Cut) {
+fn show_once_inherited(item: &mut Value, entry: &Value, state: &State, logs: &Logs, cut: &Cut) {
     let is_erased = state.erasure_of(entry).is_some_and(|erasure| cut.has(erasure.at));
     let is_secret_now = state.row(&Id::Entry(name(entry)), cut).is_some_and(is_secret);
     item["inherited"] = json!({ "from": entry["namespace"], "type": entry["type"], "labels": entry["labels"] });
-    if is_erased || is_secret_now || is_secret(entry) {
+    if is_erased || is_secret_now || is_secret(entry) || state.is_veiled_in(logs, entry, cut) {
         item["inherited"]["secret"] = true.into();
     } else {
         item["inherited"]["value"] = entry["value"].clone();

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `policies.rs` | which policies apply, their schemas, and what they allow a direct write |
 //! | `policy_warnings.rs` | the warnings of a new policy |
+//! | `profiles.rs` | the writes to sources of Spring that policies refuse |
+//! | `makers.rs` | the approvals that count once, because one admin has made their keys |
 //! | `heirs.rs` | what policies ask of ancestors, and what descendants learn of overrides |
 //! | `changes.rs` | a change request as a row, and how the API shows it in a state |
 //! | `steps.rs` | the steps of a change request, and its timers |
@@ -29,8 +31,10 @@ mod hooks;
 mod instances;
 mod leftovers;
 mod machines;
+mod makers;
 mod policies;
 mod policy_warnings;
+mod profiles;
 mod reads;
 mod reports;
 mod required;

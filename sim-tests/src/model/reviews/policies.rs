@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::LogId;
+use confman_core::model::Protection;
 use serde_json::{Value, json};
 
 use super::required::is_weaker;
@@ -38,6 +39,14 @@ impl<'a> Policies<'a> {
         self.approvals() >= others.approvals()
             && self.approvals_of_others() >= others.approvals_of_others()
             && (self.required_plan().is_some() || others.required_plan().is_none())
+    }
+
+    pub fn protection(&self) -> Protection {
+        Protection {
+            approvals: self.approvals() as u32,
+            approvals_of_others: self.approvals_of_others() as u32,
+            requires_stages: self.required_plan().is_some(),
+        }
     }
 
     /// How many approvals must be of others than the author.
@@ -84,10 +93,12 @@ impl Writing<'_> {
         // The client library spells out the defaults.
         let removals = [json!({}), json!({ "stages": [], "toleratePercent": 0 })];
         row["rollout"] = json!(Some(rollout).filter(|plan| !removals.contains(plan)));
-        for member in ["rolloutRequired", "rolloutMinOutcomes"] {
+        for member in ["rolloutRequired", "rolloutMinOutcomes", "rolloutAcceptUnchecked"] {
             let given = if row[member].is_null() { &before[member] } else { &row[member] };
             row[member] = json!(Some(given).filter(|it| **it != false && **it != 0 && row["rollout"].is_object()));
         }
+        let spring = if row["spring"].is_null() { &before["spring"] } else { &row["spring"] };
+        row["spring"] = json!(Some(spring).filter(|is_used| **is_used == false));
         let (status, detail) = (if before.is_null() { 201 } else { 200 }, describe(&before, &row));
         (row["prefix"], row["updatedAt"], row["updatedBy"]) = (json!(path), self.stamp.time(), json!(self.stamp.actor));
         self.state.change(self.stamp, "policy.set", path, id.clone(), Some(row));
@@ -142,6 +153,8 @@ impl Writing<'_> {
             if let Write::RollBack(name, ..) = write { self.accepts(std::slice::from_ref(name)) } else { None };
         let of_stages = repair.map_or_else(|| self.obeys_stages(names.iter().map(|name| name.0.as_str())), Ok)?;
         overridden = overridden.or(of_stages);
+        self.obeys_default_stages()?;
+        overridden = self.obeys_profiles(names.iter().map(|name| name.0.as_str()))?.or(overridden);
         match write {
             Write::Set(name, content, _) => self.obeys_schemas(&[(name, content)], None)?,
             Write::Delete(name, _) => self.obeys_rules(&[(name.clone(), None)], None)?,
@@ -217,7 +230,7 @@ impl Writing<'_> {
 
 fn describe(before: &Value, after: &Value) -> Value {
     let policy = if after.is_null() { before } else { after };
-    if policy["rollout"].is_object() {
+    if policy["rollout"].is_object() || policy["spring"] == false {
         return some_text();
     }
     let (approvals, own, count) = (&policy["approvals"], &policy["selfApproval"], schemas(policy).count());

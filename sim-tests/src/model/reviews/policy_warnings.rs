@@ -54,7 +54,8 @@ impl Model {
         if let Some(source) = named.iter().find(|source| !was_open(source)) {
             return Err(format!("it warns of {source}, whose policies demand as much"));
         }
-        let Some(application) = parent.filter(|_| is_complete && !self.has_setting("protocols.spring", "off")) else {
+        let is_for_spring = policy["spring"] != false && !self.has_setting("protocols.spring", "off");
+        let Some(application) = parent.filter(|_| is_complete && is_for_spring) else {
             return Ok(());
         };
         let exists = |cut: &Cut| self.state.row(&Id::Namespace(application.to_owned()), cut).is_some();

@@ -61,7 +61,7 @@ pub(super) fn push(list: &mut Value, item: Value) {
 
 impl Writing<'_> {
     pub(in crate::model) fn propose(&mut self, draft: &Draft) -> Result<Expected, Expected> {
-        let created = self.create(&draft.ops[0].0.0, draft, None)?;
+        let created = self.create(&draft.ops[0].0.0, &self.with_default_stages(draft), None)?;
         // A dry run has no audit event that would tell its id and its digest.
         Ok(if self.stamp.is_dry_run { created.with("id", some_text()).with("digest", some_text()) } else { created })
     }
@@ -106,13 +106,16 @@ impl Writing<'_> {
         self.meets(&Id::Change(id.to_owned()), &self.condition)?;
         if let Step::Approve(digest) | Step::Publish(digest) | Step::PublishAtOnce(digest) = step {
             must_be(&change, &["draft"])?;
-            require(change["digest"] == *digest, 412, "precondition-failed")?;
+            let is_private = self.has_private_digest(&change);
+            require(!is_private || !matches!(step, Step::Approve(_)), 409, "change-conflict")?;
+            require(is_private || change["digest"] == *digest, 412, "precondition-failed")?;
         }
         let first = self.state.changes.len();
         let mut overridden = None;
         if let Step::Publish(_) | Step::PublishAtOnce(_) = step {
             self.may_publish(&change)?;
-            overridden = self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?;
+            let of_profiles = self.obeys_profiles(changed(&before))?;
+            overridden = self.choose_rollout(&mut change, matches!(step, Step::PublishAtOnce(_)))?.or(of_profiles);
         }
         if matches!(step, Step::Approve(_) | Step::Comment(_)) && change["edited"]["by"] != actor {
             change["reviewed"] = true.into();
@@ -122,6 +125,7 @@ impl Writing<'_> {
                 must_be(&change, &["draft", "scheduled"])?;
                 self.write_draft(&mut change, draft, None)?;
                 change["repairs"] = false.into();
+                change["stagedRevert"] = false.into();
                 change["edited"] =
                     json!({ "by": actor, "timestamp": now, "entries": edits::replaced(&before, &change) });
                 change["reviewed"] = false.into();
@@ -135,9 +139,10 @@ impl Writing<'_> {
             Step::Approve(_) => {
                 let allows_own = allow_own.contains(&true) || self.policies(&change).allow_self_approval();
                 require(allows_own || !items(&change["writers"]).contains(&actor), 403, "forbidden")?;
-                change["terms"][text(&actor)] = json!({ "namespaces": covered, "key": self.caller.key });
                 change["approvals"] =
                     items(&before["approvals"]).iter().filter(|it| it["principal"] != actor).cloned().collect();
+                self.record_approver(&mut change, &covered)?;
+                change["terms"][text(&actor)] = json!({ "namespaces": covered, "key": self.caller.key });
                 push(&mut change["approvals"], json!({ "principal": actor, "timestamp": now }));
                 "change.approve"
             }
@@ -159,9 +164,10 @@ impl Writing<'_> {
             }
             Step::Revert => {
                 must_be(&change, &["unconfirmed", "published"])?;
+                require(!self.reverts_to_veiled_value(&change), 409, "change-conflict")?;
                 let ops = changes::undoing(&change);
                 let accepted = self.accepts_revert(&change);
-                let needs_stages = accepted.is_none();
+                let needs_stages = accepted.is_none() || self.obeys_default_stages().is_err();
                 overridden = accepted.flatten();
                 let must_wait =
                     is_in(&change, &["published"]) && (needs_stages || self.policies(&change).approvals() > 0);
@@ -173,7 +179,11 @@ impl Writing<'_> {
                 } else if must_wait && !ops.is_empty() {
                     self.must_be_current(&change)?;
                     let draft = Draft { reason: format!("Revert {id}"), ops, ..Draft::default() };
-                    return self.create(text(&change["home"]), &draft, Some(&change));
+                    return self.create(text(&change["home"]), &self.with_default_stages(&draft), Some(&change));
+                }
+                if is_in(&change, &["published"]) {
+                    self.must_not_be_split(&change)?;
+                    overridden = self.obeys_profiles(changed(&before))?.or(overridden);
                 }
                 self.revert(&mut change)?
             }
@@ -256,7 +266,8 @@ impl Writing<'_> {
         let mut change = json!({
             "id": id.unwrap_or("a new id"), "home": home, "author": self.stamp.actor, "createdAt": self.stamp.time(),
             "comments": [], "reverts": reverted.map(|it| &it["id"]),
-            "repairs": reverted.is_some_and(|it| self.accepts_revert(it).is_some()),
+            "repairs": draft.rollout.is_none() && reverted.is_some_and(|it| self.accepts_revert(it).is_some()),
+            "stagedRevert": reverted.is_some() && draft.rollout.is_some(),
         });
         self.write_draft(&mut change, draft, reverted.and_then(revision))?;
         Ok(Expected { status: 201, ..self.store(change, "change.create", None, &Value::Null) })
@@ -264,7 +275,7 @@ impl Writing<'_> {
 
     /// Records the current entries. The change request is then a draft with a new digest, and without approvals.
     fn write_draft(&self, change: &mut Value, draft: &Draft, source: Option<LogId>) -> Result<(), Expected> {
-        let ops = self.kept_secrets(&draft.ops);
+        let ops = self.kept_secrets(&self.declare_plain(change, &draft.ops));
         let diff = ops.as_ref().unwrap_or(&draft.ops).iter().map(|(name, content)| {
             let proposed = content.as_ref().map(|it| {
                 let secret = it.secret.filter(|is_secret| *is_secret);
@@ -293,6 +304,7 @@ impl Writing<'_> {
         draft.min_outcomes.iter().for_each(|min| change["minOutcomes"] = json!(min));
         (change["attempt"], change["skipped"]) = (Value::Null, Value::Null);
         push(&mut change["writers"], json!(self.stamp.actor));
+        self.record_writer(change);
         enter(change, "draft");
         Ok(())
     }
@@ -391,6 +403,7 @@ impl Writing<'_> {
         self.must_be_revertible(change)?;
         let first = self.state.changes.len();
         let ops = self.state.published(change, changes::ops(change), &self.now());
+        let ops = self.with_secret_overrides(change, ops)?;
         self.write_entries(change, &ops, true)?;
         if is_in(change, &["scheduled"]) {
             self.state.credit(first, text(&change["author"]));

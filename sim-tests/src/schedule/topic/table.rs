@@ -51,6 +51,9 @@ pub(super) const TOPICS: &[Topic] = &[
             "propose+timer|^propose approve requireApprovals|^requireApprovals|deletePolicy publish change|changes",
             "revokeKey createKey+spanning ^requireApprovals propose+spanning approve+ownKey publish+ownKey|change",
             "requireApprovals ^set+override|set+override+ownKey|setParents|inherit|repair|^deletePolicy audit",
+            "^deletePolicy requireApprovals ^set ^set+override|^delete ^propose publish ignoreSpring ^set deletePolicy",
+            "createAdmin ^requireApprovals createReviewer|createReviewer+ownKey rotateReviewer|rotateReviewer+ownKey \
+             propose+ownKey|propose approve approve+ownKey|approve change publish reject",
         ],
         prepare: nothing_more,
     },
@@ -128,6 +131,7 @@ pub(super) const TOPICS: &[Topic] = &[
         name: "erasure",
         features: &[Erasure, Reviews, Secrets, Parents],
         routines: &[
+            "delete ^set+small|^set+sealed set+small+untyped+idempotencyKey|txn+untyped set|delete|^set again get",
             "set+idempotencyKey set|txn+idempotencyKey repair+idempotencyKey set|delete|set+sealed erase again again",
             "set set|delete erase|erase+crowd history|get+past|list+past|rollBack|diff|watch|audit|askPlan",
             "set propose+idempotencyKey publish+idempotencyKey|edit set erase change|changes revert|publish|again",

@@ -35,6 +35,9 @@ pub(super) struct Set {
     /// A key that no namespace may lose. Can be repeated.
     #[arg(long = "require", value_name = "KEY")]
     required: Vec<String>,
+    /// No application reads these namespaces with Spring, so allow writes to less protected sources like `application`.
+    #[arg(long)]
+    no_spring: bool,
     /// Set the policy even if a schema refuses current values.
     #[arg(long)]
     force: bool,
@@ -46,6 +49,9 @@ pub(super) struct Set {
     /// Let no write skip the stages, except a repair. Name them with --rollout, and the canaries with --rollout-principal.
     #[arg(long, help_heading = "Rollout")]
     rollout_required: bool,
+    /// Let instances that check nothing pass the required stages, like `render --watch` without a check.
+    #[arg(long, help_heading = "Rollout")]
+    rollout_accept_unchecked: bool,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -58,6 +64,9 @@ pub(super) struct Update {
     /// Do not check formats.
     #[arg(long, conflicts_with = "check_formats")]
     no_check_formats: bool,
+    /// Refuse writes to less protected sources of Spring again.
+    #[arg(long, conflicts_with = "no_spring")]
+    spring: bool,
     /// Remove the schema of this pattern. Can be repeated.
     #[arg(long, value_name = "PATTERN")]
     remove_schema: Vec<String>,
@@ -67,6 +76,9 @@ pub(super) struct Update {
     /// Keep the stages as defaults, and no longer require them.
     #[arg(long, conflicts_with = "rollout_required", help_heading = "Rollout")]
     no_rollout_required: bool,
+    /// No longer let instances that check nothing pass the required stages.
+    #[arg(long, conflicts_with = "rollout_accept_unchecked", help_heading = "Rollout")]
+    no_rollout_accept_unchecked: bool,
     #[command(flatten)]
     added: Set,
 }
@@ -82,6 +94,8 @@ struct Rules {
     rollout: Rollout,
     requires_rollout: bool,
     min_outcomes: u64,
+    accepts_unchecked: bool,
+    ignores_spring: bool,
 }
 
 impl Rules {
@@ -95,6 +109,8 @@ impl Rules {
             rollout: policy.rollout.clone().flatten().unwrap_or_default(),
             requires_rollout: policy.rollout_required == Some(true),
             min_outcomes: policy.rollout_min_outcomes.unwrap_or(0),
+            accepts_unchecked: policy.rollout_accept_unchecked == Some(true),
+            ignores_spring: policy.spring == Some(false),
         }
     }
 
@@ -103,9 +119,11 @@ impl Rules {
         self.self_approval |= named.self_approval;
         self.schemas.extend(schemas);
         self.checks_formats |= named.check_formats;
+        self.ignores_spring |= named.no_spring;
         self.required.extend(named.required.iter().cloned());
         self.rollout = named.stages.over(std::mem::take(&mut self.rollout));
         self.requires_rollout |= named.rollout_required;
+        self.accepts_unchecked |= named.rollout_accept_unchecked;
         self.min_outcomes = named.stages.min_outcomes().unwrap_or(self.min_outcomes);
     }
 
@@ -119,6 +137,8 @@ impl Rules {
         lost.extend(removed.map(|pattern| format!("removes the schema of {pattern}")));
         lost.extend((old.checks_formats && !self.checks_formats).then(|| "no longer checks formats".to_owned()));
         lost.extend(old.required.difference(&self.required).map(|key| format!("no longer requires {key}")));
+        let opens_sources = (old.approvals > 0 || old.requires_rollout) && self.ignores_spring && !old.ignores_spring;
+        lost.extend(opens_sources.then(|| "allows writes to less protected sources of Spring".to_owned()));
         let (before, after) = (&old.rollout, &self.rollout);
         lost.extend(
             (after.stages.is_empty() && !before.stages.is_empty()).then(|| "removes the default stages".to_owned()),
@@ -126,6 +146,8 @@ impl Rules {
         let admits_all = after.principals.is_empty() && !before.principals.is_empty();
         lost.extend(admits_all.then(|| "lets any reader be a canary".to_owned()));
         lost.extend((old.requires_rollout && !self.requires_rollout).then(|| "no longer requires stages".to_owned()));
+        let trusts_more = old.requires_rollout && self.accepts_unchecked && !old.accepts_unchecked;
+        lost.extend(trusts_more.then(|| "lets instances that check nothing pass its stages".to_owned()));
         let (before, after) = (old.min_outcomes, self.min_outcomes);
         lost.extend((after < before).then(|| format!("lowers the outcomes of a stage from {before} to {after}")));
         lost
@@ -139,14 +161,25 @@ pub(super) fn set(named: &Set) -> Result<(), Failure> {
 }
 
 pub(super) fn update(
-    Update { no_self_approval, no_check_formats, remove_schema, remove_required, no_rollout_required, added }: &Update,
+    Update {
+        no_self_approval,
+        no_check_formats,
+        spring,
+        remove_schema,
+        remove_required,
+        no_rollout_required,
+        no_rollout_accept_unchecked,
+        added,
+    }: &Update,
 ) -> Result<(), Failure> {
     let schemas = read_schemas(&added.schemas, &added.input)?;
     let old = current(added)?.ok_or_else(|| not_found(&added.prefix))?;
     let mut rules = Rules::of(&old);
     rules.self_approval &= !no_self_approval;
     rules.checks_formats &= !no_check_formats;
+    rules.ignores_spring &= !spring;
     rules.requires_rollout &= !no_rollout_required;
+    rules.accepts_unchecked &= !no_rollout_accept_unchecked;
     if let Some(pattern) = remove_schema.iter().find(|pattern| rules.schemas.remove(*pattern).is_none()) {
         return Err(Failure::not_found(format!("nothing was changed: the policy has no schema for {pattern}")));
     }
@@ -195,6 +228,8 @@ fn write(
         rollout,
         rollout_required: (new.requires_rollout != before.requires_rollout).then_some(new.requires_rollout),
         rollout_min_outcomes: (new.min_outcomes != before.min_outcomes).then_some(new.min_outcomes),
+        rollout_accept_unchecked: (new.accepts_unchecked != before.accepts_unchecked).then_some(new.accepts_unchecked),
+        spring: (new.ignores_spring != before.ignores_spring).then_some(!new.ignores_spring),
     };
     let policy = connection.run_change(async |client| {
         let revision = old.map(|old| old.revision.as_str());

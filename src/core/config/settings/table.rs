@@ -303,7 +303,7 @@ pub static SETTINGS: &[Setting] = &[
         "protocols.springSources",
         Form::OneOf(&["all", "reviewed"]),
         Value("all"),
-        "`reviewed` leaves out the [sources](spring.md#reviews) that need fewer approvals than the profile.",
+        "`reviewed` leaves out the [sources](spring.md#reviews) that need fewer approvals than the profile, and allows writes to them.",
     ),
     setting(
         "rollouts.leaderWait",

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::{ChangeDetails, Transition};
+use crate::model::makers::Makers;
 use crate::model::{
-    Action, ApiKeyName, ApiKeyState, Change, Credential, Digest, Key, NewApiKey, Outcome, SecretHash, View,
+    Action, ApiKeyName, ApiKeyState, Change, Credential, Digest, Key, NewApiKey, Origin, Outcome, SecretHash, View,
 };
 
 impl<V: View> Transition<'_, V> {
@@ -26,6 +27,9 @@ impl<V: View> Transition<'_, V> {
         if self.view.api_key(&new.name)?.is_some() {
             return Ok(Outcome::ApiKeyExists);
         }
+        if let Some(refusal) = self.record_makers(Makers::id_of_key(&new.name), &new.grants, Vec::new())? {
+            return Ok(refusal);
+        }
         let key = ApiKeyState::new(new, &self.command.actor, self.effects.log_time, self.at);
         Ok(self.set_api_key(Action::ApiKeyCreate, None, key))
     }
@@ -37,6 +41,11 @@ impl<V: View> Transition<'_, V> {
         keep_old: Duration,
     ) -> Result<Outcome, V::Error> {
         let Some(before) = self.managed_api_key(name)? else { return Ok(Outcome::Absent) };
+        // The earlier makers know only the old key strings.
+        let kept = if keep_old.is_zero() { Vec::new() } else { Origin::of_key(self.view, &before)?.makers };
+        if let Some(refusal) = self.record_makers(Makers::id_of_key(name), &before.grants, kept)? {
+            return Ok(refusal);
+        }
         let key = before.rotated(secret, keep_old, self.effects.log_time, self.at);
         Ok(self.set_api_key(Action::ApiKeyRotate, Some(&before), key))
     }
@@ -51,6 +60,7 @@ impl<V: View> Transition<'_, V> {
         let Some(before) = self.managed_api_key(name)? else { return Ok(Outcome::Absent) };
         self.record_api_key(Action::ApiKeyRevoke, Some(&before), None);
         self.effects.changes.push(Change::RevokeApiKey(name.clone()));
+        self.forget_makers(Makers::id_of_key(name));
         if self.has_teams() {
             self.void_approvals_of(&before)?;
         }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
 use super::Transition;
+use crate::base::Level;
 use crate::model::inheritance::{LEVELS_MAX, PARENTS_MAX, lineage_in, parents_of};
 use crate::model::resource::encode;
 use crate::model::{
@@ -40,6 +41,9 @@ impl<V: View> Transition<'_, V> {
             return Ok(Some(refusal));
         }
         if let Some(refusal) = self.refused_shortcut(&policies, Shortcut::Parents) {
+            return Ok(Some(refusal));
+        }
+        if let Some(refusal) = self.refused_as_weak_source([namespace])? {
             return Ok(Some(refusal));
         }
         if let Some(refusal) = self.refused_loss_of_parents(namespace, new)? {
@@ -139,6 +143,9 @@ impl<V: View> Transition<'_, V> {
             return Ok(Some(refusal));
         }
         self.connect_policy(prefix, record, &lineage_in(self.view, &Vec::from_iter(outside))?)?;
+        if let Some(record) = record.filter(|_| self.view.level() >= Level::SPRING_SOURCES) {
+            self.mark_profiles(from_ref(record));
+        }
         Ok(None)
     }
 

@@ -35,6 +35,16 @@ impl<V: View> Transition<'_, V> {
         if let Some(refusal) = self.refused_without_stages(&policies)? {
             return Ok(Some(refusal));
         }
+        let weak_source = match &write.op {
+            Op::Set { namespace, .. } | Op::Delete { namespace, .. } | Op::Rollback { namespace, .. } => {
+                self.refused_as_weak_source([namespace])?
+            }
+            Op::Txn(txn) => self.refused_as_weak_source(txn.ops().iter().map(|op| op.name().0))?,
+            _ => None,
+        };
+        if weak_source.is_some() {
+            return Ok(weak_source);
+        }
         match &write.op {
             Op::Set { namespace, key, .. } => self.refused_by_schemas(policies, &[(namespace, key)], None),
             Op::Delete { namespace, key } => self.refused_deletes(&[((namespace, key), false)].into()),

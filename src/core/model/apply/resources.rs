@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{ChangeDetails, Transition};
+use crate::model::makers::Makers;
 use crate::model::resource::{Declared, declaration, require_all};
 use crate::model::{
     Action, Change, ClusterEvent, ClusterGrant, Denial, Grants, Hook, Key, Namespace, Outcome, Policy, Record,
@@ -55,6 +56,16 @@ impl<V: View> Transition<'_, V> {
             && let Some(refusal) = self.inherit_policy(prefix, after.as_ref())?
         {
             return Ok(refusal);
+        }
+        if kind.byte == ClusterGrant::KIND.byte {
+            let makers = Makers::id_of_grant(&op.id.name);
+            if let Some(ClusterGrant { grants, .. }) = after.as_ref().map(Record::body) {
+                if let Some(refusal) = self.record_makers(makers, &grants, Vec::new())? {
+                    return Ok(refusal);
+                }
+            } else {
+                self.forget_makers(makers);
+            }
         }
         if !kind.actions.is_empty() {
             self.record_resource(declared, before.as_ref(), after.as_ref());

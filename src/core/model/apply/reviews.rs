@@ -12,15 +12,16 @@ use std::time::Duration;
 
 use super::Transition;
 use super::quotas::Quotas;
-use crate::base::{LogId, WallTime, sha256};
+use crate::base::{Level, LogId, WallTime, sha256};
 use crate::model::change_view::moved;
+use crate::model::overrides::declared_plain;
 use crate::model::required_stages::RolloutTerms;
 use crate::model::resource::require_all;
 use crate::model::rollout::Rollout;
 use crate::model::{
     ApprovalTerms, CHANGE_BYTES_MAX, CanaryRecords, ChangeRequest, ChangeState, Comment, Compare, Denial, Digest,
-    Draft, Edits, Entry, Key, KeyState, Missing, Namespace, OpenChange, Outcome, Policies, Qualifier, Record, Resource,
-    ResourceId, Review, Role, RolloutPlan, Shortcut, Step, Timer, Txn, TxnOp, View,
+    Draft, Edits, Entry, Key, KeyState, Missing, Namespace, OpenChange, Outcome, Parties, Policies, Qualifier, Record,
+    Resource, ResourceId, Review, Role, RolloutPlan, Shortcut, Step, Timer, Txn, TxnOp, View,
 };
 
 /// The maximum number of open change requests in a group, and of one author there.
@@ -151,11 +152,17 @@ impl<V: View> Transition<'_, V> {
                 // After an edit, it may restore something else than the other one has replaced.
                 change.reverts.take_if(|_| change.draft.txn.ops() != draft.txn.ops());
                 (change.draft, change.base) = (draft.clone(), base);
+                change.plain = declared_plain(self.view, &self.command.write)?;
                 (change.state, change.timer, change.notice) = (State::Draft, None, None);
+                self.record_writer(change)?;
                 "change.edit"
             }
             Step::Approve(digest) => {
                 subject.must_be(&[State::Draft])?;
+                if subject.change.has_private_digest(self.view)? {
+                    let why = "one of its entries has become a secret, or a value was erased. Edit the change first";
+                    return refuse(Denial::change_conflict(why));
+                }
                 subject.must_have(digest)?;
                 self.approve(
                     &mut subject,
@@ -166,8 +173,13 @@ impl<V: View> Transition<'_, V> {
             Step::Withdraw => return self.withdraw(subject),
             Step::Publish(digest) => {
                 subject.must_be(&[State::Draft])?;
-                subject.must_have(digest)?;
+                // Such a change is refused below, and the refusal must not tell whether the digest was guessed.
+                if !subject.change.has_private_digest(self.view)? {
+                    subject.must_have(digest)?;
+                }
                 self.may_publish(&subject)?;
+                // Timers and stages publish what this step has allowed.
+                unless(self.refused_as_weak_source(&changed)?)?;
                 self.choose_rollout(&mut subject, qualifier.as_ref())?;
                 subject.change.canary_records.clear();
                 subject.change.is_widened = false;
@@ -195,6 +207,10 @@ impl<V: View> Transition<'_, V> {
             }
             Step::Revert => {
                 subject.must_be(&[State::Unconfirmed, State::Published])?;
+                if subject.change.reverts_to_veiled_value(self.view)? {
+                    let why = "one of its entries has been a secret since. A rollback restores it as a secret";
+                    return refuse(Denial::change_conflict(why));
+                }
                 if self.revert_needs_draft(&subject.change)?
                     && let Ok(txn) = Txn::new(Vec::new(), subject.change.undoing())
                 {
@@ -202,7 +218,11 @@ impl<V: View> Transition<'_, V> {
                     let ops = granted(self.kept_secrets(txn.ops(), subject.source())?)?.into_owned();
                     let txn = Txn::new(Vec::new(), ops).expect("the names are the same");
                     let draft = Draft { reason: format!("Revert {id}"), txn, publish_at: None, confirm_within: None };
-                    return self.create(home, &draft, None, 0, Some(&subject));
+                    return self.create(home, &draft, plan.flatten(), min_outcomes.unwrap_or_default(), Some(&subject));
+                }
+                if subject.change.state == State::Published {
+                    unless(self.separated(&changed))?;
+                    unless(self.refused_as_weak_source(&changed)?)?;
                 }
                 self.revert(&mut subject)?
             }
@@ -321,8 +341,11 @@ impl<V: View> Transition<'_, V> {
             rollout_terms: RolloutTerms::default(),
             is_widened: false,
             waits_for: None,
+            plain: declared_plain(self.view, &self.command.write)?,
+            parties: Parties::default(),
         };
         change.ask_for_outcomes(min_outcomes);
+        self.record_writer(&mut change)?;
         if let Some(reverted) = reverted {
             change.rollout_terms.is_staged_revert = self.revert_needs_stages(&reverted.change)?;
             // A draft skips nothing yet.
@@ -410,10 +433,16 @@ impl<V: View> Transition<'_, V> {
     }
 
     fn publish(&mut self, subject: &mut Subject) -> Stepped<&'static str, V> {
+        let source = subject.source();
         let (change, now) = (&mut subject.change, self.effects.log_time);
         self.must_be_revertible(change)?;
+        let mut ops = change.ops_to_publish(self.view)?;
+        // A namespace may have come to inherit a secret since the draft was written.
+        if self.view.level() >= Level::KEPT_KINDS {
+            ops = granted(self.kept_secrets(&ops, source)?)?.into_owned().into();
+        }
         self.credit_author(change)?;
-        self.perform(&change.ops_to_publish(self.view)?)?;
+        self.perform(&ops)?;
         unless(self.use_quotas(Quotas::Enforced)?)?;
         if self.is_revert(change)? {
             self.mark_as_reverted()?;

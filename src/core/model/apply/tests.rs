@@ -203,7 +203,7 @@ fn check(script: &str, expected: Expect) {
             Some(op) => {
                 let request_id = RequestId::parse("r").unwrap();
                 let once = line.split_once(" once ").map(|(_, key)| once(&op, &condition, key));
-                let write = Write { op, condition, once, credential: None, clearance: None, hindsight: None };
+                let write = Write { condition, once, ..op.into() };
                 let Ok(effects) =
                     apply(&state, at, &Command { stamp: WallTime(clock), actor: actor.clone(), request_id, write });
                 effects
@@ -222,7 +222,7 @@ fn once(op: &Op, condition: &Condition, key: &str) -> Box<Once> {
 
 fn txn(words: &str) -> Txn {
     let name = |text: &str| {
-        let (namespace, key) = text.split_once('/').unwrap_or(("n", text));
+        let (namespace, key) = text.rsplit_once('/').unwrap_or(("n", text));
         (Namespace::parse(namespace).unwrap(), Key::parse(key).unwrap())
     };
     let (mut compare, mut ops) = (Vec::new(), Vec::new());

@@ -29,7 +29,7 @@ fn remedy(slug: Slug) -> &'static str {
             "Unknown parameters and members are refused too. The status is 408 if the request has arrived too slowly."
         }
         Slug::InvalidCursor | Slug::CursorExpired => "Start again with the first page.",
-        Slug::InvalidValue => "Correct the value, or give it the type `string`.",
+        Slug::InvalidValue => "Correct the value, or name another type, like `string`.",
         Slug::PayloadTooLarge | Slug::HeaderTooLarge => "Stay within the [limits](api.md#limits).",
         Slug::UnsupportedMediaType => "Send `Content-Type: application/json`.",
         Slug::PreconditionFailed => "Read again, and repeat the [conditional request](api.md#conditional-requests).",
@@ -65,6 +65,7 @@ fn remedy(slug: Slug) -> &'static str {
         Slug::ChangeConflict => "`confman change show` has its [state](reviews.md).",
         Slug::HookNotAllowed => "Ask the operators to [allow it](hooks.md).",
         Slug::InheritanceConflict => "See [Inheritance](environments.md#inheritance).",
+        Slug::WeakSource => "See [Spring and reviews](spring.md#reviews).",
         Slug::SecretConflict => "See [Secrets](environments.md#secrets).",
         Slug::SecretUnavailable => "[Give it the key](alarms.md#master-key-missing).",
     }

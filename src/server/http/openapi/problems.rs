@@ -90,6 +90,9 @@ pub(super) fn problems_of(endpoint: &Endpoint) -> BTreeMap<u16, Vec<Slug>> {
     if !endpoint.body.is_empty() {
         slugs.extend([Slug::PayloadTooLarge, Slug::UnsupportedMediaType, Slug::NotImplemented]);
     }
+    if slugs.contains(&Slug::ChangeRequired) {
+        slugs.push(Slug::WeakSource);
+    }
     slugs.sort();
     slugs.dedup();
     let mut by_status = BTreeMap::from([(TOO_SLOW, vec![Slug::InvalidRequest])]);
@@ -281,6 +284,7 @@ fn detail(status: u16, slug: Slug) -> &'static str {
         }
         Slug::HookNotAllowed => "nothing was written: the setting hooks.allow allows no address of ci.example.org",
         Slug::InheritanceConflict => "nothing was written: the parent base does not exist. Create it first",
+        Slug::WeakSource => "nothing was written: Spring applications that read shop/prod also get the values of shop",
         Slug::SecretConflict => "nothing was written: payments/-/db.password is a secret, and cannot become plain",
         Slug::SecretUnavailable => "the request had no effect: a node lacks the master key 5f0c2b7e9a41d863",
         Slug::Internal => "internal error: see the log of the node for this request id, or try another node",

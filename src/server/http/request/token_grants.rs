@@ -9,9 +9,10 @@ use super::auth::cannot_ask;
 use crate::api::{Caller, Credentials, Proof, ReadError};
 use crate::base::RequestId;
 use crate::base::limits::limits;
+use crate::config::IssuerConfig;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
-use crate::model::Role;
+use crate::model::{Findings, Role};
 use crate::oidc::{Person, Session};
 use crate::wire::Slug;
 
@@ -65,6 +66,14 @@ impl HttpState {
             ReadError::NoLeader => no_leader("this node knows no grant that allows the request"),
             _ => cannot_ask("a grant that allows the request"),
         })
+    }
+
+    /// Tells apply who has set the grants of a token.
+    pub(super) async fn origins_of_token(&self, caller: &Caller) -> Result<Findings, Problem> {
+        let Proof::Token(session) = &caller.proof else { return Ok(Findings::default()) };
+        let origins = self.main().origins_of_token(session).await.map_err(|_| no_leader("nothing was written"))?;
+        let is_person = self.sign_in().is_some() && session.person().issuer == IssuerConfig::MAIN;
+        Ok(Findings { origins, is_person, ..Findings::default() })
     }
 
     /// Stores the name in the token of a write, so that its author is readable later.

@@ -1,6 +1,5 @@
 //! Common steps of all writes and membership changes: conditions, redirects to the leader, and errors.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
@@ -8,9 +7,10 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use super::query::{HOP, Query};
 use super::{auth, conditional, session};
 use crate::api::Credentials;
+pub(crate) use crate::api::Intent;
 use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary};
-use crate::base::GroupId;
 use crate::base::limits::limits;
+use crate::base::{GroupId, Level};
 use crate::config::FollowerWrites;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
@@ -20,10 +20,11 @@ use crate::http::response::answer::Context;
 use crate::http::response::denial;
 use crate::http::response::problem::Problem;
 use crate::http::rest::quotas;
-use crate::model::{Applied, IdempotencyKey, Key, Namespace, Op, Outcome};
+use crate::model::{Applied, IdempotencyKey, Namespace, Op, Outcome};
 use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+const X_CONFMAN_ROLLOUT: &str = "x-confman-rollout";
 
 /// The parameters of every write of the replicated state.
 pub(crate) const PARAMETERS: &[Parameter] = &[
@@ -34,6 +35,11 @@ pub(crate) const PARAMETERS: &[Parameter] = &[
         forms::idempotency_key,
         "A name for this request, chosen by the client: up to 255 characters, with or without quotes. The same request \
          with the same name is executed once, and gets the same response within 24 hours, from any node.",
+    ),
+    in_header(
+        X_CONFMAN_ROLLOUT,
+        || serde_json::json!({ "type": "string", "enum": ["default"] }),
+        "Treat the default stages of policies like required ones, if instances can be canaries. The commands send it.",
     ),
 ];
 
@@ -88,24 +94,21 @@ pub(crate) async fn write(
     hop: usize,
     op: Op,
 ) -> Result<Applied, Problem> {
-    write_values(state, headers, &context, caller, hop, (op, Secrecy::new())).await
+    write_values(state, headers, &context, caller, hop, (op, Intent::default())).await
 }
 
-/// See [`Submission::secrecy`].
-pub(crate) type Secrecy = BTreeMap<(Namespace, Key), bool>;
-
-/// Like [`write()`], of values that may be secrets.
+/// Like [`write()`], of values that may be secrets, or have no type.
 pub(crate) async fn write_values(
     state: &HttpState,
     headers: &HeaderMap,
     context: &Context,
     caller: Option<Arc<Caller>>,
     hop: usize,
-    (op, secrecy): (Op, Secrecy),
+    (op, intent): (Op, Intent),
 ) -> Result<Applied, Problem> {
     let caller = caller.expect("a write is on no open route");
     let mut submission = submission(headers, context, &caller, op)?;
-    submission.secrecy = secrecy;
+    submission.intent = intent;
     execute(state, context, (&caller, headers, hop), submission, on_follower(state, headers)).await
 }
 
@@ -140,6 +143,7 @@ pub(crate) fn submission(
     let mut submission = submission.map_err(|missing| caller.forbidden(&missing))?;
     submission.condition = conditional::of_write(headers)?;
     clearance(context, &mut submission)?;
+    submission.uses_default_stages = uses_default_stages(headers)?;
     (submission.idempotency_key, submission.session) = (idempotency_key(headers)?, session::given(headers)?);
     Ok(submission)
 }
@@ -149,11 +153,17 @@ pub(crate) async fn execute(
     state: &HttpState,
     context: &Context,
     (caller, headers, hop): (&Caller, &HeaderMap, usize),
-    submission: Submission,
+    mut submission: Submission,
     on_follower: OnFollower,
 ) -> Result<Applied, Problem> {
     if !submission.is_dry_run {
         state.note_name(caller, &context.request_id).await;
+    }
+    if state.main().has_applied_level(Level::MAKERS) {
+        if caller.has_token_that_follows_cluster() && submission.op().has_party() {
+            submission.findings = Box::pin(state.origins_of_token(caller)).await?;
+        }
+        submission.findings.spring = state.protocols().spring_mode();
     }
     // Apply does not check the grants of a token, and the body of the request may have taken long.
     if caller.has_token_that_follows_cluster() {
@@ -161,6 +171,7 @@ pub(crate) async fn execute(
     }
     let (is_once, actor, request_id) = (submission.is_once(), caller.principal.clone(), context.request_id.clone());
     let written = WriteSummary::of(submission.op(), submission.is_dry_run, &caller.rights);
+    let written = written.map(|summary| summary.with_default_stages(submission.uses_default_stages));
     let request = LeaderRequest { operation: submission, actor, request_id, on_follower, trace: context.trace };
     context.progress.write_begins(state.host().clock.now());
     let applied = state.services().submissions.submit(request).await.map_err(|error| match error {
@@ -214,6 +225,13 @@ pub(crate) fn refused(
         SubmitError::Denied(denied) => denial::problem(denied, caller),
         SubmitError::Write(error) => or_redirect(error, context, hop),
     }
+}
+
+fn uses_default_stages(headers: &HeaderMap) -> Result<bool, Problem> {
+    if headers.get_all(X_CONFMAN_ROLLOUT).iter().any(|value| value != "default") {
+        return Err(Problem::invalid("invalid X-Confman-Rollout: expected default"));
+    }
+    Ok(headers.contains_key(X_CONFMAN_ROLLOUT))
 }
 
 /// Parses the idempotency key. It may be in quotes, as in the IETF draft. They are not part of the key.

@@ -112,6 +112,8 @@ fn of_wire(record: Record) -> wire::Policy {
         rollout,
         rollout_required,
         rollout_min_outcomes,
+        rollout_accept_unchecked,
+        spring,
     } = record.body();
     let parsed = schemas.into_iter().map(|(pattern, text)| (pattern, serde_json::from_str(&text).unwrap_or_default()));
     wire::Policy {
@@ -127,6 +129,8 @@ fn of_wire(record: Record) -> wire::Policy {
         rollout: rollout.map(rollouts::shown_plan).map(Some),
         rollout_required,
         rollout_min_outcomes,
+        rollout_accept_unchecked,
+        spring,
         warnings: Vec::new(),
     }
 }
@@ -184,7 +188,7 @@ async fn warnings(state: &HttpState, reader: &Reader<'_>, prefix: &Namespace, re
     let SchemaSet { texts, checks_formats } = SchemaSet::of(record);
     let mut warnings = state.host().offload(Work::Compute, move || Schemas::warnings(&texts, checks_formats)).await;
     let policy: Policy = record.body();
-    let protection = Protection::of(&Policies([(prefix.clone(), (record.revision, policy.clone()))].into()));
+    let protection = Protection::of_profile(Policies([(prefix.clone(), (record.revision, policy.clone()))].into()));
     warnings.extend(spring::policy_warnings(state, reader, prefix, protection).await);
     if policy.has_stages() && is_below_required_stages(state, reader, prefix).await {
         let effect = if policy.requires_stages() { "changes get those too" } else { "these stages are ignored" };
@@ -216,6 +220,8 @@ fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {
         rollout,
         rollout_required,
         rollout_min_outcomes,
+        rollout_accept_unchecked,
+        spring,
         ..
     } = asked;
     if required.as_ref().is_some_and(|keys| keys.len() > REQUIRED_MAX.get()) {
@@ -244,6 +250,8 @@ fn policy(asked: SetPolicyRequest) -> Result<Policy, Problem> {
         rollout,
         rollout_required,
         rollout_min_outcomes,
+        rollout_accept_unchecked,
+        spring,
     })
 }
 

@@ -3,7 +3,7 @@
 use crate::base::limits::limits;
 use crate::base::{LogId, VersionVector};
 use crate::http::response::problem::Problem;
-use crate::model::Namespace;
+use crate::model::{Namespace, SpringSource};
 use crate::wire::Slug;
 
 limits! {
@@ -11,10 +11,8 @@ limits! {
     SOURCES_MAX: usize = 128;
 }
 
-/// The application whose properties all others share.
-pub(super) const SHARED: &str = "application";
-/// The profile of an application that has none.
-pub(super) const DEFAULT_PROFILE: &str = "default";
+pub(super) const SHARED: &str = SpringSource::SHARED;
+pub(super) const DEFAULT_PROFILE: &str = SpringSource::DEFAULT_PROFILE;
 
 #[derive(Clone, Copy)]
 pub(super) enum Format {

@@ -12,6 +12,7 @@ mod names;
 mod open_sources;
 mod placeholders;
 mod property_sources;
+mod refusal;
 mod reviews;
 mod sources;
 
@@ -24,6 +25,7 @@ use self::address::{Address, Format};
 use self::merge::{Layer, Merged};
 pub(super) use self::open_sources::policy_warnings;
 use self::property_sources::Client;
+pub(super) use self::refusal::weak_source;
 use self::sources::Environment;
 use super::protocol::{Protocol, Route, Visit, reveal};
 use super::response::problem::Problem;

@@ -1,23 +1,22 @@
 //! The warnings of a policy. A Spring application gets more namespaces than that of its profile, and they may need fewer
-//! approvals, or no stages.
+//! approvals, or no stages. Writes to those are refused (`model/spring.rs`), but what they store is still served.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::address::{DEFAULT_PROFILE, SHARED};
-use crate::api::{PageRequest, Reader, Refusal};
+use crate::api::{EntryQuery, PageRequest, Reader, Refusal};
 use crate::base::limits::limits;
 use crate::http::HttpState;
-use crate::model::{Namespace, Protection};
+use crate::model::{Namespace, Protection, SpringSource};
 
 limits! {
     /// The number of namespaces in one list, and how long the whole search may take.
     NAMESPACES_MAX: usize = 500;
     LOOK_TIME_MAX: Duration = Duration::from_secs(1);
+    /// The number of sources whose keys a warning names, and of the keys of each.
+    NAMED_MAX: usize = 10;
 }
-
-/// The folder in which Spring Cloud Consul looks by default.
-const CONSUL_FOLDER: &str = "config";
 
 /// The warnings for a policy that gives this protection.
 pub(crate) async fn policy_warnings(
@@ -53,14 +52,16 @@ impl Search<'_> {
         if protocols.spring
             && let Some(open) = self.open(self.config_sources().await?).await?
         {
+            let names = names(&open);
             warnings.push(match protocols.spring_needs_reviews {
                 true => format!(
-                    "Spring applications that read {prefix} do not get {open}, {lack}. That also holds if they run \
+                    "Spring applications that read {prefix} do not get {names}, {lack}. That also holds if they run \
                      without a profile. Set a policy there if they need those values"
                 ),
                 false => format!(
-                    "Spring applications that read {prefix} also get values from {open}, {lack}. Set a policy there, or \
-                     the setting protocols.springSources = \"reviewed\""
+                    "Spring applications that read {prefix} also get values from {names}, {lack}{}. To write there, set a \
+                     policy there. If no Spring application reads {prefix}, give its policy --no-spring",
+                    self.stored_in(&open).await?
                 ),
             });
         }
@@ -68,23 +69,41 @@ impl Search<'_> {
             && let Some(open) = self.open(self.applications_of_shared_profile().await?).await?
         {
             warnings.push(format!(
-                "Spring applications that read {prefix} also get their own values, as from {open}, {lack}. \
-                 protocols.springSources does not prevent that: set a policy on this profile of each application"
+                "Spring applications that read {prefix} also get their own values, as from {}, {lack}. Set a policy on \
+                 this profile of each application",
+                names(&open)
             ));
         }
         if protocols.consul
             && let Some(open) = self.open(self.consul_sources()).await?
         {
             warnings.push(format!(
-                "with Spring Cloud Consul, applications that read {prefix} can also get values from {open}, {lack}. \
-                 protocols.springSources does not prevent that: set a policy there"
+                "with Spring Cloud Consul, applications that read {prefix} can also get values from {}, {lack}{}. \
+                 Set a policy there",
+                names(&open),
+                self.stored_in(&open).await?
             ));
         }
         Ok(warnings)
     }
 
-    /// Names the sources that exist and are less protected.
-    async fn open(&self, sources: BTreeSet<String>) -> Result<Option<String>, Refusal> {
+    /// Continues a warning with the first keys of those sources that the caller may read.
+    async fn stored_in(&self, sources: &[Namespace]) -> Result<String, Refusal> {
+        let mut lists = Vec::new();
+        for source in sources.iter().filter(|source| self.reader.require(source).is_ok()).take(NAMED_MAX.get()) {
+            let page =
+                self.reader.entries(&EntryQuery { limit: NAMED_MAX.get(), ..EntryQuery::all(source.clone()) }).await?;
+            let keys: Vec<&str> = page.entries.iter().map(|entry| entry.key.as_str()).collect();
+            let more = if page.next.is_some() { " and more" } else { "" };
+            if !keys.is_empty() {
+                lists.push(format!("{source} has {}{more}", keys.join(", ")));
+            }
+        }
+        Ok(if lists.is_empty() { String::new() } else { format!(" ({})", lists.join("; ")) })
+    }
+
+    /// The sources that exist and are less protected. `None` if there are none.
+    async fn open(&self, sources: BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Refusal> {
         let mut existing = BTreeSet::new();
         for source in sources.iter().filter_map(|source| Namespace::parse(source).ok()) {
             if source.is_within(self.prefix) {
@@ -98,17 +117,20 @@ impl Search<'_> {
         }
         let mut open = self.reader.protections(&existing).await?;
         open.retain(|_, given| !given.covers(self.needed));
-        Ok((!open.is_empty()).then(|| Vec::from_iter(open.keys().map(Namespace::as_str)).join(", ")))
+        Ok((!open.is_empty()).then(|| open.into_keys().collect()))
     }
 
     /// What Spring Cloud Config reads besides. The prefix can be a profile, or an application.
     async fn config_sources(&self) -> Result<BTreeSet<String>, Refusal> {
         let mut sources = BTreeSet::new();
         if let Some(application) = self.prefix.parent() {
-            let shared = shared_beside(&application);
             sources.extend([application.to_string(), format!("{application}/{DEFAULT_PROFILE}")]);
-            sources.extend([last_segment(self.prefix), DEFAULT_PROFILE].map(|profile| format!("{shared}/{profile}")));
-            sources.insert(shared);
+            // The name of an application can begin at any segment.
+            for shared in application.with_parents().map(|first| shared_beside(&first)) {
+                sources
+                    .extend([last_segment(self.prefix), DEFAULT_PROFILE].map(|profile| format!("{shared}/{profile}")));
+                sources.insert(shared);
+            }
         }
         let Ok(shared) = Namespace::parse(&shared_beside(self.prefix)) else { return Ok(sources) };
         // The application can run any profile, also one for which it has no namespace.
@@ -131,7 +153,7 @@ impl Search<'_> {
 
     /// What Spring Cloud Consul reads besides. It asks for each folder alone, so the node cannot withhold one.
     fn consul_sources(&self) -> BTreeSet<String> {
-        let Some(folder) = self.prefix.parent().filter(|it| last_segment(it) == CONSUL_FOLDER) else {
+        let Some(folder) = self.prefix.parent().filter(|it| last_segment(it) == SpringSource::CONSUL_FOLDER) else {
             return BTreeSet::new();
         };
         // The folder itself has the profiles with a comma.
@@ -148,6 +170,10 @@ impl Search<'_> {
         let found = self.reader.namespaces(start, PageRequest { limit, cursor: None }).await?.1;
         Ok(found.iter().filter_map(|it| Namespace::parse(&it.path).ok()).collect())
     }
+}
+
+fn names(sources: &[Namespace]) -> String {
+    sources.iter().map(Namespace::as_str).collect::<Vec<_>>().join(", ")
 }
 
 fn shared_beside(application: &Namespace) -> String {

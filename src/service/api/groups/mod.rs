@@ -35,6 +35,7 @@ pub(super) mod relatives;
 pub(super) mod relay;
 pub(super) mod resources;
 pub(super) mod rpc;
+mod spring;
 pub(super) mod state;
 pub(super) mod status;
 pub(super) mod streams;

@@ -5,18 +5,21 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::Wanted;
 use super::approvals::Approvals;
 use super::gateway::Gateway;
 use super::locator::Locator;
+use super::resources::Resources;
+use super::{Wanted, spring};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
 use crate::base::limits::limits;
 use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
-use crate::model::{Applied, ApprovingKey, Credential, Op, Outcome, Qualifier, Review, Step, Write};
+use crate::model::{Applied, ApprovingKey, Credential, Denial, Op, Outcome, Qualifier, Review, Step, Write};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.
     SESSION_AHEAD_MAX: Duration = Duration::from_secs(60);
+    /// How often the search for profiles in other groups begins, if a namespace gets new descendants meanwhile.
+    PROFILE_SEARCHES_MAX: usize = 4;
 }
 /// The resolution of log time.
 const TIME_STEP: Duration = Duration::from_millis(1);
@@ -26,6 +29,7 @@ pub struct Writes {
     pub(super) groups: Arc<Locator>,
     gateway: Arc<Gateway>,
     approvals: Arc<Approvals>,
+    resources: Arc<Resources>,
 }
 
 impl Writes {
@@ -33,8 +37,14 @@ impl Writes {
         groups: &Arc<Locator>,
         gateway: &Arc<Gateway>,
         approvals: &Arc<Approvals>,
+        resources: &Arc<Resources>,
     ) -> Arc<Writes> {
-        Arc::new(Writes { groups: groups.clone(), gateway: gateway.clone(), approvals: approvals.clone() })
+        Arc::new(Writes {
+            groups: groups.clone(),
+            gateway: gateway.clone(),
+            approvals: approvals.clone(),
+            resources: resources.clone(),
+        })
     }
 
     /// Fails unless the cluster has the format level that a write needs.
@@ -53,6 +63,20 @@ impl Writes {
     /// Executes a write in the group of its namespaces. The outcome is never [`Outcome::Moved`].
     pub(in crate::api) async fn route(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         let mut request = request.map(Arc::new);
+        for _ in 0..=PROFILE_SEARCHES_MAX.get() {
+            let applied = self.send(&mut request).await?;
+            let Outcome::Denied(denial) = &applied.outcome else { return Ok(applied) };
+            let Denial::ProfilesUnknown { sources } = &**denial else { return Ok(applied) };
+            let demands = Box::pin(spring::demands_on(&self.resources, sources)).await;
+            let findings = Arc::make_mut(&mut request.operation).findings.get_or_insert_default();
+            findings.demands = demands.map_err(|_| WriteError::NoLeader)?;
+            findings.sources = sources.clone();
+            request.on_follower = OnFollower::Forward;
+        }
+        Err(WriteError::Overloaded)
+    }
+
+    async fn send(&self, request: &mut LeaderRequest<Arc<Write>>) -> Result<Applied, WriteError> {
         if self.group_for(&request.operation) == GroupId::MAIN {
             let applied = self.groups.main().write(request.clone()).await?;
             if applied.outcome != Outcome::Moved {
@@ -63,7 +87,7 @@ impl Writes {
         }
         // After `Moved`, this node has applied the switch too.
         let began = self.groups.host().clock.now();
-        let done = Box::pin(self.write_elsewhere(self.group_for(&request.operation), request)).await;
+        let done = Box::pin(self.write_elsewhere(self.group_for(&request.operation), request.clone())).await;
         self.groups.main().measure_write(began, &done);
         done
     }
@@ -88,7 +112,17 @@ impl Writes {
             let Some(key) = self.groups.main().api_key(secret) else {
                 return Ok(Applied { revision: LogId::default(), outcome: Outcome::Refused });
             };
+            let mut origin = None;
+            if request.operation.op.has_party() && self.groups.main().has_applied_level(Level::MAKERS) {
+                origin = self.groups.main().origin_of_key(secret).await.map_err(|_| WriteError::NoLeader)?;
+                if origin.is_none() {
+                    return Ok(Applied { revision: LogId::default(), outcome: Outcome::Refused });
+                }
+            }
             let write = Arc::make_mut(&mut request.operation);
+            if let Some(origin) = origin {
+                write.findings.get_or_insert_default().origins = vec![origin];
+            }
             write.credential = Some(Box::new(Credential::Token(key.grants.clone())));
             if let Op::Review(review) = &write.op
                 && matches!(review.step, Step::Approve(_))
@@ -101,7 +135,17 @@ impl Writes {
         if let Some(id) = request.operation.op.published_change() {
             self.approvals.void_revoked_approvals(group, id).await?;
         }
-        self.gateway.write_in(group, request).await
+        if request.operation.findings.is_none() {
+            return self.gateway.write_in(group, request).await;
+        }
+        match self.gateway.write_in(group, request.clone()).await {
+            // The group has not followed the level of group 0 yet. Its rules need no findings.
+            Err(WriteError::UpgradeInProgress) => {
+                Arc::make_mut(&mut request.operation).findings = None;
+                self.gateway.write_in(group, request).await
+            }
+            done => done,
+        }
     }
 
     /// Gives the next writes through this node a later log time than all that a session has seen. Returns false if the

@@ -17,6 +17,7 @@ pub(super) mod backup;
 pub(super) mod cluster;
 mod codec;
 mod events;
+mod makers;
 mod metrics;
 mod people;
 #[cfg(test)]

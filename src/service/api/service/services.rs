@@ -95,7 +95,7 @@ impl Services {
             let watches = Watches::new(&groups, &contacts, &gateway);
             let trees = Trees::new(&groups, &contacts, &gateway, &watches);
             let approvals = Approvals::new(&groups, &gateway);
-            let writes = Writes::new(&groups, &gateway, &approvals);
+            let writes = Writes::new(&groups, &gateway, &approvals, &resources);
             let disclosures = Disclosures::new(&groups);
             let rollouts = Rollouts::new(&groups, &contacts, &transport, &gateway);
             let secrets = Secrets::new(&groups, &transport, &resources, &writes);

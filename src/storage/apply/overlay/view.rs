@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::{Overlay, ROWS_COUNTED_AT_ONCE};
 use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
 use crate::host::{Direction, KeyRange, StoreError};
-use crate::keys::{api_keys, changes, config, dedup, history, meta, namespaces, quotas, resources};
+use crate::keys::{SecretSearch, api_keys, changes, config, dedup, history, meta, namespaces, quotas, resources};
 use crate::model::{
     ApiKeyName, ApiKeyState, ChainHash, ChangeState, Counted, CursorKey, IdempotencyKey, Inheritance, Key, KeyState,
     Namespace, NamespaceRecord, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource, Usage, View,
@@ -66,6 +66,22 @@ impl View for Overlay<'_> {
         let state =
             history::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| e.in_store(self.store_name))?;
         self.key_at(namespace, key, state.revision())
+    }
+
+    fn has_secret_after(&self, namespace: &Namespace, key: &Key, mut after: LogIndex) -> Result<bool, StoreError> {
+        if self.summary.level < Level::PRIVATE_PAST {
+            return Ok(false);
+        }
+        let Some(current) = self.key(namespace, key)? else { return Ok(false) };
+        let search = SecretSearch { group: self.group, store_name: self.store_name, current: &current };
+        while let Some(secret) = search.run(after, current.revision().index, |range, limit| self.scan(range, limit))? {
+            // The result does not depend on how far trimming has progressed.
+            if self.key_at(namespace, key, secret)?.is_some() {
+                return Ok(true);
+            }
+            after = secret.index;
+        }
+        Ok(false)
     }
 
     fn next_key(

@@ -54,7 +54,7 @@ fn command_once(op: Op, condition: Condition, stamp: u64, key: Option<&str>) -> 
     let of =
         |key| Once { key: IdempotencyKey::parse(key).unwrap(), fingerprint: Fingerprint::of_request(&op, &condition) };
     let once = key.map(|key| Box::new(of(key)));
-    let write = Write { op, condition, once, credential: None, clearance: None, hindsight: None };
+    let write = Write { condition, once, ..op.into() };
     let command = Command { stamp: WallTime(stamp), actor: "ann".into(), request_id, write };
     ApplyPayload::Command(command.into())
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{COMMENTS_MAX, Stepped, Subject, refuse, too_many, unless};
 use crate::model::apply::Transition;
 use crate::model::approvals::Terms;
+use crate::model::makers::Demand;
 use crate::model::{
     ApiKeyState, ApprovingKey, ChangeRequest, ChangeState, Credential, Denial, Namespace, OpenChange, Outcome,
     Policies, Resource, Role, View,
@@ -25,8 +26,11 @@ impl<V: View> Transition<'_, V> {
         let allows_own = Policies::above(self.view, &namespaces)?.allow_self_approval()
             || self.reviewed_part(&namespaces)?.iter().any(Policies::allow_self_approval);
         unless((subject.change.writers.contains(actor) && !allows_own).then_some(Denial::OwnChange))?;
+        subject.change.approvals.retain(|(principal, _)| principal != actor);
+        if self.has_makers() {
+            self.record_approver(&mut subject.change)?;
+        }
         let approvals = &mut subject.change.approvals;
-        approvals.retain(|(principal, _)| principal != actor);
         unless(too_many("approvals of a change", approvals.len(), COMMENTS_MAX))?;
         approvals.push((actor.clone(), self.effects.log_time));
         if self.has_teams() {
@@ -37,6 +41,29 @@ impl<V: View> Transition<'_, V> {
             namespaces.retain(|namespace| self.grants.allow(Role::Publisher, namespace));
             subject.change.terms.0.insert(actor.clone(), Terms { namespaces, key });
         }
+        Ok(())
+    }
+
+    /// Refuses an approval that would count under none of the policies, because of the makers of its credential.
+    fn record_approver(&self, change: &mut ChangeRequest) -> Stepped<(), V> {
+        let party = self.party_to(change, Role::Publisher)?;
+        let mut denials = Vec::new();
+        for namespace in change.draft.changed().iter().filter(|namespace| self.grants.allow(Role::Publisher, namespace))
+        {
+            let policies = Policies::above(self.view, [namespace])?;
+            for (prefix, _) in policies.0.iter().filter(|(_, (_, policy))| policy.approvals > 0) {
+                let demand = Demand { prefix, namespace };
+                let counted = change.terms.counted(change, &policies, demand);
+                denials.push(change.refusal_of(&party, &counted, &policies, demand));
+            }
+        }
+        if denials.iter().all(Option::is_some) {
+            unless(denials.into_iter().flatten().next())?;
+        }
+        let approvals = &change.approvals;
+        let approvers = &mut change.parties.approvers;
+        approvers.retain(|other| approvals.iter().any(|(principal, _)| *principal == other.own.principal));
+        approvers.push(party);
         Ok(())
     }
 

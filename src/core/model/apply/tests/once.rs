@@ -78,6 +78,7 @@ fn a_repeat_returns_an_identical_outcome() {
             credential: None,
             clearance: None,
             hindsight: None,
+            findings: None,
         };
         let request_id = RequestId::parse("r").unwrap();
         let command = Command { stamp: WallTime(10 + index), actor: "ann".into(), request_id, write };
@@ -124,6 +125,7 @@ fn a_repeat_returns_an_identical_outcome() {
     let write = Write {
         clearance: None,
         hindsight: None,
+        findings: None,
         op: asked[10].0.clone(),
         condition: none.clone(),
         once: Some(Box::new(Once { key: IdempotencyKey::parse("0").unwrap(), fingerprint })),

@@ -2,8 +2,10 @@
 
 mod approvals;
 mod drafts;
+mod makers;
 mod required_stages;
 mod rollouts;
 mod script;
+mod spring;
 mod table;
 mod timers;

@@ -12,8 +12,9 @@
 //! | `fire`, `fire TIME`, `give-up` | the leader ends a timer |
 //! | `pick x m/y`, `pass`, `pass x`, `advance`, `abort`, `fail` | steps of a rollout, optionally of `stage N` or `attempt 1:0` |
 //! | `amend x`, `amend-return x` | canaries leave or return, optionally with the deadline `at TIME` |
-//! | `txn a=1`, `rollback a 1:2`, `quota ENTRIES`, `inherit CHILD PARENT`, `key NAME`, `revoke NAME` | other commands |
-//! | `policy n APPROVALS` | a policy, optionally with `self`, `schema`, `require KEY`, `binding`, `outcomes N` and `stages COUNT` |
+//! | `txn a=1`, `rollback a 1:2`, `quota ENTRIES`, `inherit CHILD PARENT`, `raise LEVEL` | other commands |
+//! | `key NAME`, `key NAME GRANT`, `rotate NAME`, `revoke NAME` | API keys; `rotate` keeps the old string `within TIME` |
+//! | `policy n APPROVALS` | a policy, optionally with `self`, `schema`, `no-spring`, `require KEY`, `binding`, `outcomes N` and `stages COUNT` |
 //! | `clock TIME`, `level N`, `restore` | the surroundings: times are in seconds, from 10 |
 //! | `change N` | the following steps are of the Nth change request, instead of the newest |
 //! | `state`, `notice`, `approvals`, `edits`, `canaries`, `deadline`, `min-outcomes`, `entries`, `audit`, `alarms` | queries |
@@ -142,10 +143,16 @@ impl Scene {
             "key" => Op::CreateApiKey(Box::new(NewApiKey {
                 name: key_name(first),
                 principal: first.to_owned(),
-                grants: grants("publisher"),
+                grants: grants(words.arguments.get(1).unwrap_or(&"publisher")),
                 expires_at: None,
                 secret: [1; 32],
             })),
+            "rotate" => {
+                let keep_old =
+                    Duration::from_secs(words.option("within").map_or(0, |seconds| seconds.parse().unwrap()));
+                Op::RotateApiKey { name: key_name(first), secret: [1; 32], keep_old }
+            }
+            "raise" => Op::RaiseLevel { level: Level(first.parse().unwrap()), by: String::new() },
             "revoke" => Op::RevokeApiKey { name: key_name(first) },
             "create" => Review { qualifier: words.qualifier(), ..Review::create(words.draft()) }.into(),
             _ => self.op_on_change(words),
@@ -279,8 +286,18 @@ impl<'a> Words<'a> {
         while let Some(word) = rest.next() {
             if ["at", "within", "stages", "stage", "attempt", "require", "outcomes", "if-match"].contains(&word) {
                 words.options.insert(word, rest.next().unwrap());
-            } else if ["first", "no-rollout", "no-instances", "no-evidence", "binding", "self", "schema", "override"]
-                .contains(&word)
+            } else if [
+                "first",
+                "no-rollout",
+                "no-instances",
+                "no-evidence",
+                "binding",
+                "self",
+                "schema",
+                "no-spring",
+                "override",
+            ]
+            .contains(&word)
             {
                 words.options.insert(word, "");
             } else {
@@ -316,6 +333,7 @@ impl<'a> Words<'a> {
             rollout: self.plan(),
             rollout_required: self.has("binding").then_some(true),
             rollout_min_outcomes: self.option("outcomes").map(|min| min.parse().unwrap()),
+            spring: self.has("no-spring").then_some(false),
             ..Policy::default()
         }
     }
@@ -362,6 +380,10 @@ fn describe(refusal: Outcome) -> String {
             Denial::Forbidden(grant) => format!("requires {grant}"),
             Denial::ApprovalMissing { has, needs } => format!("has {has} of {needs}"),
             Denial::Stale(names) => names.iter().fold("stale".to_owned(), |text, (_, key)| format!("{text} {key}")),
+            Denial::WeakSource { policy: Some(policy), .. } => format!("weaker than {policy}"),
+            Denial::WeakSource { policy: None, .. } => "weaker than a hidden policy".to_owned(),
+            Denial::SameMaker { maker, is_writer: true, .. } => format!("{maker} is behind a writer"),
+            Denial::SameMaker { maker, is_writer: false, .. } => format!("{maker} is behind an approval"),
             Denial::Violations(_) => "Violations".to_owned(),
             other => format!("{other:?}"),
         },
