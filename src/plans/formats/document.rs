@@ -203,12 +203,12 @@ impl<'a> Walk<'a> {
                 let new = self.notation.doubt(node).filter(|why| found.iter().all(|known| known.why != *why));
                 let Some(why) = new else { return };
                 let is_string = matches!(Dialect::Plain.value(node), Ok((ValueType::String, _)));
-                // A file that declares types is ours, and no other program reads it. But `no` would be taken for true.
-                let is_changed = if self.has_types { dialect::old_boolean(text).is_some() } else { !comes_back };
+                // A file that declares types is ours, and no other program reads it. A string `no` is taken for true.
+                let is_changed = dialect::old_boolean(text).is_some() || !(comes_back || self.has_types);
                 found.push(Doubt { line: node.line, why, changes_meaning: is_string && is_changed });
             }
-            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, false, found)),
-            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, false, found)),
+            Kind::List(items) => items.iter().for_each(|item| self.doubts(item, comes_back, found)),
+            Kind::Map(members) => members.iter().for_each(|member| self.doubts(&member.value, comes_back, found)),
         }
     }
 

@@ -116,8 +116,8 @@ fn meaning_is_kept_or_its_loss_is_named() {
         warning 2: "b": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
         warning 3: "c": imported as a boolean or a number, but YAML 1.2 reads a string: put it in quotes if it is one
         warning 4: "d": imported as a number, but YAML 1.1 reads a string: write it like 0.5 or 1.0e+3
-        change 5: "e": imported as a string, but YAML 1.1 reads a date: put it in quotes
-        change 5: "e": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
+        warning 5: "e": imported as a string, but YAML 1.1 reads a date: put it in quotes
+        warning 5: "e": imported as a string, but some programs read a number: write a decimal number, or put it in quotes
         change 8: the file has several documents, which are merged
 
         a.x=1

@@ -4,12 +4,14 @@
 //! and the writer of that format follows it. A label never has a part of the value, which may be a secret. If the
 //! value changes so that the spelling would give it another meaning, the writer ignores the label.
 
+mod blocks;
+
 use std::rc::Rc;
 
 use super::dialect::{self, Dialect};
 use super::keys::Value;
 use super::nested::Style;
-use super::{Source, erb, ruby, toml};
+use super::{Source, erb, json, ruby, toml};
 use crate::model::LABELS_MAX;
 use crate::syntax::tree::{Kind, Member, Node};
 use crate::syntax::write;
@@ -74,9 +76,9 @@ pub(super) fn label<'a>(entry: &'a Entry, name: &str) -> Option<&'a str> {
     entry.labels.as_ref()?.get(name).map(String::as_str)
 }
 
-/// The label that gives a scalar of YAML back, if it needs one.
+/// The label that gives a value of YAML back, if it needs one.
 pub(super) fn of_yaml(node: &Node) -> Option<&'static str> {
-    let Kind::Scalar { text, is_plain } = &node.kind else { return None };
+    let Kind::Scalar { text, is_plain } = &node.kind else { return blocks::is_needed(node, 0)?.then_some(PLAIN) };
     if node.tag.is_some() || text.contains(char::is_control) {
         return None;
     }
@@ -102,7 +104,8 @@ pub(super) fn modernized(node: &Node) -> Option<Node> {
         }
         Kind::Scalar { .. } => return None,
         Kind::List(items) => {
-            let is_word = |item: &Node| of_yaml(item).is_some_and(|label| BOOLEANS.contains(&label));
+            let is_word =
+                |item: &Node| matches!(&item.kind, Kind::Scalar { text, .. } if dialect::old_boolean(text).is_some());
             let mut new: Option<Vec<Rc<Node>>> = None;
             for (index, item) in items.iter().enumerate().filter(|(_, item)| !is_word(item)) {
                 if let Some(item) = modernized(item) {
@@ -138,6 +141,11 @@ pub(super) fn in_yaml(entry: &Entry) -> Option<String> {
     let Entry { value, value_type, .. } = entry;
     let text = match label(entry, YAML)? {
         _ if value.contains(char::is_control) => return None,
+        PLAIN if *value_type == ValueType::Json && value.starts_with(['[', '{']) => {
+            let mut block = String::new();
+            blocks::write(&mut block, &json::tree(value).ok()?.root, 0)?;
+            block.trim_start_matches(' ').to_owned()
+        }
         PLAIN if is_changed_by_quotes(value) => value.clone(),
         SINGLE_QUOTED => format!("'{}'", value.replace('\'', "''")),
         words if BOOLEANS.contains(&words) => {
@@ -196,6 +204,9 @@ fn plain_name(text: &mut String, name: &str, otherwise: fn(&mut String, &str)) {
 
 fn spelled_value(text: &mut String, value: Value<'_>, level: usize, otherwise: &Style) -> Result<(), &'static str> {
     let (ValueType::Yaml, spelled) = value else { return (otherwise.value)(text, value, level) };
-    text.push_str(spelled);
+    if spelled.starts_with('\n') {
+        text.truncate(text.trim_end().len());
+    }
+    text.push_str(&spelled.replace('\n', &format!("\n{}", "  ".repeat(level))));
     Ok(())
 }

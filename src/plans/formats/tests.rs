@@ -114,7 +114,7 @@ fn yaml_and_json_documents() {
         db.hosts Json "[\"a\",1,{\"b\":\"c\"}]"
         db.none Json "null"
         db.mode String "0644"
-        db.answer String "yes"
+        db.answer Boolean "true"
         db.empty Json "{}"
         db.ssl Boolean "true"
         line 13: "db.secret": unsupported tag: quote a text that begins with !"#]],

@@ -33,6 +33,7 @@ fn these_files_come_back_as_they_are() {
         (".env", "A=a&b\n"),
         (".env", "B='$2y$10$ABC'\nC='$Word'\n"),
         ("a.yml", "country: NO\nday: 2026-01-02\ndebug: no\nmode: 0644\nrate: 1e-3\ntext: \"no\"\ntls: On\n"),
+        ("a.yml", "a:\n  b:\n    -\n      jobs: <%= ENV.fetch(\"JOBS\", 1) %>\n      name: \"*\"\n    - 22:22\n"),
         ("a.yml", "on:\n  404:\n    a: :symbol\n"),
         ("a.yml", "a:\n  b: <%= ENV.fetch(\"POOL\") { 5 } %>\n  c: '<%= ENV[\"C\"] %>'\n"),
         ("a.ini", "[a]\nb = E_ALL & ~E_NOTICE\nc = \"UTF-8\"\nd = 'x'\n"),
@@ -67,7 +68,7 @@ fn a_change_is_one_warning_with_its_line() {
         ("a.ini", "[remote \"origin\"]\nurl = hunter2\n"),
         ("a.yml", "pages:\n  '404': hunter2\n  500: 2\n"),
         ("a.yml", "list:\n  - true: hunter2\n"),
-        ("a.yml", "a: 1\nb: [0644, hunter2]\n"),
+        ("a.yml", "a: 1\nb: [0644, '0644', hunter2]\n"),
         ("a.yml", "a: 1\nb: !!float 1\n"),
         ("a.yml", "a: 1\nb: ['<%= ENV[\"hunter2\"] %>']\n"),
     ] {
@@ -128,7 +129,7 @@ fn an_import_stores_no_item_that_the_namespace_inherits() {
     for (text, options, keys) in [
         ("db.url=x\npool=2\n", options("n", "a.properties"), "pool"),
         ("DB_URL=x\nPOOL=1\nTF_VAR_x=1\n", options("n", ".env"), ""),
-        ("db: {url: x}\nm: {a: '3', b: 2}\n", options("n", "a.yml"), ""),
+        ("db: {url: x}\nm: {a: 3, b: 2}\n", options("n", "a.yml"), ""),
         ("pool=1\n", FileOptions { is_tracked, ..options("n", "a.properties") }, "pool"),
         ("pool=1\n", FileOptions { secret_keys: vec!["pool".to_owned()], ..options("n", "a.properties") }, "pool"),
         (r#"{"namespace":"n","key":"pool","value":"1"}"#, options("n", "all.ndjson"), "pool"),
