@@ -123,7 +123,7 @@ export interface components {
             change?: string;
             /** @description The settings of a policy or a hook, the reason of a change, a comment, or why a timer has failed. */
             detail?: string;
-            /** @description SHA-256 of `previousHash` and the event in canonical JSON (RFC 8785) without values and hashes. */
+            /** @description SHA-256 of `previousHash` and the event in canonical JSON (RFC 8785) without values and hashes. Empty without the right to all secrets. */
             hash: components["schemas"]["Hash"];
             id: components["schemas"]["EventId"];
             /** @description The key of the entry, the name of the API key or the hook, or the id of the change. Absent if the action is on a namespace. */
@@ -133,17 +133,17 @@ export interface components {
              * @example payments
              */
             namespace: string;
-            /** @description The digest of the new value, as it enters the hash. Absent if there is none. */
+            /** @description Like `oldDigest`, of the new value. */
             newDigest?: components["schemas"]["Digest"];
-            /** @description Absent if there is none, or if history no longer has it. */
+            /** @description Like `oldValue`, after the event. */
             newValue?: components["schemas"]["Value"];
-            /** @description The digest of the old value, as it enters the hash. Absent if there was none. */
+            /** @description The digest of the old value, as it enters the hash. Absent if there was none. If a guess at a hidden value could be tested against it, a key without the right to secrets gets `withheld`, with the revision of the value. */
             oldDigest?: components["schemas"]["Digest"];
-            /** @description Absent if there was none, or if history no longer has it. */
+            /** @description Absent if there was none, or if history no longer has it. An earlier value of a secret needs the right to secrets. */
             oldValue?: components["schemas"]["Value"];
             /** @description Why an admin wrote the entry without the approvals of its policy. */
             override?: string;
-            /** @description The hash of the event before. Zeros for the first event. */
+            /** @description The hash of the event before. Zeros for the first event. Empty without the right to all secrets. */
             previousHash: components["schemas"]["Hash"];
             requestId: components["schemas"]["RequestId"];
             revision: components["schemas"]["Revision"];
@@ -242,7 +242,7 @@ export interface components {
             createdAt: components["schemas"]["Time"];
             /** @description One item for each operation. */
             diff: components["schemas"]["ChangeDiff"][];
-            /** @description Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it. */
+            /** @description Covers the operations, the recorded revisions, both times and its own stages. Each edit changes it. It is `withheld` if it covers an erased value or an earlier value of a secret, and the key lacks the right to secrets. */
             digest: components["schemas"]["Digest"];
             /** @description What its edits have replaced, until it is published. Only in the responses to reads. */
             edited?: {
@@ -507,7 +507,7 @@ export interface components {
              */
             snapshot: string | null;
             /**
-             * @description A hash of the state, in hexadecimal. The same on all members at equal `applied`.
+             * @description A hash of the state, in hexadecimal. The same on all members at equal `applied`. Empty without the right to all secrets.
              * @example 00c9ff3d5f8f1d20a5f4d6ab2c1e9b73
              */
             stateHash: string;
@@ -1542,7 +1542,7 @@ export interface components {
             /** @example db/url */
             key?: string;
             /**
-             * @description Warnings: `file`, `type-change`, `variable-clash`, `broken-reference`, `empty-secret`, `placeholder`, `sops`, `overrides-secret`, `credential`, `old-values`, `unknown-parent`, `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `assignment`, `secret-reference`, `disarms-revert`, `unchecked`, `round-trip`, `layout`, `replaced-keys`, `no-entries`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`, `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
+             * @description Warnings that stop: `empty-secret`, `placeholder`, `sops`, `ciphertext`, `credential`, `overrides-secret`, `unpaired-secret`, `broken-reference`, `variable-clash`, `stops-instances`, `changes-meaning`, `no-entries`, `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `possible-credential`, `unresolved-reference`, `round-trip`, `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `secret-reference`, `disarms-revert`, `old-values`, `unknown-parent`, `unknown-instances`, `layout`, `replaced-keys`, `unchecked`. Problems: `file`, `empty`, `invalid`, `missing`, `secret`, `changed`, `erased`, `forbidden`, `irreversible`, `settings`. Skipped: `promote-never`, `secret`, `settings`, `erased`, `outside`. Later versions may add kinds.
              * @example type-change
              */
             kind: string;
@@ -1554,6 +1554,23 @@ export interface components {
              */
             message: string;
             namespace?: components["schemas"]["NamespacePath"];
+            /** @description Present only in a warning of known harm. Write nothing unless a person accepts it. */
+            stops?: boolean;
+        };
+        /** @description What a plan does to one namespace. It has no value of a secret. */
+        PlanOutline: {
+            deletedKeys?: string[];
+            namespace: components["schemas"]["NamespacePath"];
+            /** @description Its parents afterwards. Absent: it keeps them. */
+            parents?: string[];
+            /** @description The keys that get another plain value. */
+            plainKeys?: string[];
+            /** @description The keys that get a secret. */
+            secretKeys?: string[];
+            /** @description The keys that get a plain value which is blank or has references, with that value. */
+            texts?: {
+                [key: string]: string;
+            };
         };
         /** @description A promotion, with the options of `confman promote`. */
         PlanPromotion: {
@@ -1572,7 +1589,7 @@ export interface components {
             /** @description The secrets to include. Other secrets are skipped, also those in `keys`. */
             secrets?: string[];
         };
-        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert` and `check`. */
+        /** @description What to make a plan for. It has exactly one of `file`, `edits`, `promote`, `rollback`, `revert`, `parents`, `check` and `outline`. */
         PlanRequest: {
             /** @description The operations of a transaction. The plan then has only warnings, and reads only the entries that those depend on. */
             check?: components["schemas"]["TxnOp"][];
@@ -1581,6 +1598,10 @@ export interface components {
             file?: components["schemas"]["PlanFile"];
             /** @description The namespace to change. An export of Confman, which names its namespaces, needs none. `check` has none. It limits a `revert` to this namespace and those below it. */
             namespace?: components["schemas"]["NamespacePath"];
+            /** @description A plan that the client has made itself. The response has only the warnings that the client cannot find: those of instances, and of descendants that it may not read. */
+            outline?: components["schemas"]["PlanOutline"][];
+            /** @description New parents of the namespace. The plan then has only warnings and problems. */
+            parents?: string[];
             promote?: components["schemas"]["PlanPromotion"];
             revert?: components["schemas"]["PlanRevert"];
             rollback?: components["schemas"]["PlanRollback"];
@@ -1663,6 +1684,8 @@ export interface components {
             revision: components["schemas"]["Revision"];
             /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description Whether instances that check nothing can pass required stages. A request without it keeps what the policy has. */
+            rolloutAcceptUnchecked?: boolean;
             /** @description The number of outcomes that each stage waits for. A request without it keeps what the policy has. */
             rolloutMinOutcomes?: number;
             /** @description Whether all writes must go through these stages. A request without it keeps what the policy has. */
@@ -1671,6 +1694,8 @@ export interface components {
                 [key: string]: unknown;
             };
             selfApproval: boolean;
+            /** @description False if no application reads these namespaces with Spring. Otherwise, Spring's other sources can only be written if they are as well protected. A request without it keeps what the policy has. */
+            spring?: boolean;
             updatedAt: components["schemas"]["Time"];
             updatedBy: components["schemas"]["Principal"];
             /** @description Unknown keywords of schemas, and sources of Spring that need fewer approvals. Only after a set or a check. */
@@ -1745,16 +1770,22 @@ export interface components {
                 /** @description The same for a person. */
                 message: string;
             };
+            /** @description Of change-conflict: why the instances cannot vouch, like several-principals or unchecked. */
+            objection?: string;
             /** @description Of compacted: the oldest revision that can still be read. */
             oldest?: string;
             /** @description Of a transaction: the number of the operation, from 0. */
             op?: number;
             /** @description Of change-required and rollout-required: the namespace with the policy. */
             policy?: string;
+            /** @description Of the objection several-principals: up to 64 of them, if the key may read their namespace. */
+            principals?: string[];
             /** @description Of quota-exceeded: the namespace with the quota. */
             quota?: string;
             /** @description The `X-Request-ID` of this response, also in the log. */
             requestId: string;
+            /** @description Of rollout-required: any writer may skip the stages. */
+            rolloutIsDefault?: boolean;
             /** @description Of invalid-request: a session whose time was refused. */
             session?: string;
             /** @description Of change-conflict: the state of the change. */
@@ -1768,7 +1799,7 @@ export interface components {
              * @description The kind of problem. Its name never changes.
              * @enum {string}
              */
-            type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable" | "https://confman/errors/rollout-required";
+            type: "https://confman/errors/not-found" | "https://confman/errors/method-not-allowed" | "https://confman/errors/unauthorized" | "https://confman/errors/forbidden" | "https://confman/errors/invalid-request" | "https://confman/errors/invalid-cursor" | "https://confman/errors/cursor-expired" | "https://confman/errors/invalid-value" | "https://confman/errors/payload-too-large" | "https://confman/errors/header-too-large" | "https://confman/errors/unsupported-media-type" | "https://confman/errors/not-acceptable" | "https://confman/errors/precondition-failed" | "https://confman/errors/idempotency-mismatch" | "https://confman/errors/namespace-not-empty" | "https://confman/errors/membership-conflict" | "https://confman/errors/api-key-exists" | "https://confman/errors/quota-exceeded" | "https://confman/errors/different-groups" | "https://confman/errors/group-conflict" | "https://confman/errors/upgrade-in-progress" | "https://confman/errors/not-a-member" | "https://confman/errors/version-not-reached" | "https://confman/errors/version-unknown" | "https://confman/errors/compacted" | "https://confman/errors/no-leader" | "https://confman/errors/not-leader" | "https://confman/errors/outcome-unknown" | "https://confman/errors/rate-limited" | "https://confman/errors/overloaded" | "https://confman/errors/storage-full" | "https://confman/errors/not-implemented" | "https://confman/errors/internal" | "https://confman/errors/change-required" | "https://confman/errors/schema-violation" | "https://confman/errors/approval-missing" | "https://confman/errors/change-stale" | "https://confman/errors/change-conflict" | "https://confman/errors/hook-not-allowed" | "https://confman/errors/inheritance-conflict" | "https://confman/errors/secret-conflict" | "https://confman/errors/secret-unavailable" | "https://confman/errors/weak-source" | "https://confman/errors/rollout-required";
             /** @description Of invalid-request: the query parameter that the path does not accept. */
             unknownParameter?: string;
             /** @description Of not-found: the API has no such path. */
@@ -2177,6 +2208,8 @@ export interface components {
             required?: string[];
             /** @description The stages of changes that have none, and the principals of canaries. A request without it keeps what the policy has, and `null` removes it. */
             rollout?: null | components["schemas"]["Rollout"];
+            /** @description Whether instances that check nothing can pass required stages. A request without it keeps what the policy has. */
+            rolloutAcceptUnchecked?: boolean;
             /** @description The number of outcomes that each stage waits for. A request without it keeps what the policy has. */
             rolloutMinOutcomes?: number;
             /** @description Whether all writes must go through these stages. A request without it keeps what the policy has. */
@@ -2193,6 +2226,8 @@ export interface components {
              * @example false
              */
             selfApproval?: boolean;
+            /** @description False if no application reads these namespaces with Spring. Otherwise, Spring's other sources can only be written if they are as well protected. A request without it keeps what the policy has. */
+            spring?: boolean;
         };
         /** @description The limits to set. At least one is required. */
         SetQuotaRequest: {
@@ -2218,12 +2253,9 @@ export interface components {
             labels?: {
                 [key: string]: string;
             };
-            /** @description True makes the entry a secret. Absent: a secret remains one. False is refused for a secret. */
+            /** @description True makes the entry a secret. Absent: a secret remains one, and a new override of an inherited secret becomes one. False makes such an override plain, and is refused for a secret. */
             secret?: boolean;
-            /**
-             * @description By default "string".
-             * @example string
-             */
+            /** @description Absent or null: the value must fit the type that the entry has or inherits. Any other new entry is a string. */
             type?: components["schemas"]["ValueType"];
             value: components["schemas"]["Value"];
         };
@@ -2327,12 +2359,9 @@ export interface components {
                 [key: string]: string;
             };
             namespace: components["schemas"]["NamespacePath"];
-            /** @description True makes the entry a secret. Absent: a secret remains one. False is refused for a secret. */
+            /** @description True makes the entry a secret. Absent: a secret remains one, and a new override of an inherited secret becomes one. False makes such an override plain, and is refused for a secret. */
             secret?: boolean;
-            /**
-             * @description By default "string".
-             * @example string
-             */
+            /** @description Absent or null: the value must fit the type that the entry has or inherits. Any other new entry is a string. */
             type?: components["schemas"]["ValueType"];
             value: components["schemas"]["Value"];
         };

@@ -29,6 +29,7 @@ import { keysText, Notes, Skipped, withNamespace } from "./notes";
 import { type Choices, isOutrun, type Note, type Plan, startOf, usePlan, type Wanted } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
+import { useStops } from "./stops";
 import { NO_TERMS, termsIn } from "./terms";
 
 const HINTS = {
@@ -96,6 +97,7 @@ export function SaveDialog(props: Props): VNode {
   const planned = useMemo(() => (isByRevision ? byRevision(wanted) : wanted), [wanted, isByRevision]);
   const planning = usePlan(planned, choices, edits);
   const { plan, shown } = planning;
+  const stops = useStops(shown?.warnings);
   const isRevert = wanted.revert !== undefined;
   const repair = repairVerb(wanted);
   const namespaces = [...new Set(shown?.steps.map(({ namespace }) => namespace))];
@@ -206,7 +208,7 @@ export function SaveDialog(props: Props): VNode {
   const same = isRevert ? "Nothing is left to revert." : "Nothing differs.";
   const nothing = leftOut.length > 0 ? "All that differs is skipped." : same;
   const hasFailed = planning.error !== undefined || check.error !== undefined || problems.length > 0;
-  const invalid = planning.whyNot ?? (proposes ? problem : undefined);
+  const invalid = planning.whyNot ?? stops.whyNot ?? (proposes ? problem : undefined);
   const whyNot = hasFailed ? "The check has failed." : plan?.steps.length === 0 ? nothing : invalid;
   const busy = action.busy || !(check.data || hasFailed) || !(rules || policies.error);
   const canStart = proposes && !revertsAtOnce && requirement !== "approvals";
@@ -269,6 +271,7 @@ export function SaveDialog(props: Props): VNode {
       )}
       <Notes tone="warning" notes={disarmed.map((message) => ({ kind: "disarms-revert", message }))} />
       <Questions of={planning} />
+      {steps.length > 0 && stops.field}
       {!requirement && prefersStages && shown && (
         <Checkbox
           label="Skip the stages of the policy, and give this to all instances at once"

@@ -20,16 +20,27 @@ export interface Plan extends Readonly<Schemas["Plan"]> {
 }
 
 /** The warnings that storing the value as a secret resolves. */
-const OFFERS = ["overrides-secret", "credential"];
+const OFFERS = ["overrides-secret", "credential", "possible-credential"];
 /** The warnings that only the plan of a file has. */
-const OF_FILES = ["file", "round-trip", "layout"];
+const OF_FILES = ["file", "round-trip", "layout", "changes-meaning"];
 
 /** Without a choice, the override of a secret becomes one, and so does a credential that a file adds. */
-function isSecretByDefault({ before }: Step, { file }: Wanted): boolean {
-  return before?.secret ?? (file !== undefined && !own(before));
+function isSecretByDefault({ before }: Step, { file }: Wanted, isCredential: boolean): boolean {
+  return before?.secret ?? (isCredential && file !== undefined && !own(before));
 }
 
-function ask(body: Schemas["PlanRequest"], signal?: AbortSignal): Promise<Schemas["Plan"]> {
+function overridesSecret({ before, deletes }: Step): boolean {
+  return !deletes && before?.secret === true && !own(before);
+}
+
+/** Whether the user has neither asked for a secret, nor copies one. */
+function mayBePlain({ key, after }: Step, { file, edits, promote }: Wanted): boolean {
+  if (!after?.secret) return true;
+  if (edits) return !edits.some((edit) => edit.key === key && edit.set?.secret);
+  return file ? !file.secretKeys?.length : promote !== undefined && !promote.secrets?.includes(key);
+}
+
+export function ask(body: Schemas["PlanRequest"], signal?: AbortSignal): Promise<Schemas["Plan"]> {
   return request("POST", "plans", { body, signal, isRead: true });
 }
 
@@ -44,22 +55,30 @@ export async function planOf(
   if (wanted.revert) return { ...(await ask(wanted, signal)), offers: new Map(), suspects: new Set() };
   let plan = await ask(wanted, signal);
   const suspects = new Set(plan.warnings.filter(({ kind }) => OFFERS.includes(kind)).map(({ key }) => key));
+  // The node makes the override of a secret a secret too, unless an edit says that it is plain.
+  const overrides = plan.steps.filter((step) => overridesSecret(step) && mayBePlain(step, wanted));
+  for (const { key } of overrides) suspects.add(key);
+  const credentials = new Set(plan.warnings.filter(({ kind }) => kind === "credential").map(({ key }) => key));
   const isChosen = (step: Step): boolean =>
-    choices.get(step.key) ?? (suspects.has(step.key) && isSecretByDefault(step, wanted));
-  const plain = plan.steps.filter(({ deletes, after }) => !deletes && !after?.secret);
-  const offers = new Map(plain.map((step) => [step.key, isChosen(step)]));
-  if (plain.some(isChosen) || cleaned?.size) {
+    choices.get(step.key) ?? (suspects.has(step.key) && isSecretByDefault(step, wanted, credentials.has(step.key)));
+  const offered = [...plan.steps.filter(({ deletes, after }) => !deletes && !after?.secret), ...overrides];
+  const offers = new Map(offered.map((step) => [step.key, isChosen(step)]));
+  const switched = new Set(offered.filter((step) => isChosen(step) === !step.after?.secret).map(({ key }) => key));
+  if (switched.size > 0 || cleaned?.size) {
+    const secretOf = (key: string): boolean | undefined => (switched.has(key) ? offers.get(key) : undefined);
     const edits = writesOf(plan).map(({ key, set }) => ({
       key,
-      set: set && { ...set, value: cleaned?.get(key) ?? set.value, secret: offers.get(key) || set.secret },
+      set: set && { ...set, value: cleaned?.get(key) ?? set.value, secret: secretOf(key) ?? set.secret },
     }));
     const { steps, warnings, problems, transactions } = await ask({ namespace: wanted.namespace, edits }, signal);
     // Only the first plan has read the file.
     const lines = new Map<string | undefined, number | undefined>(plan.steps.map(({ key, line }) => [key, line]));
     const placed = <T extends Step | Note>(items: T[]): T[] => items.map((it) => ({ ...it, line: lines.get(it.key) }));
-    const isOfFile = ({ kind, key }: Note): boolean =>
-      OF_FILES.includes(kind) ||
-      (kind === "credential" && !offers.get(key ?? "") && !warnings.some((it) => it.kind === kind && it.key === key));
+    const isOfFile = ({ kind, key = "", stops }: Note): boolean => {
+      const isPlannedAgain = switched.has(key) || cleaned?.has(key);
+      const isRepeated = warnings.some((note) => note.kind === kind && (note.key ?? "") === key);
+      return OF_FILES.includes(kind) || (stops === true && !isPlannedAgain && !isRepeated);
+    };
     plan = {
       ...plan,
       steps: placed(steps),

@@ -20,6 +20,7 @@ import { keysText, Notes } from "./notes";
 import { isOutrun, type Plan, startOf, usePlan } from "./plan";
 import { Questions } from "./questions";
 import { Steps } from "./steps";
+import { useStops } from "./stops";
 
 export function readChange(id: string, signal?: AbortSignal): Promise<Change> {
   return get(`changes/${encodeURIComponent(id)}`, { consistency: "linearizable" }, signal);
@@ -69,6 +70,7 @@ export function Revise(props: Props): VNode {
   });
   const planning = usePlan(start.wanted, start.choices, edits);
   const { plan, shown } = planning;
+  const stops = useStops(shown?.warnings);
   // A reason that somebody else has saved since replaces the unsent one.
   const formName = `${change.id} ${change.reason}`;
   const form = useUnsent(formName, { reason: change.reason });
@@ -114,7 +116,7 @@ export function Revise(props: Props): VNode {
   const isEmpty = check.data && check.data.ops.length + check.data.keep.length === 0;
   const empty = isEmpty ? "No edit would remain. Reject the change instead." : undefined;
   const unchanged = edits.length === 0 && reason === change.reason ? "Nothing has changed." : undefined;
-  const whyNot = hasFailed ? "The check has failed." : (planning.whyNot ?? empty ?? unchanged);
+  const whyNot = hasFailed ? "The check has failed." : (planning.whyNot ?? stops.whyNot ?? empty ?? unchanged);
   return (
     <Dialog
       wide
@@ -137,6 +139,7 @@ export function Revise(props: Props): VNode {
       <Failure error={action.error} />
       <Notes tone="danger" notes={shown?.problems ?? []} />
       <Questions of={planning} />
+      {stops.field}
       <Field autofocus required label="Reason" {...form.bind("reason")} />
       {(change.approvals.length > 0 || change.state !== "draft") && <EditWarning change={change} />}
       {!shown && !hasFailed && <Loading />}

@@ -19,12 +19,12 @@ motd: |
   two
 `.replaceAll("\n", "\r\n"),
     entries: [
-      "__proto__ string no",
+      '__proto__ boolean false {"yaml.value":"yes/no"}',
       "base.pool number 1.10",
       "base.tls boolean true",
       "db.empty json {}",
       'db.hosts json ["a",{"b":0.5},null]',
-      "db.mode string 0644",
+      'db.mode string 0644 {"yaml.value":"plain"}',
       "db.pool number 12345678901234567890",
       "db.tls boolean true",
       "motd string one\ntwo\n",
@@ -33,15 +33,15 @@ motd: |
   },
   {
     name: "profiles.yaml",
-    content: "port: 80\n---\nspring.config.activate.on-profile: prod\nport: 443\n",
-    entries: ["port number 80"],
-    warnings: ["file 3"],
+    content: "spring.profiles.active: dev\nport: 80\n---\nspring.config.activate.on-profile: prod\nport: 443\n",
+    entries: ["port number 80", "spring.profiles.active string dev"],
+    warnings: ["file 4"],
   },
   {
     name: "pulled.yaml",
     content: `confman: namespace/v1
 entries:
-  country: NO
+  country: "NO"
   db:
     mode: 0644
     port: 5432
@@ -58,7 +58,7 @@ labels:
       'db.port number 5432 {"promote":"never"}',
       'limits json { "perDay": 100 }',
     ],
-    warnings: ["file 3", "file 5"],
+    warnings: ["file 5"],
   },
   {
     name: "appsettings.json",
@@ -86,7 +86,7 @@ labels:
   {
     name: "config.toml",
     content: "since = 2024-01-02\n[db]\nports = [1, 2]\npool = 1_000\n",
-    entries: ["db.pool number 1000", "db.ports json [1,2]", "since string 2024-01-02"],
+    entries: ["db.pool number 1000", "db.ports json [1,2]", 'since string 2024-01-02 {"toml.value":"plain"}'],
     warnings: ["file 1"],
   },
   { name: "php.ini", content: "; c\n[db]\nhost = a\ntls = On\n", entries: ["db.host string a", "db.tls string On"] },

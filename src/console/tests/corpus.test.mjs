@@ -7,7 +7,7 @@ import { extname, join, resolve } from "node:path";
 import { test } from "node:test";
 import { build } from "esbuild";
 import { CORPUS } from "./corpus.mjs";
-import { clusterForTests } from "./harness.mjs";
+import { accept, clusterForTests } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 const APPLIED = [".yaml", ".json", ".env", ".properties"];
@@ -52,6 +52,7 @@ async function importInConsole(page, namespace, name, content) {
     await page.getByText(/^Correct .* first/).waitFor();
     await button(page, "Close").click();
   } else {
+    if (warnings.some(({ stops }) => stops)) await accept(page);
     await button(page, "Save").click();
     await page.waitForURL(new RegExp(`entries\\?ns=${namespace}`));
     await page.goBack();
@@ -65,10 +66,11 @@ test("one corpus gives the same entries and warnings through import, apply and t
   for (const [at, { name, content, entries = [], warnings = [], problems = [] }] of CORPUS.entries()) {
     const [web, cli, git] = ["web", "cli", "git"].map((way) => `${way}${at}`);
     const file = git + extname(name);
+    const options = ["--all-warnings", ...warnings.map((place) => `--allow-warning=${place.split(" ")[0]}`)];
     const [notes, ...commands] = await Promise.all([
       importInConsole(page, web, name, content),
-      run(cli, name, content, "import", name, "--namespace", cli, "--all-warnings"),
-      ...(APPLIED.includes(extname(name)) ? [run(git, file, content, "apply", ".", "--yes", "--all-warnings")] : []),
+      run(cli, name, content, "import", name, "--namespace", cli, ...options),
+      ...(APPLIED.includes(extname(name)) ? [run(git, file, content, "apply", ".", "--yes", ...options)] : []),
     ]);
     const places = (notes) => notes.map(({ kind, line }) => (line ? `${kind} ${line}` : kind)).sort();
     assert.deepEqual([places(notes.warnings), places(notes.problems)], [warnings.toSorted(), problems], name);

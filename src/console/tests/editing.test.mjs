@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { clusterForTests, fitsPhone, inspect, MARKUP, retype } from "./harness.mjs";
+import { accept, clusterForTests, fitsPhone, inspect, MARKUP, retype } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
@@ -101,18 +101,58 @@ test("an import proposes secrets, and warns, row by row", async () => {
   await inherit("rows", "defaults");
   const page = await cluster.open("entries?ns=rows");
   await shows(page, "1 entry");
-  const buffer = Buffer.from("DB_PASSWORD=k8Zq2\nCSRF_TOKEN=header\nSALT=pepper\nAPI_TOKEN=changeme\nE=a#b\n");
+  const buffer = Buffer.from(
+    "DB_PASSWORD=k8Zq2\nCSRF_TOKEN=f3a91c07be5d42aa\nSALT=pepper\nAPI_TOKEN=changeme\nE=a#b\n",
+  );
   await page.locator("input[type=file]").setInputFiles({ name: ".env", mimeType: "text/plain", buffer });
   const item = (name) => page.getByRole("listitem", { name, exact: true });
+  await page.getByLabel("Store API_TOKEN as a secret").check();
   await shows(item("API_TOKEN"), /Line 4: .*placeholder/);
   await shows(item("E"), "Line 5");
   await page.getByLabel("Store SALT as a secret").check();
   await page.getByLabel("Store CSRF_TOKEN as a secret").uncheck();
   await shows(item("CSRF_TOKEN"), /Line 2: .*credential/);
-  await click(page, "Apply", "Preview", "Save");
+  await click(page, "Apply", "Preview");
+  await accept(page);
+  await click(page, "Save");
   await closed(page);
   const secrets = Object.values(await stored("rows", (it) => it.secret && it.key)).filter(Boolean);
   assert.deepEqual(secrets, ["API_TOKEN", "DB_PASSWORD", "SALT"]);
+});
+
+test("a password stops the save until it is a secret, and other harm until it is accepted", async () => {
+  await cluster.set("stops", { db_password: "", host: "db", url: "pg://${host}" });
+  await cluster.set("stops-more", { URL: "x" });
+  const page = await cluster.open("entries?ns=stops");
+  const isStopped = () => page.locator("[type=submit][title^='Correct the cause']").waitFor();
+  await type(page, "db_password", "k8Zq2-f3a91c07");
+  await click(page, "Preview");
+  await isStopped();
+  await inspect(page);
+  await page.getByLabel("Store db_password as a secret").check();
+  await click(page, "Save");
+  await closed(page);
+  assert.equal((await stored("stops", (it) => it.secret)).db_password, true);
+
+  await type(page, "url", "pg://${hots}");
+  await click(page, "Preview");
+  await isStopped();
+  await accept(page);
+  await click(page, "Save");
+  await closed(page);
+  assert.equal((await stored("stops")).url, "pg://${hots}");
+
+  const parents = async () => (await cluster.api("GET namespaces/stops/-")).parents;
+  await click(page, "Settings");
+  await field(page, "Parents").fill("stops-more");
+  await click(page, "Save");
+  await shows(page, "would both be the variable URL");
+  await isStopped();
+  assert.equal(await parents(), undefined);
+  await accept(page);
+  await click(page, "Save");
+  await closed(page);
+  assert.deepEqual(await parents(), ["stops-more"]);
 });
 
 test("two edits of different lines are both kept", async () => {
@@ -327,7 +367,7 @@ test("a key is renamed and erased, and its namespace exported and deleted", asyn
     await exported("entries", "Include secrets"),
     `${plain}${JSON.stringify({ namespace: "end/app", key: "code", ...pin })}\n`,
   );
-  assert.equal(await exported("env", "Include secrets", "Include inherited"), "A_B=new\nCODE=1234\nLEVEL=info\n");
+  assert.equal(await exported("env", "Include secrets"), "A_B=new\nCODE=1234\nLEVEL=info\n");
 
   await click(page, "More for this namespace", "Export…");
   await page.getByLabel("Format").selectOption("dotenv");

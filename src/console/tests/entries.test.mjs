@@ -247,7 +247,7 @@ test("secrets are masked, and never in a URL or the storage", async () => {
   await button(page, "Apply").click();
   await button(page, "Edit plain").click();
   await page.getByRole("checkbox", { name: "Secret" }).check();
-  await shows(page, "The old values remain readable");
+  await shows(page, "Readers may have seen the plain value");
   await retype(field(page, "Value"), "hush-now");
   await button(page, "Apply").click();
   await shows(page, "3 unsaved edits");

@@ -195,6 +195,11 @@ export async function inspect(page) {
   }
 }
 
+/** Accepts the warnings that stop a write. */
+export function accept(scope) {
+  return scope.getByLabel(/^Accept the warning/).check();
+}
+
 /** Replaces the text of an editor. With `fill`, the editor can restore its cursor between selection and input. */
 export async function retype(editor, text) {
   await editor.press("ControlOrMeta+a");

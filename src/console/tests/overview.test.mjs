@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Fleet } from "./fleet.mjs";
-import { clusterForTests, eventually, fitsPhone, inspect, MARKUP } from "./harness.mjs";
+import { accept, clusterForTests, eventually, fitsPhone, inspect, MARKUP } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 const alice = await cluster.key("alice", ["writer"]);
@@ -115,6 +115,7 @@ test("a revert names conflicts, spans namespaces, and includes secrets only if a
   const dialog = page.getByRole("dialog");
   await button(rowOf(page, bad), "Revert").click();
   await says(dialog.getByRole("region", { name: "Skipped" }), /pay\/us\/token/);
+  await accept(dialog);
   await confirm(page);
   assert.deepEqual([await values("pay/eu"), await values("pay/us")], [["old"], ["old", "new"]]);
 

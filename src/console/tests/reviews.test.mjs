@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { clusterForTests, eventually, fitsPhone, inspect, MARKUP } from "./harness.mjs";
+import { accept, clusterForTests, eventually, fitsPhone, inspect, MARKUP } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 const alice = await cluster.key("alice", ["writer:pay", "writer:prod", "reader:staging"]);
@@ -262,10 +262,12 @@ test("a stale change is rebased and scheduled, and a lost response repeats no st
   await page.getByRole("link", { name: "Tune" }).waitFor();
 });
 
-test("a reviewer sees the warnings of a change before the button that approves it", async () => {
-  await cluster.set("warned", { port: { value: "80", type: "number" } });
+test("a reviewer sees the warnings of a change before the button that approves it, and must accept them", async () => {
+  await cluster.set("warned", { port: { value: "80", type: "number" }, host: "a", url: "${host}" });
   await cluster.api("PUT policies/warned", { approvals: 1 });
-  const { id } = await cluster.api("POST changes", draft("A mistake", "warned", "port", "${nowhere}"));
+  const mistake = draft("A mistake", "warned", "port", "${nowhere}", { type: "string" });
+  mistake.ops.push({ delete: { namespace: "warned", key: "host" } });
+  const { id } = await cluster.api("POST changes", mistake);
   const key = await cluster.key("reviewer", ["publisher:warned"]);
   const page = await cluster.open(`changes?id=${id}`, { key });
   const warnings = page.getByRole("status", { name: "Warnings" });
@@ -275,4 +277,8 @@ test("a reviewer sees the warnings of a change before the button that approves i
   await button(page, "Approve").click();
   await button(page, "Withdraw approval…").waitFor();
   assert.ok(await warnings.isVisible());
+  await refuses(page, "Publish", /accept the warning/);
+  await accept(page);
+  await button(page, "Publish").click();
+  await reaches(id, "published");
 });

@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
+import { accept, clusterForTests, eventually, inspect, MARKUP, retype } from "./harness.mjs";
 
 const cluster = await clusterForTests();
 
@@ -75,6 +75,7 @@ test("both import dialogs make the override of a secret a secret, unless the use
     );
     assert.doesNotMatch(await page.evaluate(() => JSON.stringify({ ...sessionStorage }) + location.href), /hush/);
     await inspect(page);
+    await accept(page);
     await button(page, "Save").click();
     await page.getByText("Saved 3 edits.").waitFor();
     assert.deepEqual(

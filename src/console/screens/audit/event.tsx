@@ -11,10 +11,16 @@ export function detailOf({ action, detail }: AuditEvent): string | undefined {
   return action === "change.no-rollout" ? `its stages were skipped${detail ? `: ${detail}` : ""}` : detail;
 }
 
+/** A digest against which a guess at a secret could be tested needs the right to secrets. */
+function isWithheld(digest?: string): boolean {
+  return digest?.startsWith("withheld") ?? false;
+}
+
 export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: () => void }): VNode {
   const { namespace: ns, key, revision, change } = event;
   const isEntry = event.action.startsWith("config.");
   const code = (text?: string): ComponentChildren => text && <code>{text}</code>;
+  const digest = (text?: string): ComponentChildren => (isWithheld(text) ? "Needs the right to secrets" : code(text));
   const facts: [string, ComponentChildren][] = [
     [
       "Time",
@@ -29,8 +35,8 @@ export function EventDialog({ event, onClose }: { event: AuditEvent; onClose: ()
     ["Change", change && <a href={link("changes", { id: change })}>{change}</a>],
     ["Detail", detailOf(event)],
     ["Request ID", code(event.requestId)],
-    ["Old digest", code(event.oldDigest)],
-    ["New digest", code(event.newDigest)],
+    ["Old digest", digest(event.oldDigest)],
+    ["New digest", digest(event.newDigest)],
     ["Hash", code(event.hash)],
     ["Previous hash", code(event.previousHash)],
   ];
@@ -66,7 +72,7 @@ function Values({ event: { oldValue, newValue, oldDigest, newDigest } }: { event
     <>
       <Notice>
         {absent.length > 0
-          ? `The log omits the ${absent.join(" and the ")} value. It omits secrets, and values that were compacted.`
+          ? `The log omits the ${absent.join(" and the ")} value. It omits secrets, their past unless you may read them, and values that were compacted.`
           : `The value is unchanged.${oldDigest === newDigest ? "" : " The type or the labels have changed."}`}
       </Notice>
       {known && <Code text={known} />}

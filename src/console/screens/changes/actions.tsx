@@ -2,6 +2,7 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { useStops } from "../../save/stops";
 import { Button } from "../../ui/controls";
 import { Icon } from "../../ui/icon";
 import { Age, Notice } from "../../ui/layout";
@@ -65,6 +66,7 @@ export function Actions({ change, onDone }: Props): VNode {
   const [read, setRead] = useState(digest);
   const [dialog, setDialog] = useState<{ Step: (props: StepProps) => VNode; change: Change }>();
   const { run, busy, error } = useAction();
+  const stops = useStops(change.warnings);
   const step = (name: string, body?: object) => ({
     busy,
     writes: true,
@@ -131,6 +133,7 @@ export function Actions({ change, onDone }: Props): VNode {
           </Button>
         </Notice>
       )}
+      {state === "draft" && !noPublishing && stops.field}
       {isPending && !progress && (
         <div class="row">
           {withdrawal}
@@ -147,7 +150,7 @@ export function Actions({ change, onDone }: Props): VNode {
           {state === "draft" && (
             <Button
               kind={noPublishing || wasAborted ? undefined : "primary"}
-              whyNot={unread ?? noPublishing}
+              whyNot={unread ?? noPublishing ?? stops.whyNot}
               {...(rollout ? { onClick: open(Publish) } : step("publish", { digest: read }))}
             >
               {publishAt ? "Publish on schedule" : "Publish"}

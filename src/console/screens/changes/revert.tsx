@@ -1,8 +1,11 @@
 import type { VNode } from "preact";
 import { Diffs } from "../../save/diff";
-import { keysText } from "../../save/notes";
+import { keysText, Notes, withNamespace } from "../../save/notes";
+import { ask, type Note } from "../../save/plan";
+import { useStops } from "../../save/stops";
 import { Checkbox, Field, useForm } from "../../ui/controls";
 import { Notice } from "../../ui/layout";
+import { messageOf, useLoad } from "../../ui/load";
 import { trimmed } from "../../ui/trimmed";
 import { Frame, type StepProps } from "./dialogs";
 import { contentAfter } from "./entries";
@@ -11,6 +14,16 @@ import { type Change, lacksFor, takeStep } from "./steps";
 /** The keys of the secrets whose old values a revert brings back. */
 function replacedSecrets({ diff }: Change): string[] {
   return diff.filter(({ base, proposed }) => base && (base.secret || proposed?.secret)).map(({ key }) => key);
+}
+
+/** A check that fails must not hold up a revert. */
+async function warningsOf({ publishedRevision: revision }: Change, signal: AbortSignal): Promise<Note[]> {
+  if (!revision) return [];
+  try {
+    return (await ask({ revert: { revision, secrets: true, byRevision: true } }, signal)).warnings;
+  } catch (error) {
+    return [{ kind: "unchecked", message: `The revert was not checked. ${messageOf(error)}` }];
+  }
 }
 
 /** Reverts a published change, or proposes that. An admin can skip the approvals. */
@@ -29,7 +42,10 @@ export function Revert(props: StepProps): VNode {
     }));
   const action = overrides ? "Override and revert" : needsReview ? "Propose revert" : "Revert";
   const unasked = secrets.length > 0 && !hasSecrets ? "Confirm that the old secrets come back." : undefined;
-  const whyNot = overrides && !reason ? "Give a reason for the override." : unasked;
+  const warnings = useLoad((signal) => warningsOf(change, signal), []).data;
+  const stops = useStops(warnings);
+  const unchecked = warnings ? stops.whyNot : "The check has not finished.";
+  const whyNot = overrides && !reason ? "Give a reason for the override." : (unasked ?? unchecked);
   const work = (): Promise<Change> => takeStep(change, "revert", undefined, overrides ? { override: reason } : {});
   return (
     <Frame
@@ -78,6 +94,8 @@ export function Revert(props: StepProps): VNode {
           </div>
         </Notice>
       )}
+      <Notes tone="warning" notes={(warnings ?? []).map(withNamespace)} />
+      {stops.field}
       <Diffs items={items} />
     </Frame>
   );

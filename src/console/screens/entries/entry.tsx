@@ -190,10 +190,7 @@ export function EntryDialog({ namespace, row, start, entries, drafts, schemasOf,
         <Checkbox label="Secret" checked={secret} onInput={(secret) => set({ secret })} />
       )}
       {secret && before && !before.secret && (
-        <Notice tone="warning">
-          The old values remain readable in the history, the audit log and backups. Use a new value. After saving, an
-          admin can erase the old ones in the menu of the row.
-        </Notice>
+        <Notice tone="warning">Readers may have seen the plain value. Use a new one.</Notice>
       )}
       {!secret && inherited?.secret && (
         <Notice tone="warning">The inherited entry is a secret. Every reader will see this value.</Notice>

@@ -50,19 +50,19 @@ export function Export({
   entries: EntryMap;
   onClose: () => void;
 }): VNode {
-  const { values, set } = useForm<{ format: Format } & Record<Option, boolean>>({
+  const { values, set } = useForm<{ format: Format } & Partial<Record<Option, boolean>>>({
     format: "entries",
-    effective: false,
     nested: false,
     reveal: false,
   });
-  const { format, effective } = values;
+  // A program needs all that an application gets. The files of Confman have what the namespace stores.
+  const { format, effective = format !== "entries" && format !== "pulled" } = values;
   const all = [...entries.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
   const chosen = effective ? all : all.filter(own);
   const secrets = chosen.filter(({ secret }) => secret);
   const noRight = secrets.map(whyNotReveal).find(Boolean);
   const mayReveal = secrets.length > 0 && !noRight && format !== "pulled";
-  const reveal = mayReveal && values.reveal;
+  const reveal = mayReveal && values.reveal === true;
   const included = chosen.filter(({ secret }) => reveal || !secret);
   const mayNest = format === "yaml" || format === "json";
   const isComplete = included.length === chosen.length || format === "entries" || format === "pulled";
@@ -80,7 +80,11 @@ export function Export({
     onClose();
   };
   const option = (label: string, name: Option): VNode => (
-    <Checkbox label={label} checked={values[name]} onInput={(checked) => set({ [name]: checked })} />
+    <Checkbox
+      label={label}
+      checked={{ ...values, effective }[name] ?? false}
+      onInput={(checked) => set({ [name]: checked })}
+    />
   );
   return (
     <Prompt writes={false} title={`Export ${namespace}`} action="Download" {...{ work, whyNot, onClose }}>
@@ -89,7 +93,7 @@ export function Export({
         label="Format"
         options={Object.entries(FORMATS).map(([name, [title]]) => [name, title])}
         value={format}
-        onInput={(format) => set({ format: format as Format })}
+        onInput={(format) => set({ format: format as Format, effective: format !== "entries" && format !== "pulled" })}
         hint={`The file has ${count(included.length, "saved entry", "saved entries")}.`}
         problem={whyNot}
       />

@@ -8,6 +8,9 @@ import { lacks, me } from "../../api/me";
 import { namespaceProblem, namespaces, reloadNamespaces } from "../../api/namespaces";
 import { requirementOf } from "../../save/check";
 import { TextDiff } from "../../save/diff";
+import { Notes } from "../../save/notes";
+import { ask, type Note } from "../../save/plan";
+import { useStops } from "../../save/stops";
 import { Button, Field, useForm } from "../../ui/controls";
 import { Dialog } from "../../ui/dialog";
 import { count, Notice } from "../../ui/layout";
@@ -87,7 +90,15 @@ export function NamespaceDialog({ namespace, details, needsChange, onClose }: Pr
   const [wasRefused, setRefused] = useState(false);
   const needsOverride = hasNewParents && (needsChange || wasRefused);
   const whyNotParents = lacks("admin", namespace);
+  const [checked, setChecked] = useState<{ parents: string; warnings: Note[] }>();
+  const warnings = checked?.parents === parents.join() ? checked.warnings : [];
+  const stops = useStops(warnings);
   const save = async (): Promise<void> => {
+    if (hasNewParents) {
+      const plan = await ask({ namespace, parents });
+      setChecked({ parents: parents.join(), warnings: plan.warnings });
+      if (!stops.allows(plan.warnings)) return;
+    }
     try {
       await request("PUT", pathOf("namespaces", namespace), {
         query: needsOverride ? reason.values : {},
@@ -118,7 +129,7 @@ export function NamespaceDialog({ namespace, details, needsChange, onClose }: Pr
       actions={
         <>
           {base.isNewer && <Button onClick={onClose}>Take theirs</Button>}
-          <Button kind="primary" submit busy={busy} whyNot={problem}>
+          <Button kind="primary" submit busy={busy} whyNot={problem ?? stops.whyNot}>
             {base.isNewer ? "Keep mine" : "Save"}
           </Button>
         </>
@@ -146,6 +157,8 @@ export function NamespaceDialog({ namespace, details, needsChange, onClose }: Pr
           problem={problem}
         />
       )}
+      <Notes tone="warning" notes={warnings} />
+      {stops.field}
       {needsOverride && (
         <Field
           label="Reason for the override"

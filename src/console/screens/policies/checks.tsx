@@ -5,7 +5,7 @@ import type { Schemas } from "../../api/client";
 import { Checkbox, Field, useForm } from "../../ui/controls";
 import { keyProblem } from "../entries/fields";
 
-export type CheckSettings = Pick<Schemas["SetPolicyRequest"], "required" | "checkFormats">;
+export type CheckSettings = Pick<Schemas["SetPolicyRequest"], "required" | "checkFormats" | "spring">;
 
 interface Checks {
   /** Only the edited members. The node keeps the others. */
@@ -15,8 +15,8 @@ interface Checks {
 }
 
 /** A hook. */
-export function useChecks({ required = [], checkFormats = false }: CheckSettings = {}): Checks {
-  const initial = { required: required.join("\n"), checkFormats };
+export function useChecks({ required = [], checkFormats = false, spring = true }: CheckSettings = {}): Checks {
+  const initial = { required: required.join("\n"), checkFormats, spring };
   const { values, set, bind } = useForm(initial);
   const lines = values.required.split("\n").map((line) => (required.includes(line) ? line : line.trim()));
   const keys = [...new Set(lines.filter(Boolean))];
@@ -25,6 +25,7 @@ export function useChecks({ required = [], checkFormats = false }: CheckSettings
   const edited: CheckSettings = {};
   if (values.required !== initial.required) edited.required = keys;
   if (values.checkFormats !== checkFormats) edited.checkFormats = values.checkFormats;
+  if (values.spring !== spring) edited.spring = values.spring;
   const fields = (
     <>
       <Field
@@ -38,6 +39,11 @@ export function useChecks({ required = [], checkFormats = false }: CheckSettings
         label="Check formats: the keyword format of a schema refuses values"
         checked={values.checkFormats}
         onInput={(checkFormats) => set({ checkFormats })}
+      />
+      <Checkbox
+        label="No application reads this with Spring: allow writes to its less protected sources"
+        checked={!values.spring}
+        onInput={(isUnused) => set({ spring: !isUnused })}
       />
     </>
   );

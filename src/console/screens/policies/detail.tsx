@@ -18,7 +18,12 @@ export function approvalsText({ approvals, selfApproval }: Pick<Policy, "approva
     : `${approvals} required, ${selfApproval ? "authors count" : "not from authors"}`;
 }
 
-function DefaultRollout({ rollout, rolloutRequired, rolloutMinOutcomes }: Policy): VNode | null {
+function DefaultRollout({
+  rollout,
+  rolloutRequired,
+  rolloutMinOutcomes,
+  rolloutAcceptUnchecked,
+}: Policy): VNode | null {
   if (!rollout && !rolloutMinOutcomes) return null;
   return (
     <>
@@ -28,12 +33,13 @@ function DefaultRollout({ rollout, rolloutRequired, rolloutMinOutcomes }: Policy
           <p>
             {rolloutRequired
               ? "These stages are required. A direct write is refused, unless it is a repair or an admin overrides it."
-              : "A change without stages of its own gets these. A direct write has none."}
+              : "A change without stages of its own gets these. The console and the commands use them, unless a writer skips them."}
           </p>
           <Track rollout={rollout} />
         </>
       )}
       <p>{termsText(rollout ?? {}, "This policy does not limit the principals of canaries.", rolloutMinOutcomes)}</p>
+      {rolloutAcceptUnchecked && <p>Instances that check nothing can be canaries.</p>}
     </>
   );
 }
@@ -114,6 +120,7 @@ export function PolicyDetail({ prefix }: { prefix: string }): VNode {
     <>
       <h2>Approvals</h2>
       <p>{approvalsText(policy)}. Policies of the namespaces above also apply.</p>
+      {policy.spring === false && <p>No application reads this with Spring, so its other sources can be written.</p>}
       <DefaultRollout {...policy} />
       <RequiredKeys {...policy} />
       <Check key={policy.revision} prefix={prefix} />

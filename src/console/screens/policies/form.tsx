@@ -33,7 +33,9 @@ function summary(policy: Settings | null): string {
   const approvals = `approvals: ${policy.approvals}\nselfApproval: ${policy.selfApproval}\n`;
   const required = (policy.required ?? []).map((key) => `required key: ${key}\n`);
   const formats = policy.checkFormats ? "checkFormats: true\n" : "";
-  return [approvals, rollout, ...required, formats, ...schemas].join("");
+  const unchecked = policy.rolloutAcceptUnchecked ? "rolloutAcceptUnchecked: true\n" : "";
+  const spring = policy.spring === false ? "spring: false\n" : "";
+  return [approvals, rollout, unchecked, ...required, formats, spring, ...schemas].join("");
 }
 
 interface Props {
@@ -68,7 +70,7 @@ export function SetPolicy({ of, onClose, onSaved }: Props): VNode {
   // The node keeps the members that a request leaves out, unless the policy was deleted in the meantime.
   const isDeleted = newer === null;
   const optional = {
-    ...(isDeleted && { required: of?.required, checkFormats: of?.checkFormats }),
+    ...(isDeleted && { required: of?.required, checkFormats: of?.checkFormats, spring: of?.spring }),
     ...checks.edited,
     ...((defaults.isEdited || isDeleted) && defaults.settings),
   };

@@ -9,7 +9,10 @@ import { Checkbox, Field, useForm } from "../../ui/controls";
 import { trimmed } from "../../ui/trimmed";
 
 /** Null, false and 0 remove a member. */
-export type RolloutSettings = Pick<Schemas["SetPolicyRequest"], "rollout" | "rolloutRequired" | "rolloutMinOutcomes">;
+export type RolloutSettings = Pick<
+  Schemas["SetPolicyRequest"],
+  "rollout" | "rolloutRequired" | "rolloutMinOutcomes" | "rolloutAcceptUnchecked"
+>;
 
 interface DefaultRollout {
   settings: RolloutSettings;
@@ -27,9 +30,10 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
     tolerate: old?.toleratePercent ? `${old.toleratePercent}%` : "",
     outcomes: `${policy?.rolloutMinOutcomes ?? ""}`,
     isRequired: policy?.rolloutRequired ?? false,
+    acceptsUnchecked: policy?.rolloutAcceptUnchecked ?? false,
   };
   const { values, set, bind } = useForm(initial);
-  const { timeout, tolerate, outcomes, isRequired } = trimmed(values);
+  const { timeout, tolerate, outcomes, isRequired, acceptsUnchecked } = trimmed(values);
   const parsed = rolloutIn({ values, bind }, old);
   const [stages, principals] = [parsed.rollout?.stages ?? [], parsed.principals ?? []];
   const rollout = { stages, principals, timeout: timeout || undefined, toleratePercent: parseInt(tolerate) || 0 };
@@ -58,10 +62,17 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
           onInput={(isRequired) => set({ isRequired })}
         />
       )}
+      {(isRequired || acceptsUnchecked) && (
+        <Checkbox
+          label="Accept canaries that check nothing, like sidecars without a health check"
+          checked={acceptsUnchecked}
+          onInput={(acceptsUnchecked) => set({ acceptsUnchecked })}
+        />
+      )}
       <div class="policies-terms">
         <Field
           label="Principals of canaries"
-          hint="Separated by commas. If empty, any reader can pass or abort a rollout."
+          hint="Separated by commas. Needed if instances of several principals report."
           {...bind("principals")}
         />
         {hasTerms && (
@@ -96,6 +107,8 @@ export function useDefaultRollout(policy?: RolloutSettings): DefaultRollout {
     settings: {
       rollout: isSet ? rollout : principals.length > 0 ? { principals } : null,
       rolloutRequired: isRequired,
+      // A cluster that is being upgraded may not know this member.
+      ...((acceptsUnchecked || initial.acceptsUnchecked) && { rolloutAcceptUnchecked: acceptsUnchecked }),
       rolloutMinOutcomes: hasTerms ? Number(outcomes) : 0,
     },
     isEdited: JSON.stringify(values) !== JSON.stringify(initial),

@@ -43,7 +43,11 @@ export function RolloutCard({ change, children }: { change: Change; children: Co
         {change.rolloutRequired
           ? "A policy requires these stages. "
           : change.rolloutIsDefault && "These are the default stages of a policy. "}
-        {termsText(rollout, "The instances of any reader can be canaries.", change.rolloutMinOutcomes)}
+        {termsText(
+          rollout,
+          "It names no principal, so the instances of each namespace must have the same one.",
+          change.rolloutMinOutcomes,
+        )}
       </small>
     </section>
   );
