@@ -10,9 +10,9 @@ use crate::support::{SuchThat, wait_for};
 use crate::user::{User, draft, refused, set, text};
 
 /// No four bytes repeat, so the compression of the store leaves it as it is.
-const MISTAKE: &str = "Zq8Xw3Jv7Kp2Hy9Rb4Nf6Tc1Lm5Gd0";
+pub(super) const MISTAKE: &str = "Zq8Xw3Jv7Kp2Hy9Rb4Nf6Tc1Lm5Gd0";
 
-fn files_with_mistake(folder: &Path) -> Vec<PathBuf> {
+pub(super) fn files_with_mistake(folder: &Path) -> Vec<PathBuf> {
     let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let has = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains(MISTAKE);
     let of = |path: PathBuf| if std::fs::read(&path).is_ok_and(has) { vec![path] } else { files_with_mistake(&path) };
