@@ -137,6 +137,7 @@ fn digest(id: &Id, row: &Option<Arc<Value>>) -> Option<Value> {
                 "rolloutRequired",
                 "rolloutMinOutcomes",
                 "rolloutAcceptUnchecked",
+                "spring",
             ];
             json!(members.map(|it| &row[it])).to_string()
         }

@@ -76,6 +76,13 @@ fn only_a_repair_goes_back_without_stages_also_for_an_admin() {
     admin.says(&format!("revert {}", write("4")), 0, "reverted");
     admin.says(&format!("rollback prod a {first} --no-rollout"), 0, "rolled back");
 
+    // The revert of a plain write is judged as a draft.
+    admin.put("prod/port", "5432");
+    let created = text(&admin.get("config/prod/port")["revision"]).to_owned();
+    admin.put("prod/address", "db:${port:-0}");
+    admin.says(&format!("revert {created}"), 5, "waits for a person");
+    abort();
+
     // Without the entry that this change has created, the newer reference would break.
     let change = admin.propose(draft(&[set("prod", "host", "db")]));
     admin.says(&format!("change publish {} --no-rollout", text(&change["id"])), 0, "published");

@@ -74,7 +74,7 @@ fn a_writer_takes_back_a_whole_revision_with_a_secret_that_it_cannot_read() {
     assert_flaw(writer.send("POST config/app/db.password/rollback", rollback), "partial");
     // A right guess gets the response of a wrong one.
     assert_flaw(writer.at_once(&[set("app", "db.user", "blue"), secret("db.password", "of-blue")]), "other-values");
-    let printed = writer.says(&format!("revert {both} --dry-run"), 0, "only a part of");
+    let printed = writer.says(&format!("revert {both} --dry-run"), 3, "unpaired-secret");
     assert!(printed.contains("add --secrets"), "{printed}");
 
     assert!(!writer.says(&format!("revert {both} --secrets"), 0, "2 changes").contains("of-"));

@@ -89,12 +89,12 @@ impl Model {
         entries.iter().find(|(_, logged)| raises(&logged.does)).map(|(at, _)| *at)
     }
 
-    /// Whether a policy says something about unchecked instances, and its node may not know format level 7 yet.
+    /// Whether a policy says something about unchecked instances or Spring, and its node may not know format level 7 yet.
     pub(in crate::model) fn may_be_early_for_unchecked(&self, exchange: &Exchange) -> bool {
         let Op::Write(Write::SetPolicy { policy, .. }) = &exchange.request.op else { return false };
         // Another group follows the level of group 0 a moment later.
         let may_be_early = self.logs.has_groups() || self.shown_with_default_stages(exchange).is_none();
-        may_be_early && !policy["rolloutAcceptUnchecked"].is_null()
+        may_be_early && !(policy["rolloutAcceptUnchecked"].is_null() && policy["spring"].is_null())
     }
 
     /// The newest version of group 0 that the node of a request had shown before it, if that has format level 7.

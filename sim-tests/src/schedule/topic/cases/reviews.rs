@@ -288,8 +288,8 @@ pub(super) const CASES: &[Topic] = &[
              repair+staged|rollBack+staged get",
             "inherit defaultStages poll ^set+small+staged ^propose+small+staged change publish+noRollout+staged|publish \
              abort reject deletePolicy disinherit",
-            "defaultStages poll propose+small publish+noRollout set+small|comment revert+staged change \
-             publish+noRollout+staged|publish abort reject",
+            "inherit ^set+small delete defaultStages poll propose+small publish+noRollout ^set revert+staged change \
+             publish+noRollout+staged|publish abort reject disinherit",
             "revokeKey createKey+spanning ^defaultStages ^set+small ^propose+small+ownKey \
              ^publish+noRollout+staged+ownKey ^reject",
         ],

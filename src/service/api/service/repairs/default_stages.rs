@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::Repairs;
-use super::request::{ExamineWrite, Stages};
+use super::request::{ExamineWrite, Examined, Stages};
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::unconfirmed::EntryWrite;
 use crate::api::rollouts::{Followed, affected_by};
@@ -17,7 +17,7 @@ use crate::api::{ReadError, Wanted};
 use crate::apply::model_view;
 use crate::base::Level;
 use crate::model::{
-    Content, Flaw, Hindsight, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
+    Content, Hindsight, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
     with_descendants,
 };
 
@@ -36,17 +36,19 @@ enum Subject {
     WayBack(ExamineWrite),
 }
 
+/// The plan of each namespace that has one, and the outcomes that its stages wait for.
+pub(super) type Plans = BTreeMap<Namespace, (RolloutPlan, u64)>;
+
 /// It is sent between nodes.
 #[derive(Serialize, Deserialize)]
 pub(in crate::api) struct DefaultStages {
-    /// The plan of each namespace that has one, and the outcomes that its stages wait for.
-    plans: BTreeMap<Namespace, (RolloutPlan, u64)>,
+    plans: Plans,
     /// Whether a draft gets these stages by itself. Otherwise only descendants have them.
     is_of_written: bool,
     /// The selections whose entries would change.
     affected: BTreeSet<Followed>,
-    /// Why a way back is not a repair. It is examined only if a selection is affected.
-    flaw: Option<Flaw>,
+    /// What the history says about a way back, if a selection is affected.
+    examined: Option<Examined>,
 }
 
 impl Subject {
@@ -88,8 +90,14 @@ impl Repairs {
         // The client has just learnt of its change request or its revision, perhaps from another node.
         let wanted = Wanted { linearizable: may_be_repair, ..Wanted::default() };
         let Some(stages) = self.find_default_stages(&home, subject, &wanted).await? else { return Ok(()) };
-        let is_repair = may_be_repair && stages.flaw.is_none();
-        let staged = Hindsight::Staged { flaw: stages.flaw };
+        let verdict = match &stages.examined {
+            Some(examined) => Some(self.weigh(examined).await?),
+            None => None,
+        };
+        // An emergency needs no publisher here, because any writer may skip these stages.
+        let flaw = if let Some(Verdict::NoRepair(flaw)) = verdict { Some(flaw) } else { None };
+        let is_repair = may_be_repair && flaw.is_none();
+        let staged = Hindsight::Staged { flaw };
         let is_of_written = stages.is_of_written;
         let plan = stages.into_plan().filter(|_| !is_repair);
 
@@ -106,10 +114,13 @@ impl Repairs {
                 return Ok(());
             }
         }
-        let is_accepted =
+        // A repair needs only a writer, also under approvals. That verdict has not looked at default stages.
+        let is_judged_repair =
             matches!(write.hindsight.as_deref(), Some(Hindsight::Judged { verdict: Verdict::Repair, .. }));
-        if let Some(hindsight) = hindsight.filter(|_| !is_accepted) {
-            write.hindsight = Some(Box::new(hindsight));
+        match hindsight {
+            Some(Hindsight::Unstaged) if is_judged_repair => {}
+            Some(hindsight) => write.hindsight = Some(Box::new(hindsight)),
+            None => {}
         }
         Ok(())
     }
@@ -181,13 +192,11 @@ impl FindDefaultStages {
             return Ok(None);
         }
         let affected = affected_by(view, &ops, &self.selections)?;
-        let flaw = match &self.subject {
-            Subject::WayBack(request) if !affected.is_empty() => {
-                request.examine(states, Stages::Default)?.and_then(|examined| examined.flaw)
-            }
+        let examined = match &self.subject {
+            Subject::WayBack(request) if !affected.is_empty() => request.examine(states, Stages::Default(&plans))?,
             _ => None,
         };
-        Ok(Some(DefaultStages { plans, is_of_written: of_written.is_some(), affected, flaw }))
+        Ok(Some(DefaultStages { plans, is_of_written: of_written.is_some(), affected, examined }))
     }
 }
 

@@ -1,8 +1,9 @@
-//! Whether each namespace that requires stages gets the effective values that it had before the revisions.
+//! Whether each namespace under stages gets the effective values that it had before the revisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::WayBack;
+use super::request::Stages;
 use crate::api::groups::references::is_broken;
 use crate::api::rollouts::Guard;
 use crate::apply::model_view;
@@ -13,7 +14,7 @@ use crate::model::{Entry, Flaw, Key, Namespace, RequiredPlan, RolloutPlan, with_
 
 /// What some operations do to the namespaces that they reach.
 pub(super) struct Effects {
-    /// Those that require stages, and get other values.
+    /// Those that are under the stages, and get other values.
     pub guards: BTreeMap<Namespace, Guard>,
     pub flaw: Option<Flaw>,
 }
@@ -26,13 +27,21 @@ struct Reached<'a> {
 }
 
 impl Effects {
-    pub fn read(view: &StateView, way_back: &WayBack<'_>) -> Result<Effects, StoreError> {
+    pub fn read(view: &StateView, way_back: &WayBack<'_>, stages: Stages<'_>) -> Result<Effects, StoreError> {
         let state = model_view(view);
         let mut effects = Effects { guards: BTreeMap::new(), flaw: None };
         let mut referrers = ReferrerIndex::default();
         let written = way_back.steps.keys().map(|(namespace, _)| (*namespace).clone()).collect();
         for namespace in with_descendants(&state, &written)? {
-            let Some(RequiredPlan { prefixes, plan }) = RolloutPlan::required_in(&state, &namespace)? else { continue };
+            let guard = match stages {
+                Stages::Required => RolloutPlan::required_in(&state, &namespace)?
+                    .map(|RequiredPlan { prefixes, plan }| Guard { prefixes, principals: plan.principals }),
+                Stages::Default(plans) => plans.get(&namespace).map(|(plan, _)| Guard {
+                    prefixes: [namespace.clone()].into(),
+                    principals: plan.principals.clone(),
+                }),
+            };
+            let Some(guard) = guard else { continue };
             let Some(lineage) = view.lineage(&namespace, None)? else { continue };
             let reached = Reached { view, way_back, lineage };
             let changed = reached.changed_keys()?;
@@ -42,7 +51,7 @@ impl Effects {
             if way_back.flaw.is_none() && effects.flaw.is_none() {
                 effects.flaw = reached.flaw(&changed, &mut referrers)?;
             }
-            effects.guards.insert(namespace, Guard { prefixes, principals: plan.principals });
+            effects.guards.insert(namespace, guard);
         }
         Ok(effects)
     }

@@ -38,13 +38,18 @@ impl Repairs {
     pub(super) async fn judge(&self, op: &Op) -> Result<Option<Hindsight>, ReadError> {
         let Some((home, request)) = ExamineWrite::of(op) else { return Ok(None) };
         let Some(examined) = self.rollouts.ask_owner(home, &newest(), request).await? else { return Ok(None) };
+        Ok(Some(Hindsight::Judged { at: examined.at, verdict: self.weigh(&examined).await? }))
+    }
+
+    /// The verdict of the history, and of the reports if they can change it.
+    async fn weigh(&self, examined: &Examined) -> Result<Verdict, ReadError> {
         let needs_reports =
             if examined.flaw.is_some() { examined.has_earlier_values } else { examined.unstaged.is_some() };
         let counts = match needs_reports && !examined.guards.is_empty() {
             true => self.rollouts.count_instances(&examined.guards, examined.unstaged).await?,
             false => FleetCounts::default(),
         };
-        Ok(Some(Hindsight::Judged { at: examined.at, verdict: verdict(&examined, &counts) }))
+        Ok(verdict(examined, &counts))
     }
 
     /// The revision that was read, and what each entry got at its revision. All entries must be in the group of the first.

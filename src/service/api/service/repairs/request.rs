@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::default_stages::Plans;
 use super::effects::Effects;
 use super::history::WayBack;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
@@ -40,10 +41,11 @@ pub(in crate::api) struct Examined {
 }
 
 /// The stages that a repair would skip.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Stages {
+#[derive(Clone, Copy)]
+pub(super) enum Stages<'a> {
     Required,
-    Default,
+    /// Those of these namespaces.
+    Default(&'a Plans),
 }
 
 /// The operations of a write that stages may hold up.
@@ -77,10 +79,10 @@ impl ExamineWrite {
 
     /// The operations of the write, if it has default stages to skip.
     pub(super) fn ops(&self, view: &StateView) -> Result<Vec<TxnOp>, StoreError> {
-        Ok(self.subject(view, Stages::Default)?.map(|subject| subject.ops).unwrap_or_default())
+        Ok(self.subject(view, Stages::Default(&Plans::new()))?.map(|subject| subject.ops).unwrap_or_default())
     }
 
-    fn subject(&self, view: &StateView, stages: Stages) -> Result<Option<Subject>, StoreError> {
+    fn subject(&self, view: &StateView, stages: Stages<'_>) -> Result<Option<Subject>, StoreError> {
         let state = model_view(view);
         let find = |id: &str| {
             let record = state.resource(ChangeRequest::KIND.byte, id)?;
@@ -107,17 +109,17 @@ impl ExamineWrite {
             }
         };
         for op in &ops {
-            if stages == Stages::Default || RolloutPlan::required_in(&state, op.name().0)?.is_some() {
+            if matches!(stages, Stages::Default(_)) || RolloutPlan::required_in(&state, op.name().0)?.is_some() {
                 return Ok(Some(Subject { ops, is_scheduled: false }));
             }
         }
         Ok(None)
     }
 
-    pub(super) fn examine(&self, states: &States, stages: Stages) -> Result<Option<Examined>, StoreError> {
+    pub(super) fn examine(&self, states: &States, stages: Stages<'_>) -> Result<Option<Examined>, StoreError> {
         let Some(Subject { ops, is_scheduled }) = self.subject(&states.own, stages)? else { return Ok(None) };
         let way_back = WayBack::read(states, &ops)?;
-        let effects = Effects::read(&states.own, &way_back)?;
+        let effects = Effects::read(&states.own, &way_back, stages)?;
         Ok(Some(Examined {
             at: states.own.applied().unwrap_or_default(),
             flaw: is_scheduled.then_some(Flaw::Scheduled).or(way_back.flaw).or(effects.flaw),
