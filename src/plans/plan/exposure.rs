@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::reach::{Cause, IN_HIDDEN_DESCENDANT, Reach, allows, used_keys};
+use super::reach::{Cause, IN_HIDDEN_DESCENDANT, Reach, Resolution, allows};
 use super::{Seen, general_note, kind};
 use crate::model::{Grants, Role};
 use crate::wire::PlanNote;
@@ -26,6 +26,7 @@ pub struct Follower {
 #[derive(Default, PartialEq, Eq)]
 struct Needs<'a> {
     is_inherited: bool,
+    is_broken: bool,
     /// The entry is a secret.
     itself: Option<&'a str>,
     referred: BTreeSet<&'a str>,
@@ -41,10 +42,11 @@ struct Exposure<'a> {
 impl<'a> Needs<'a> {
     fn of(namespace: &str, key: &str, find: impl Fn(&str) -> Option<Seen<'a>>) -> Needs<'a> {
         let Some(entry) = find(key) else { return Needs::default() };
-        let used = used_keys(key, &find);
-        let referred = used[1..].iter().filter_map(|key| find(key)).filter(Seen::is_secret);
+        let Resolution { keys, is_broken } = Resolution::of(key, &find);
+        let referred = keys[1..].iter().filter_map(|key| find(key)).filter(Seen::is_secret);
         Needs {
             is_inherited: entry.source != namespace,
+            is_broken,
             itself: entry.is_secret().then_some(entry.source),
             referred: referred.map(|secret| secret.source).collect(),
         }
@@ -52,6 +54,12 @@ impl<'a> Needs<'a> {
 
     fn has_secrets(&self) -> bool {
         self.itself.is_some() || !self.referred.is_empty()
+    }
+
+    /// Whether the follower cannot read this entry. A repair of its reference then stops nothing.
+    fn is_unreadable_for(&self, follower: &Follower) -> bool {
+        let is_selected = follower.is_effective || !self.is_inherited;
+        (is_selected && self.is_broken && follower.resolves) || self.lacked_by(follower).is_some()
     }
 
     /// A namespace whose secrets the follower needs for this entry, and may not read.
@@ -93,7 +101,7 @@ impl Reach {
             let exposures: Vec<_> = self.exposures(namespace, &mut candidates).collect();
             for follower in followers {
                 let selected = exposures.iter().filter(|exposure| exposure.key.starts_with(&follower.prefix));
-                let mut readable = selected.filter(|exposure| exposure.before.lacked_by(follower).is_none());
+                let mut readable = selected.filter(|exposure| !exposure.before.is_unreadable_for(follower));
                 let lost = readable.find_map(|exposure| Some((exposure.key, exposure.after.lacked_by(follower)?)));
                 let Some((key, source)) = lost else { continue };
                 let stopped = found.entry(self.cause(namespace, key)).or_default();

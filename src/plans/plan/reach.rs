@@ -3,11 +3,11 @@
 //! A [`Reach`] is made from entries that the caller may not read. So its warnings quote nothing of those. They name a
 //! namespace that the caller changes, and a key that it writes.
 
-use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 
 use super::make::{list, load};
+use super::references::referent;
 use super::state::State;
 use super::{Excerpt, Plan, Seen, Source, kind, note};
 use crate::model::references::Resolver;
@@ -109,8 +109,8 @@ impl Reach {
     pub(super) fn cause(&self, namespace: &str, key: &str) -> Cause<'_> {
         let plan = &self.plan;
         let lineage = plan.family.lineage(namespace);
-        let mut keys = used_keys(key, |key| plan.after(namespace, key));
-        keys.extend(used_keys(key, |key| plan.before(namespace, key)));
+        let mut keys = Resolution::of(key, |key| plan.after(namespace, key)).keys;
+        keys.extend(Resolution::of(key, |key| plan.before(namespace, key)).keys);
         if let Some(step) = keys.iter().find_map(|key| lineage.iter().find_map(|source| plan.step(source, key))) {
             return Cause { namespace: &step.namespace, key: Some(&step.key) };
         }
@@ -133,18 +133,24 @@ impl Cause<'_> {
     }
 }
 
-/// A key, and then those that are looked up to resolve its entry.
-pub(super) fn used_keys<'a>(key: &str, find: impl Fn(&str) -> Option<Seen<'a>>) -> Vec<String> {
-    let used = RefCell::new(vec![key.to_owned()]);
-    if let Some(entry) = find(key) {
-        let mut resolver = Resolver::new(|name: &str| {
-            used.borrow_mut().push(name.to_owned());
-            Ok::<_, Infallible>(find(name).map(super::references::referent))
-        });
-        // A broken reference ends the search, as it ends a read.
-        let _ = resolver.resolve(key, super::references::referent(entry));
+/// What a read of one entry with its references does.
+pub(super) struct Resolution {
+    /// Its key, and then those that are looked up.
+    pub keys: Vec<String>,
+    /// A broken reference ends the read.
+    pub is_broken: bool,
+}
+
+impl Resolution {
+    pub fn of<'a>(key: &str, find: impl Fn(&str) -> Option<Seen<'a>>) -> Resolution {
+        let mut keys = vec![key.to_owned()];
+        let look_up = |name: &str| {
+            keys.push(name.to_owned());
+            Ok::<_, Infallible>(find(name).map(referent))
+        };
+        let is_broken = find(key).is_some_and(|entry| Resolver::new(look_up).resolve(key, referent(entry)).is_err());
+        Resolution { keys, is_broken }
     }
-    used.into_inner()
 }
 
 pub(super) fn allows(grants: &Grants, role: Role, namespace: &str) -> bool {
