@@ -28,8 +28,8 @@ pub struct AuditEvent {
     /// Like `oldValue`, after the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_value: Option<String>,
-    /// The digest of the old value, as it enters the hash. Absent if there was none. If a guess at a hidden value could
-    /// be tested against it, a key without the right to secrets gets `withheld`, with the revision of the value.
+    /// The digest of the old value, as it enters the hash. Absent if there was none. Of an erased value, or an earlier
+    /// one of a secret, a key without the right to secrets gets `withheld`, with the revision of the value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_digest: Option<String>,
     /// Like `oldDigest`, of the new value.

@@ -15,8 +15,7 @@ use sha2::Sha256;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 
-use crate::api::{AuditRecord, OpenHook};
-use crate::audit::Recipient;
+use crate::api::{AuditRecord, OpenHook, Recipient};
 use crate::base::limits::limits;
 use crate::base::{Level, LogId, WallTime, sha256};
 use crate::host::{Host, Receivers};

@@ -108,7 +108,7 @@ What changed nothing is no event.
 < x-confman-version: <r7>
 < x-request-id: remove
 
-> leader reader GET /api/v1/audit/audited
+> leader admin GET /api/v1/audit/audited
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r7>
@@ -205,7 +205,7 @@ What changed nothing is no event.
 < }
 
 The same on every node; in pages.
-> follower reader GET /api/v1/audit/audited?limit=1
+> follower admin GET /api/v1/audit/audited?limit=1
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r7>
@@ -233,7 +233,7 @@ The same on every node; in pages.
 <   }
 < }
 
-> leader reader GET /api/v1/audit/audited?limit=1&cursor={{cursor}}
+> leader admin GET /api/v1/audit/audited?limit=1&cursor={{cursor}}
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r7>

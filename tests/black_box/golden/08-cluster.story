@@ -1,6 +1,6 @@
 # The cluster, its members, and a backup.
 
-> leader reader GET /api/v1/cluster
+> leader admin GET /api/v1/cluster
 < 200 OK
 < content-type: application/json
 <

@@ -125,7 +125,7 @@ A read that names a version shows it and what came before it, on every node.
 <   "revision": "<r1>"
 < }
 
-> follower reader GET /api/v1/audit/versions?limit=1&minVersion={{version}}
+> follower admin GET /api/v1/audit/versions?limit=1&minVersion={{version}}
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r1>

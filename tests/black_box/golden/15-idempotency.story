@@ -410,7 +410,7 @@ Namespaces.
 < x-confman-version: <r19>
 
 The audit has each change once.
-> leader reader GET /api/v1/audit/once?limit=3
+> leader admin GET /api/v1/audit/once?limit=3
 < 200 OK
 < content-type: application/json
 < x-confman-version: <r19>

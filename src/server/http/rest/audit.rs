@@ -3,8 +3,7 @@
 use axum::http::StatusCode;
 use axum::response::Response;
 
-use crate::api::{EventFilter, Verification};
-use crate::audit::Recipient;
+use crate::api::{EventFilter, Recipient, Verification};
 use crate::base::GroupId;
 use crate::host::Work;
 use crate::http::HttpState;

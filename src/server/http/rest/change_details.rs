@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::rollouts::{shown_plan, shown_progress};
-use crate::audit::Recipient;
+use crate::api::Recipient;
 use crate::base::{Level, WallTime};
 use crate::config::format_duration;
 use crate::model::{

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 
-use super::Rest;
+use super::{ADMIN, Rest};
 use crate::api::PeerError;
 use crate::api::testing::World;
 use crate::config::FollowerWrites;
@@ -204,7 +204,7 @@ fn the_cluster_is_shown_with_what_is_wrong() {
               ]
             }
           ]
-        }"#]].assert_eq(&rest.get("/api/v1/cluster").whole());
+        }"#]].assert_eq(&rest.send("GET /api/v1/cluster", &[ADMIN], "").whole());
     rest.node.peers.heal(3);
     let alarms = rest.get("/api/v1/cluster").json()["alarms"].clone();
     assert_eq!(alarms[2]["kind"], "api-keys-differ");
