@@ -29,7 +29,7 @@ fn a_command_has_the_namespace_as_its_environment() {
         command.env("OWN", "mine").env("HOME", "/home").env("DB_URL", "local");
         run(command, 0)
     };
-    assert_eq!(with_own(&[]), format!("postgres://a?b=c|10|{hard}|/nowhere|mine|"));
+    assert_eq!(with_own(&[]), format!("postgres://a?b=c|10|{hard}|/home|mine|"));
     assert_eq!(with_own(&["--keep"]), format!("local|10|{hard}|/home|mine|"));
     assert_eq!(with_own(&["--prefix", "db."]), "postgres://a?b=c|||/home|mine|");
     // All arguments after the first word belong to the command, also `--`. The `--` before the command is optional.

@@ -82,7 +82,8 @@ fn a_program_gets_what_its_file_gave_it_and_what_it_inherits() {
     admin.inherit("prod", &["base"]).expect(201);
     run(&cluster, "set prod TF_VAR_region us");
 
-    let variables = printed(&admin, "run -n prod -- env");
+    let output = command(&binary(), &cluster, "run -n prod").args(["--", "env"]).output().unwrap();
+    let variables = String::from_utf8(output.stdout).unwrap();
     for line in ["URL=db://db", "TF_VAR_region=us"] {
         assert!(variables.lines().any(|found| found == line), "{line}");
     }

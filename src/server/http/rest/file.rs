@@ -114,7 +114,8 @@ pub(crate) async fn in_memory(
         };
         let entries = entries.into_iter().map(show).collect::<Result<Vec<_>, Problem>>()?;
         let entries = layout.merged(&entries, &ancestors);
-        let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unsayable("this file", why))?;
+        let name = if let Layout::Flat(format) = layout { format.as_str() } else { "this file" };
+        let text = layout.write(&entries, FILE_BYTES_MAX).map_err(|why| unsayable(name, why))?;
         within_limit(text.len()).map(|()| text)
     };
     let text = state.host().offload(Work::Compute, write).await.map_err(dated)?;

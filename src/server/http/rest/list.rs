@@ -110,10 +110,16 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     let is_required = flag(REQUIRED.name)? && call.query.get("cursor").is_none();
     let is_implied = is_required && call.query.get(REQUIRED.name).is_none();
     let at = if is_implied { past::moment(&call.query, "at", state.api().identity().group)? } else { None };
-    if is_required && at.is_none() {
-        Box::pin(must_exist(&reader, &namespace)).await?;
+    let read = || page_or_file(&state, (&call.query, &call.headers), (&namespace, is_effective), &reader);
+    if is_required
+        && at.is_none()
+        && let Err(missing) = Box::pin(must_exist(&reader, &namespace)).await
+    {
+        // A caller who has not asked about the namespace first hears of an invalid parameter.
+        let invalid = if is_implied { read().await.err() } else { None };
+        return Err(invalid.filter(|problem| problem.slug == Slug::InvalidRequest).unwrap_or(missing));
     }
-    let response = page_or_file(&state, (&call.query, &call.headers), (&namespace, is_effective), &reader).await?;
+    let response = read().await?;
     let had_entries = match at {
         Some(at) => Box::pin(had_entries(&reader, &namespace, at)).await?,
         None => false,
