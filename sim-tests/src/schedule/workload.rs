@@ -225,7 +225,7 @@ impl Share {
         let refuses = [Condition, Secret, Token, Extreme, Teams, Cas, Race, Rival];
         let replaces =
             [Repeat, Cache, Past, Head, Reviewed, NestedKey, DryRun, DraftDryRun, Folders, SpringForms, ConsulForms];
-        let alters = [Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference, Untyped];
+        let alters = [Staged, Override, Timer, Rollout, Required, Sealed, Type, SameKeys, Document, Reference, Untyped];
         refuses.contains(&self) || replaces.contains(&self) || alters.contains(&self)
     }
 }
@@ -299,7 +299,11 @@ impl Workload {
             calm_operations: *pick(rng, &[0, 80, 160]) / clients,
             calm_lag_ms: *pick(rng, &[0, 30]),
             mix,
-            shares: shares.into_iter().chain([(Share::Untyped, [0, 15, 50][seed as usize % 3])]).filter(|(_, percent)| *percent > 0).collect(),
+            shares: shares
+                .into_iter()
+                .chain([(Share::Untyped, [0, 15, 50][seed as usize % 3])])
+                .filter(|(_, percent)| *percent > 0)
+                .collect(),
             topic: None,
             routines: Vec::new(),
             operations: None,

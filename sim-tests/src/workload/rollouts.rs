@@ -1,7 +1,9 @@
 //! The kinds of requests about instances and rolling changes.
 
+use axum::http::Method;
 use serde_json::{Value, json};
 
+use super::draw::Drawn;
 use super::{Draw, Kind};
 use crate::model::ADMIN;
 use crate::plain::Plain;
@@ -29,6 +31,17 @@ pub const ROLLOUT_KINDS: &[Kind] = &[
 ];
 
 impl Draw<'_> {
+    /// Lets a write ask for default stages. A dry run has no log entry that would tell what its node has found.
+    pub(super) fn with_default_stages(&mut self, mut drawn: Drawn) -> Drawn {
+        let Plain { method, path, .. } = &drawn.plain;
+        let is_of = |resource| path.starts_with(&format!("/api/v1/{resource}"));
+        let is_write = *method != Method::GET && ["config", "txn", "changes"].into_iter().any(is_of);
+        if is_write && !path.contains("dryRun=") && self.has_option(Share::Staged) {
+            drawn.plain = drawn.plain.with("x-confman-rollout", "default");
+        }
+        drawn
+    }
+
     /// The body of a poll. The reports of a worker overtake each other, and reach several nodes.
     fn report(&mut self) -> Value {
         if self.has_option(Share::Unchecked) {

@@ -85,7 +85,7 @@ fn each_writing_command_ends_after_its_publication() {
     Job::start(&writer, &format!("change revert {}", text(&repair)), "").passes(&admin, "published");
     assert_eq!(entries(), "a=5");
 
-    let secret = "set prod password --secret --file prod.json";
+    let secret = "set prod password --secret --file prod.json --allow-warning stops-instances";
     assert!(!Job::start(&writer, &format!("{secret} -o json"), "hunter2").passes(&admin, "").contains("hunter2"));
     Job::start(&admin, secret, "hunter2").ends(0, "unchanged");
     writer.apply("prod");

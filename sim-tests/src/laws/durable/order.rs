@@ -89,7 +89,13 @@ pub fn logged(payload: &[u8]) -> Logged {
     let form = write.op.contents_mut().first().filter(|_| is_txn).map(|(.., it)| {
         let (value_type, labels) =
             (wire::ValueType::from(it.value_type).as_str().to_owned(), it.labels.clone().map(Into::into));
-        Box::new(Content { value: String::new(), value_type, keeps_type: false, labels, secret: it.is_sealed.then_some(true) })
+        Box::new(Content {
+            value: String::new(),
+            value_type,
+            keeps_type: false,
+            labels,
+            secret: it.is_sealed.then_some(true),
+        })
     });
     let ops = if let Op::Txn(txn) = &write.op { txn.ops() } else { &[] };
     let deletes = ops.iter().filter(|op| matches!(op, TxnOp::Delete { .. }));
