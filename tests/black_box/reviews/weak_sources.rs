@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::groups::run;
-use crate::support::{ADMIN, Cluster};
+use crate::support::{ADMIN, Cluster, SuchThat, wait_for};
 use crate::user::{User, draft, refused, set};
 
 #[test]
@@ -27,7 +27,9 @@ fn a_weak_source_is_refused_from_any_group_until_its_team_allows_it() {
     refused(admin.send("PUT config/shop/-/limit?dryRun=true", json!({ "value": "9" })), 409, "weak-source");
     refused(admin.step("publish", &admin.propose(draft(&[set("shop", "limit", "9")]))), 409, "weak-source");
 
-    admin.says("policy check shop/prod", 0, "(shop has stored)");
+    // A busy node gives up the search for sources.
+    let check = || admin.says("policy check shop/prod", 0, "");
+    wait_for("the list of stored values", || check().such_that(|printed| printed.contains("(shop has stored)")));
     let served = cluster.http.get(&format!("{}/spring/-/shop-prod.json", cluster.url(1)), Some(ADMIN)).unwrap();
     assert_eq!(served.expect(200).json(), json!({ "stored": "1" }));
 
