@@ -254,7 +254,7 @@ impl Cluster {
     /// The report of node `of` about its group, as node `id` shows it in `/cluster`.
     pub fn group(&self, id: u64, of: u64) -> Value {
         let url = format!("{}/api/v1/cluster", self.url(id));
-        let answer = self.http.stale().get(&url, Some(READER)).expect("a running node answers");
+        let answer = self.http.stale().get(&url, Some(ADMIN)).expect("a running node answers");
         let cluster = answer.expect(200).json();
         let nodes = cluster["nodes"].as_array().expect("a cluster has nodes");
         nodes.iter().find(|node| node["node"] == of).map(|node| node["groups"][0].clone()).unwrap_or(Value::Null)

@@ -29,7 +29,7 @@ use tempfile::TempDir;
 use self::record::Record;
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::node::Node;
-use crate::support::{Cluster, READER, SuchThat, skip, wait_for};
+use crate::support::{ADMIN, Cluster, SuchThat, skip, wait_for};
 
 const HOOKS: &str = "[hooks]\nallow = [\"127.0.0.0/8\"]\n";
 
@@ -183,7 +183,7 @@ fn restart(cluster: &mut Cluster, id: u64, binary: &Path) {
 fn converge_all_groups(cluster: &Cluster) {
     // The replicas of a node, as that node shows them.
     let replicas = |id: u64| -> Result<Vec<Value>, String> {
-        let shown = cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(id)), Some(READER))?.json();
+        let shown = cluster.http.stale().get(&format!("{}/api/v1/cluster", cluster.url(id)), Some(ADMIN))?.json();
         let own = items(&shown["nodes"]).filter(|node| node["node"] == id);
         Ok(own.flat_map(|node| items(&node["groups"])).cloned().collect())
     };

@@ -20,7 +20,7 @@ use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
-use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, execute, note, on_follower, submission};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, execute, note, on_follower, submission};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{
@@ -85,7 +85,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         id: "createChange",
         summary: "Propose a change",
         description: "Stores a transaction with a reason, and records the revisions of its entries. No entry changes.",
-        parameters: &[txn::DUPLICATES, DRY_RUN],
+        parameters: &[txn::DUPLICATES, DRY_RUN, ROLLOUT],
         body: &[json::<DraftRequest>()],
         answers: &[CREATED.with(&[shape::ETAG])],
         has_etag: false,
@@ -133,7 +133,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
                       `rollout` is scheduled while it rolls out, and is refused if no instance could be its canary. \
                       Where stages are required, `noRollout` needs `override`, unless the change is a repair or no \
                       instance can be a canary.",
-        parameters: &[ID, OVERRIDE],
+        parameters: &[ID, OVERRIDE, ROLLOUT],
         body: &[json::<PublishRequest>()],
         ..step("/api/v1/changes/{id}/publish", Role::Writer, |s, c| Box::pin(publish(s, c)))
     },
@@ -149,7 +149,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "Restores what it has replaced, unless an entry has changed since. Where approvals are needed, this \
                       creates a draft, unless the change is still unconfirmed, or with `override`. So does a revert \
                       that is not a repair, where stages are required.",
-        parameters: &[ID, OVERRIDE],
+        parameters: &[ID, OVERRIDE, ROLLOUT],
         answers: &[STEPPED, CREATED],
         ..step("/api/v1/changes/{id}/revert", Role::Writer, |s, c| Box::pin(make(s, c, Step::Revert)))
     },
