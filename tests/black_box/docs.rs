@@ -164,9 +164,10 @@ fn a_bad_value_and_a_good_one_as_the_page_says() {
 fn plans_as_the_page_says() {
     let Some(tried) = Tried::pages(&["src/docs/plans.md"], true) else { return };
     let shown = include_str!("../../src/docs/plans.md").split("```\n").nth(2).expect("the output of the dry run");
-    assert!(shown.contains("(hidden)"), "{shown}");
+    assert!(shown.contains("+ db.password: (secret)"), "{shown}");
     tried.says(shown);
-    tried.says("refused: exit code 3");
+    tried.says("add --allow-warning placeholder");
+    tried.says("exit code 3");
     tried.says(r#"["timeout","60","90",["prod/eu"]]"#);
     tried.says(r#""outcome":"set""#);
 }

@@ -282,7 +282,7 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     let format = options.format()?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
-            check_rollback(&client, arguments, key, revision).await?;
+            check_rollback(&client, arguments, key, revision).await?.print();
             let way_back = way_back(&client, namespace, key, revision).await?;
             if way_back.secrets.is_empty() {
                 return change::propose_op(&client, review, reason, way_back.txn.ops[0].clone()).await;
@@ -292,14 +292,14 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
         return change::print_created(format, &draft);
     }
     let rolled = options.run(async |client| {
-        check_rollback(&client, arguments, key, revision).await?;
+        let warnings = check_rollback(&client, arguments, key, revision).await?;
         let rolled = review.writer(client.clone()).rollback(namespace, key, revision).await;
         rolled.as_ref().err().into_iter().filter(|error| error.is_rollout_required()).for_each(staged::tell_why_staged);
         let rolled = staged::unless_required(rolled).map_err(|error| {
             let what = error.to_string();
             or_not_found(error, || Failure::not_found(what))
         });
-        below::note_if_missing(&client, namespace, rolled).await
+        below::note_if_missing(&client, namespace, rolled).await.inspect(|_| warnings.print())
     })?;
     let rolled = match rolled {
         Some(rolled) => rolled,
@@ -316,14 +316,14 @@ pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     }
 }
 
-/// Fails unless the warnings allow the rollback of one entry.
-async fn check_rollback(client: &Client, arguments: &Rollback, key: &str, revision: &str) -> Result<(), Failure> {
+/// Fails unless the warnings allow the rollback of one entry. Returns those that are not printed yet.
+async fn check_rollback(client: &Client, arguments: &Rollback, key: &str, revision: &str) -> Result<Warnings, Failure> {
     let namespace = arguments.namespace.clone();
     let item = match history_item(client, &namespace, key, revision).await {
         Ok(item) => item,
         Err(failure) if failure.exit_code == UNAVAILABLE => return Err(failure),
         // The rollback says what is wrong with the revision.
-        Err(_) => return Ok(()),
+        Err(_) => return Ok(Warnings::from(Vec::new())),
     };
     let HistoryItem { value, value_type, labels, secret, deleted, .. } = item;
     let is_masked = value.is_none();
@@ -335,7 +335,7 @@ async fn check_rollback(client: &Client, arguments: &Rollback, key: &str, revisi
     if is_masked {
         warnings = warnings.without(kind::EMPTY_SECRET).without(kind::UNSET_SECRET);
     }
-    warnings.check(&arguments.plan.warnings)
+    warnings.pass(&arguments.plan.warnings, None)
 }
 
 /// Makes a rollback that is not a repair, where a policy has stages.

@@ -185,17 +185,20 @@ pub(super) fn delete(arguments: &Delete) -> Result<(), Failure> {
     if let Some(reason) = &review.propose {
         let draft = options.run(async |client| {
             client.masked().get(namespace, key).await?.ok_or_else(|| not_found(namespace, key))?;
-            Warnings::of(&client, &[op()]).await?.check(warnings)?;
-            change::propose_op(&client, review, reason, op()).await
+            let warnings = Warnings::of(&client, &[op()]).await?.pass(warnings, None)?;
+            let draft = change::propose_op(&client, review, reason, op()).await?;
+            warnings.print();
+            Ok(draft)
         })?;
         return change::print_created(format, &draft);
     }
     let deleted = options.run(async |client| {
-        Warnings::of(&client, &[op()]).await?.check(warnings)?;
+        let warnings = Warnings::of(&client, &[op()]).await?.pass(warnings, None)?;
         let deleted = staged::unless_required(review.writer(client.clone()).delete(namespace, key).await)?;
         if matches!(deleted, Some(None)) {
             below::note(&client, namespace).await;
         }
+        warnings.print();
         Ok(deleted)
     })?;
     let deleted = match deleted {

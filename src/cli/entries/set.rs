@@ -136,8 +136,9 @@ impl Input {
     }
 }
 
-/// Makes the new entry from the current one, and fails unless its warnings allow the write.
-async fn prepare(client: &Client, arguments: &Set, input: &Input) -> Result<NewValue, Failure> {
+/// Makes the new entry from the current one, and fails unless its warnings allow the write. Returns those that are not
+/// printed yet.
+async fn prepare(client: &Client, arguments: &Set, input: &Input) -> Result<(NewValue, Warnings), Failure> {
     let Set { namespace, key, warnings: options, .. } = arguments;
     let effective = client.effective().masked().get(namespace, key).await?;
     let replaces_secret = effective.as_ref().is_some_and(|entry| entry.secret);
@@ -161,12 +162,12 @@ async fn prepare(client: &Client, arguments: &Set, input: &Input) -> Result<NewV
     };
     let mut ops = [operation(arguments, &new)];
     let warnings = Warnings::after_offer(client, &mut ops, options).await?;
-    warnings.check_advising(options, "Use --secret to store a value encrypted")?;
+    let warnings = warnings.pass(options, Some("Use --secret to store a value encrypted"))?;
     if matches!(ops, [TxnOp::SetSecret { secret: true, .. }]) {
         new.secret = Some(true);
         new.value = input.text_as(value_type, true).to_owned();
     }
-    Ok(new)
+    Ok((new, warnings))
 }
 
 /// The refusal of a value that does not parse as the type of its entry. It does not quote the value.
@@ -187,10 +188,12 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
         return change::print_created(format, &draft);
     }
     let (new, written) = options.run(async |client| {
-        let new = prepare(&client, arguments, &input).await?;
+        let (new, warnings) = prepare(&client, arguments, &input).await?;
         let writer = review.writer(client);
         let written = writer.put_entry(namespace, key, &new).await;
-        Ok((new, staged::unless_required(written)?))
+        let written = staged::unless_required(written)?;
+        warnings.print();
+        Ok((new, written))
     })?;
     let verb = |is_new| if is_new { "created" } else { "updated" };
     let (did, mut entry) = match written {
@@ -222,7 +225,7 @@ pub(in crate::cli) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -
 }
 
 async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) -> Result<ChangeRequest, Failure> {
-    let new = prepare(client, arguments, input).await?;
+    let (new, warnings) = prepare(client, arguments, input).await?;
     // A draft may have old values with duplicate keys, but this value is new.
     if let Err(error) = new.value_type.check_new(&new.value) {
         let why =
@@ -231,6 +234,7 @@ async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) 
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
     let created = client.create_change(DraftRequest { ops: vec![operation(arguments, &new)], ..empty }).await?;
+    warnings.print();
     Ok(change::summary(created))
 }
 

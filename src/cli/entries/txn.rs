@@ -49,10 +49,10 @@ pub(in crate::cli) fn read(file: &str, input: &InputOptions) -> Result<TxnReques
     })
 }
 
-/// Fails unless the warnings allow the transaction.
-async fn check(client: &Client, txn: &mut TxnRequest, options: &WarningOptions) -> Result<(), Failure> {
+/// Fails unless the warnings allow the transaction. Returns those that are not printed yet.
+async fn check(client: &Client, txn: &mut TxnRequest, options: &WarningOptions) -> Result<Warnings, Failure> {
     let warnings = Warnings::after_offer(client, &mut txn.ops, options).await?;
-    warnings.check_advising(options, "Add \"secret\":true to store a value encrypted")
+    warnings.pass(options, Some("Add \"secret\":true to store a value encrypted"))
 }
 
 pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
@@ -61,14 +61,17 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut txn = read(file, input)?;
     if let Some(reason) = &review.propose {
         let draft = options.run(async move |client| {
-            check(&client, &mut txn, warnings).await?;
-            change::propose(&client, review, reason, txn).await
+            let warnings = check(&client, &mut txn, warnings).await?;
+            let draft = change::propose(&client, review, reason, txn).await?;
+            warnings.print();
+            Ok(draft)
         })?;
         return change::print_created(format, &draft);
     }
     let response = options.run(async |client| {
-        check(&client, &mut txn, warnings).await?;
+        let warnings = check(&client, &mut txn, warnings).await?;
         let response = staged::unless_required(review.writer(client).txn(&txn).await)?;
+        warnings.print();
         Ok(response)
     })?;
     let response = match response {

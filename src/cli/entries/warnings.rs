@@ -79,7 +79,7 @@ impl Warnings {
 
     /// Prints those of `all` that these lack.
     pub fn print_further(&self, all: Vec<PlanNote>) {
-        notes::warn(&Warnings::from(all).besides(&self.0).0, &Files::new());
+        Warnings::from(all).besides(&self.0).print();
     }
 
     /// Prints them, and fails unless the write may go on.
@@ -87,11 +87,21 @@ impl Warnings {
         options.check(&self.0)
     }
 
-    /// Like [`Warnings::check`]. A refusal because of a plain credential begins with `remedy`.
-    pub fn check_advising(&self, options: &WarningOptions, remedy: &str) -> Result<(), Failure> {
-        self.check(options).map_err(|failure| match failure.advice.clone() {
-            Some(advice) if !options.exposing(&self.0).is_empty() => failure.advise(format!("{remedy}. {advice}")),
-            _ => failure,
+    /// Like [`Warnings::check`], but if they only inform, it returns them to be printed once the write is accepted. A
+    /// refusal because of a plain credential begins with `remedy`.
+    pub fn pass(self, options: &WarningOptions, remedy: Option<&str>) -> Result<Warnings, Failure> {
+        if !self.0.iter().any(|warning| options.stops(warning)) {
+            return Ok(self);
+        }
+        let Err(failure) = self.check(options) else { return Ok(Warnings(Vec::new())) };
+        let remedy = remedy.filter(|_| !options.exposing(&self.0).is_empty());
+        Err(match remedy.zip(failure.advice.clone()) {
+            Some((remedy, advice)) => failure.advise(format!("{remedy}. {advice}")),
+            None => failure,
         })
+    }
+
+    pub fn print(&self) {
+        notes::warn(&self.0, &Files::new());
     }
 }

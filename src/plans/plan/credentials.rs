@@ -10,6 +10,7 @@ use crate::wire::ValueType;
 const ENDINGS: &[&str] = &[
     "password", "passwd", "passphrase", "secret", "token", "credential", "credentials", "apikey", "accesskey", "secretkey",
     "privatekey", "accountkey", "masterkey", "signingkey", "encryptionkey", "licensekey", "secretkeybase",
+    "appkey",
 ];
 /// These count only as a word of their own: `db.pass`, and not `bypass`.
 const LAST_WORDS: &[&str] = &["pass", "pwd"];
@@ -36,6 +37,7 @@ const ATTRIBUTES: &[&str] = &[
     "lifetime", "validity", "age", "interval", "rotation", "reset", "change", "recovery", "enabled", "required", "auth",
     "authentication", "validator", "validators", "validation", "check", "label", "hint", "prompt", "message", "text",
     "title", "subject", "template", "placeholder", "error", "version", "region", "namespace", "user", "username",
+    "driver", "role", "cache", "signing", "salt",
 ];
 /// The values of switches.
 #[rustfmt::skip]
@@ -90,7 +92,7 @@ fn find(key: &str, value_type: ValueType, value: &str, judge: Judge) -> Option<&
     if value.split("://").skip(1).filter_map(password_of).any(|password| judge("password", password)) {
         return Some("it has a URL with a password");
     }
-    if has_token(value) || has_token_as_default(value) {
+    if has_token(value) || has_token_as_default(value) || value.contains("://hooks.slack.com/services/T") {
         return Some("it has the form of a token");
     }
     if is_kubernetes_secret(value) {
@@ -142,7 +144,11 @@ fn ending(words: &[String]) -> Option<&'static str> {
 
 /// Whether any word of a name is that of a credential, and the value could be one.
 fn is_credential(name: &str, value: &str) -> bool {
-    let words = words(name);
+    let mut words = words(name);
+    // A group of credentials, like `passwords.billing`.
+    for word in words.iter_mut().rev().skip(1).filter(|word| ["passwords", "secrets"].contains(&word.as_str())) {
+        word.pop();
+    }
     let Some((end, ending)) = (1..=words.len()).rev().find_map(|end| Some((end, ending(&words[..end])?))) else {
         return false;
     };
@@ -156,7 +162,8 @@ fn is_credential(name: &str, value: &str) -> bool {
     } else {
         // The further words are unknown, so the value must speak for itself.
         let is_variable = !name.contains(|c: char| c.is_ascii_lowercase()) && !LAST_WORDS.contains(&ending);
-        let is_word = value.len() >= 6 && !value.contains([' ', ',']) && !is_quantity(value);
+        let bytes_min = if is_password { 6 } else { 10 };
+        let is_word = value.len() >= bytes_min && !value.contains([' ', ',']) && !is_quantity(value);
         is_word && ((is_password && is_variable) || value.contains(|c: char| c.is_ascii_digit()))
     }
 }
@@ -265,7 +272,7 @@ mod tests {
             ("DB_PASS", Text, "a"),
             ("DB_PASSWORD_PROD", Text, "lantern"),
             ("DB_PASSWORD_REPORTING", Text, "lantern"),
-            ("passwords.password.billing", Text, "lantern-5521"),
+            ("passwords.billing", Text, "lantern-5521"),
             ("apiKeyStaging", Text, "a"),
             ("manifest", Text, "apiVersion: v1\nkind: Secret\ndata:\n  a: YQ==\n"),
             ("settings", Text, "<a>\n-----BEGIN PRIVATE KEY-----\n</a>"),

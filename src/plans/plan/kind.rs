@@ -20,7 +20,6 @@ pub const UNPAIRED_SECRET: &str = "unpaired-secret";
 pub const OVERRIDES_SECRET: &str = "overrides-secret";
 pub const CREDENTIAL: &str = "credential";
 pub const POSSIBLE_CREDENTIAL: &str = "possible-credential";
-/// Only nodes of version 0.6.0 send it.
 pub const OLD_VALUES: &str = "old-values";
 pub const UNKNOWN_PARENT: &str = "unknown-parent";
 pub const UNKNOWN_HEIRS: &str = "unknown-heirs";

@@ -26,7 +26,7 @@ pub(super) fn is_reference(value: &str) -> bool {
     let brackets =
         [("${", "}"), ("$(", ")"), ("{{", "}}"), ("#{", "}"), ("<", ">"), ("%", "%"), ("%(", ")s"), ("__", "__")];
     let is_enclosed = brackets.iter().any(|(start, end)| value.starts_with(start) && value.ends_with(end));
-    let is_document = value.contains('\n') || value.contains("</");
+    let is_document = value.contains('\n') || value.rfind("</").is_some_and(|at| at > 0);
     (is_enclosed && !is_document) || value.strip_prefix('$').is_some_and(is_variable)
 }
 

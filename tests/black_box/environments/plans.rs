@@ -39,7 +39,7 @@ fn commands_show_effective_values_and_can_deny_warnings() {
     let import =
         |options: &str| admin.run(&format!("import -n prod --format env {options}"), "password=hunter2\nnew=n\n");
     let (code, printed) = import("--strict --dry-run");
-    assert!(code == 0 && printed.contains("+ new: ") && !printed.contains("hunter2"), "{printed}");
+    assert!(code == 0 && printed.contains("+ new") && !printed.contains("hunter2"), "{printed}");
     assert_eq!(import("--deny-warnings").0, 0);
     assert_eq!(narrow.get("config/prod")["withheld"], json!(["password"]));
     let (code, printed) = admin.run("import -n prod --format env --strict", "password=ENC[AES256_GCM,data:AA]\n");

@@ -27,7 +27,8 @@ fn a_revert_takes_back_exactly_one_revision_in_any_group() {
     admin.says("set a n 1 --type number --label team:x", 0, "");
     admin.put("b/gone", "1");
     let delete = json!({ "delete": { "namespace": "b", "key": "gone" } });
-    let retyped = json!({ "set": { "namespace": "a", "key": "n", "value": "two", "labels": { "new": "y" } } });
+    let retyped =
+        json!({ "set": { "namespace": "a", "key": "n", "value": "two", "type": "string", "labels": { "new": "y" } } });
     let bad = admin.write_all(&[retyped, set("a", "new", "1"), delete]);
     admin.says("group split a --yes", 0, "");
     admin.put("a/later", "1");
@@ -67,7 +68,7 @@ fn a_revert_names_all_that_it_leaves() {
     admin.put_secret("a/pw", "first");
     let mixed = admin.write_all(&[set("a", "k", "2"), set("a", "pw", "second")]);
     assert!(!team.says(&format!("revert {mixed} --secrets --dry-run"), 0, "dry run: 2 changes").contains("first"));
-    team.says(&format!("revert {mixed}"), 0, "skipped a/pw: it is a secret");
+    team.says(&format!("revert {mixed} --allow-warning unpaired-secret"), 0, "skipped a/pw: it is a secret");
     assert_eq!(admin.pairs("a"), "pw=second");
     assert!(!admin.says(&format!("revert {mixed} --secrets"), 0, "1 change").contains("first"));
     assert_eq!(admin.pairs("a"), "pw=first");
@@ -128,7 +129,11 @@ fn an_erased_value_blocks_only_what_needs_it() {
     admin.says(&format!("diff a --from {good} --output json"), 0, "harmless");
     admin.says(&format!("get a leak --at {good}"), 6, "erased");
     admin.says(&format!("revert {bad} --secrets"), 3, "erased");
-    admin.says(&format!("revert {bad}"), 0, "skipped a/leak: its earlier value was erased");
+    admin.says(
+        &format!("revert {bad} --allow-warning unpaired-secret"),
+        0,
+        "skipped a/leak: its earlier value was erased",
+    );
     admin.put("a/k", "3");
     admin.says(&format!("rollback a --to {good}"), 6, "--keep-secrets");
     admin.says(&format!("rollback a --to {good} --keep-secrets"), 0, "1 change");
@@ -136,13 +141,13 @@ fn an_erased_value_blocks_only_what_needs_it() {
 }
 
 #[test]
-fn a_rollback_to_before_the_namespace_warns() {
+fn a_rollback_to_before_the_namespace_stops() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     let earlier = revision(admin.put("other/k", "1"));
     admin.put("a/k", "1");
     for to in ["2001-01-01T00:00:00Z", &earlier] {
-        admin.says(&format!("rollback a --to {to} --deny-warnings"), 3, "warning: a had no entries at");
+        admin.says(&format!("rollback a --to {to}"), 3, "warning: a had no entries at");
     }
 }
 

@@ -50,7 +50,8 @@ fn a_review_shows_what_is_inherited_and_keeps_its_secrets() {
     admin.put("base/timeout", "30");
     admin.put_secret("base/password", "old");
     admin.inherit("prod", &["base"]).expect(201);
-    admin.says("set prod password plain", 0, "overrides a secret of base");
+    admin.says("set prod password plain", 0, "created");
+    assert_eq!(admin.get("config/prod/password")["secret"], true);
     ["base", "prod"].iter().for_each(|it| _ = run(&cluster, &format!("policy set {it} --approvals 1")));
     let token = json!({ "set": { "namespace": "prod", "key": "token", "value": "kept", "secret": true } });
     let change = admin.propose(draft(&[set("prod", "timeout", "300"), token]));

@@ -184,8 +184,8 @@
 <   ],
 <   "warnings": [
 <     {
-<       "kind": "placeholder",
-<       "message": "the secret gets what looks like a placeholder",
+<       "kind": "unset-secret",
+<       "message": "the new secret gets what looks like a placeholder",
 <       "namespace": "plan-base",
 <       "key": "token"
 <     }
@@ -258,7 +258,7 @@
 <   "type": "https://confman/errors/invalid-request",
 <   "title": "Invalid request",
 <   "status": 400,
-<   "detail": "send one of file, edits, promote, rollback, revert and check, like {\"namespace\":\"a\",\"edits\":[{\"key\":\"k\",\"set\":{\"value\":\"...\"}},{\"key\":\"old\"}]}",
+<   "detail": "send one of file, edits, promote, rollback, revert, parents and check, like {\"namespace\":\"a\",\"edits\":[{\"key\":\"k\",\"set\":{\"value\":\"...\"}},{\"key\":\"old\"}]}",
 <   "instance": "/api/v1/plans",
 <   "requestId": "<request id>",
 <   "docs": "/docs/errors#invalid-request"

@@ -37,7 +37,7 @@ fn each_mistake_has_a_warning_without_its_value() {
         ("prod", "url: redis://:hunter2@cache", &[], "credential url"),
         ("prod", "db.password: hunter2", &["*.password"], ""),
         ("prod", "other: hunter2", &["*.password"], "file prod"),
-        ("prod", "plain: hunter2", &["*"], ""),
+        ("prod", "plain: hunter2", &["*"], "old-values plain"),
     ] {
         let warnings = model.plan(import(namespace, text, secret_keys)).notes.warnings;
         assert_eq!(kinds(&warnings), expected, "{text}");
@@ -106,6 +106,19 @@ fn a_type_can_change_for_an_heir_alone() {
         Vec::from_iter(warnings.iter().map(|it| &it.message)),
         ["the type changes from number to string for child"]
     );
+}
+
+#[test]
+fn an_override_of_a_secret_is_one_unless_its_file_says_that_it_is_plain() {
+    let mut model = Model::default();
+    model.inherit("prod", &["base"]).put("base:key", "!s");
+    let outcome = |wish| {
+        let plan = model.plan(wish);
+        (plan.steps[0].new.as_ref().and_then(|new| new.secret), kinds(&plan.notes.warnings))
+    };
+    assert_eq!(outcome(import("prod", "key: other", &[])), (Some(true), String::new()));
+    let tracked = folder(&[("prod", "confman: namespace/v1\nparents: [base]\nentries: {key: other}")]);
+    assert_eq!(outcome(tracked), (Some(false), "overrides-secret key".to_owned()));
 }
 
 #[test]

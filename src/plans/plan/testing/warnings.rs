@@ -66,6 +66,7 @@ fn kinds(namespace: &str, key: &str, before: &Entries, after: &Entries, is_trans
         (kind::EMPTY_SECRET, is_written && is_empty && replaces_secret),
         (kind::UNSET_SECRET, is_written && is_empty && !replaces_secret),
         (kind::SECRET_REFERENCE, is_transaction && is_set && new.secret && new.value.contains("${")),
+        (kind::OLD_VALUES, new.secret && old.is_some_and(|old| !old.secret && old.namespace == new.namespace)),
         (kind::VARIABLE_CLASH, old.is_none() && has_twin),
         (kind::BROKEN_REFERENCE, (has_resolved || is_checked && misses_key) && !resolves(new, after)),
         (kind::UNRESOLVED_REFERENCE, is_checked && !has_resolved && !misses_key && !resolves(new, after)),
