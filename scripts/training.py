@@ -21,8 +21,8 @@ Request = tuple[str, str, object]
 def content(rng: random.Random) -> dict[str, object]:
     text = rng.randbytes(rng.choice([4, 10, 20, 50, 90, 200, 400, 900])).hex()
     kinds: list[dict[str, object]] = [
-        {"value": text},
-        {"value": text, "labels": {"team": "web"}},
+        {"value": text, "type": "string"},
+        {"value": text, "type": "string", "labels": {"team": "web"}},
         {"value": str(rng.randrange(9999)), "type": "number"},
         {"value": json.dumps({"hosts": [text], "retry": True}), "type": "json"},
     ]

@@ -39,6 +39,8 @@ use crate::schedule::{Point, Schedule};
 const MEMBERSHIP_BYTES_MAX: usize = 16 << 10;
 /// The body of the request for the ids of the master keys of a node, which precedes the first secret.
 const MASTER_KEYS_REQUEST: &[u8] = &[4, 6];
+/// The start of the request for the rights of the instances of a node, which the check of a new secret sends.
+const FOLLOWERS_REQUEST: &[u8] = &[4, 11];
 
 /// The master keys with these numbers. A node starts with number 0.
 pub fn master_keys(numbers: &[u8]) -> MasterKeys {
@@ -402,7 +404,10 @@ impl FrameTap for Tap {
         if has_time || group != GroupId::MAIN {
             let content = if has_time { "has a log time in its header" } else { "is for another group than 0" };
             self.votes.laws().frame_of_groups(from, content, false);
-        } else if (kind, role) == (FrameKind::Group, FrameRole::Request) && body != MASTER_KEYS_REQUEST {
+        } else if (kind, role) == (FrameKind::Group, FrameRole::Request)
+            && body != MASTER_KEYS_REQUEST
+            && !body.starts_with(FOLLOWERS_REQUEST)
+        {
             // Only a node that has sent such a request gets a response of this kind.
             self.votes.laws().frame_of_groups(from, "asks another replica", true);
         }

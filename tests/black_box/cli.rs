@@ -282,8 +282,8 @@ fn an_unreachable_cluster_exits_with_4_and_an_unknown_outcome_with_5() {
     // Accepts connections, but never responds.
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let silent = format!("http://{}", listener.local_addr().expect("its address"));
-    run(confman(&silent, ADMIN, &["set", "app", "a", "1", "--type", "number", "--timeout", "3s"]), 5);
-    // Without a type, the command reads the entry before it writes.
+    run(confman(&silent, ADMIN, &["change", "comment", "19b7d5c1a2e4f09c", "ok", "--timeout", "3s"]), 5);
+    // This command reads the entry before it writes.
     run(confman(&silent, ADMIN, &["set", "app", "a", "1", "--timeout", "500ms"]), 4);
     run(confman(&silent, READER, &["get", "app", "a", "--timeout", "500ms"]), 4);
     // With the default timeout, the first command would end first.

@@ -15,18 +15,18 @@ fn said(cluster: &Cluster, words: &str) -> String {
 }
 
 #[test]
-fn set_keeps_the_type_or_says_that_it_changed() {
+fn set_keeps_the_type_unless_it_names_another() {
     let cluster = Cluster::start(1, "");
     let type_after = |words: &str| {
         let said = said(&cluster, &format!("set flags k {words}"));
         let entry: Value = serde_json::from_str(&run(&cluster, "get flags k -o json")).expect("JSON");
-        (entry["type"].as_str().expect("a type").to_owned(), said.contains("the type changed from boolean to string"))
+        (entry["type"].as_str().expect("a type").to_owned(), said.contains("the type changes from boolean to string"))
     };
     for (words, value_type, is_told) in [
         ("true", "string", false),
         ("true --type boolean", "boolean", false),
         ("false", "boolean", false),
-        ("maybe", "string", true),
+        ("maybe --type string", "string", true),
         ("1 --type number", "number", false),
         ("2", "number", false),
         ("2 --type string", "string", false),

@@ -84,9 +84,9 @@ fn a_schema_holds_on_every_way_in() {
     let good = admin.send("PUT config/app/db.port", number("5432")).expect(200).json();
     assert_eq!(admin.get("policies/app/check")["violations"], json!([]));
 
-    let ops = [set("app", "other", "1"), set("app", "db.port", "8080")];
+    let ops = [set("app", "other", "1"), set("app", "db.port", "0.5")];
     for (request, body) in [
-        ("PUT config/app/db.port", json!({ "value": "8080" })),
+        ("PUT config/app/db.port", json!({ "value": "8080", "type": "string" })),
         ("PUT config/app/db.port?dryRun=true", number("0.5")),
         ("PUT config/app/db.port?override=incident", number("0.5")),
         ("PUT config/app%2Feu/db.port", json!({ "value": "a: 1", "type": "yaml" })),

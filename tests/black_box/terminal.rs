@@ -152,7 +152,7 @@ fn a_person_sees_default_stages_and_the_reason_of_an_override() {
 
 #[test]
 fn an_import_asks_before_it_stores_a_password_in_plain_text() {
-    let cluster = Cluster::start(1, "");
+    let cluster = crate::environments::with_keys(1);
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("app.env");
     std::fs::write(&file, "DB_PASSWORD=lantern-otter-5521\nMAIL_PASSWORD=walnut-heron-7734\n").expect("a file");

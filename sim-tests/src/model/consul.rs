@@ -90,7 +90,8 @@ pub(super) fn completed(write: &Write, logged: &Logged) -> Write {
     let ops = match (write, &logged.form) {
         (Write::DeleteTree(_), _) => logged.deleted.iter().map(|name| (name.clone(), None)).collect(),
         (Write::Txn { ops, .. }, Some(form)) if let [(name, Some(new))] = &ops[..] => {
-            vec![(name.clone(), Some(Content { value: new.value.clone(), ..Content::clone(form) }))]
+            let keeps_type = logged.kept_types.contains_key(name);
+            vec![(name.clone(), Some(Content { value: new.value.clone(), keeps_type, ..Content::clone(form) }))]
         }
         _ => return write.clone(),
     };
@@ -107,6 +108,8 @@ struct KeyWrite<'a> {
     seen: Vec<&'a Value>,
     /// The indexes that each of them can have had.
     indexes: Vec<RangeInclusive<u64>>,
+    /// Whether its log entry has no type. The replay has then given it the one that it must keep.
+    is_untyped: bool,
 }
 
 impl KeyWrite<'_> {
@@ -142,6 +145,9 @@ impl KeyWrite<'_> {
         let is_kept = |new: &Value| {
             let form = json!({ "type": new["type"], "labels": new["labels"] });
             let mut kept = self.kept(old);
+            if self.is_untyped {
+                kept["type"] = new["type"].clone();
+            }
             // The replay of the log has derived this label.
             if kept["labels"][JOINED].is_null() && new["labels"][JOINED].is_string() {
                 kept["labels"][JOINED] = new["labels"][JOINED].clone();
@@ -200,6 +206,7 @@ impl Model {
             new: new.as_ref(),
             seen: states.iter().map(found).collect(),
             indexes,
+            is_untyped: effect.and_then(|at| logs.entry(at)).is_some_and(|logged| !logged.kept_types.is_empty()),
         };
         let written = state.changes(&Id::Entry(name.clone())).find(|change| Some(change.stamp.at) == effect);
         let is_allowed = match written {

@@ -12,7 +12,7 @@ use super::logs::Does;
 use super::real_time::session;
 use super::request::{Credential, Moment, Op, Read, Request, Step, Tree, Write};
 use super::reviews::changes::changed;
-use super::reviews::may_have_stages;
+use super::reviews::{may_have_stages, profiles};
 use super::state::{Change, Id, State};
 use super::tree::consul_name;
 use crate::model::{Answered, Exchange};
@@ -99,7 +99,7 @@ impl Model {
         let last = self.last_entry_of(exchange);
         let scope = self.scope(&request.op, known);
         let mut needs = Needs { entries: scope.groups.iter().map(|group| (*group, 0)).collect(), ..Needs::default() };
-        if asks_all_members(&self.state, &request.op) {
+        if request.uses_default_stages || asks_all_members(&self.state, &request.op) {
             needs.members = self.members_asked(exchange, known);
         }
         if checks_values(&request.op) {
@@ -221,7 +221,10 @@ impl Model {
 
     /// Whether a write may reach a source of Spring with profiles in another group. Its node then asks that group.
     fn may_search_profiles(&self, op: &Op) -> bool {
-        let is_cut = |namespace: &str| self.logs.routes.groups_under(namespace).len() > 1;
+        let is_cut = |source: &str| match profiles::range(source) {
+            "" => self.logs.has_groups(),
+            top => self.logs.routes.groups_under(top).iter().any(|group| *group != self.logs.owner(source)),
+        };
         let rows = |path: &str| {
             self.state.changes(&Id::Namespace(path.to_owned())).filter_map(|change| change.after.as_deref())
         };
@@ -305,7 +308,8 @@ impl Scope {
 fn asks_all_members(state: &State, op: &Op) -> bool {
     match op {
         Op::Write(Write::Step(id, Step::Publish(_) | Step::PublishAtOnce(_))) => may_have_stages(state, id),
-        Op::Read(Read::Recent { .. }) => true,
+        // The warnings of a plan or a draft can depend on the instances.
+        Op::Read(Read::Recent { .. } | Read::Plan(_) | Read::Resource(Id::Change(_))) => true,
         _ => matches!(op, Op::Write(Write::RotateKeyring { .. }) | Op::Read(Read::Instances(_) | Read::Canaries(_))),
     }
 }

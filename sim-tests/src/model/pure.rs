@@ -36,8 +36,8 @@ fn entry(row: &Value) -> Entry {
 }
 
 pub fn new_value(content: &Content) -> NewValue {
-    let Content { value, labels, secret, .. } = content.clone();
-    NewValue { value, value_type: value_type(&content.value_type), labels, secret }
+    let Content { value, keeps_type, labels, secret, .. } = content.clone();
+    NewValue { value, value_type: value_type(&content.value_type), keeps_type, labels, secret }
 }
 
 pub fn namespace(path: &str, parents: &[impl ToString]) -> Namespace {

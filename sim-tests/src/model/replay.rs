@@ -171,10 +171,15 @@ impl Model {
                             return Err(failed(format!("its entry {at} has the time {time}")));
                         }
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
-                        // An erasure changes the receipts of change requests.
-                        let is_erasure = matches!(exchange.request.op, Op::Write(Write::Erase(_)));
+                        // An erasure changes the receipts of change requests. A repeat may have a new credential.
+                        let concerns_all = matches!(
+                            exchange.request.op,
+                            Op::Write(
+                                Write::Erase(_) | Write::CreateKey { .. } | Write::RotateKey { .. } | Write::SetGrant(..)
+                            )
+                        );
                         let own = exchange.request.idempotency_key.as_deref().and_then(|key| repeatable.get(key));
-                        let all = is_erasure.then(|| repeatable.values()).into_iter().flatten();
+                        let all = concerns_all.then(|| repeatable.values()).into_iter().flatten();
                         for repeat in
                             own.into_iter().chain(all).flatten().filter(|repeat| logged.seen <= repeat.ended())
                         {

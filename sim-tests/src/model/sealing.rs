@@ -7,7 +7,7 @@ use confman_core::base::{GroupId, LogId};
 use super::Model;
 use super::environments::is_secret;
 use super::logs::Does;
-use super::request::{Op, Write};
+use super::request::{Name, Op, Write};
 use super::state::{Change, Id};
 use crate::exemptions::Exemption;
 use crate::model::{Answered, Exchange};
@@ -27,16 +27,33 @@ impl Model {
         for (name, _) in contents.into_iter().filter(|(_, content)| content.secret.is_none()) {
             let changes = Vec::from_iter(self.state.changes(&Id::Entry(name.clone())).filter(|it| it.stamp.at <= at));
             let Some((_, earlier)) = changes.split_last().filter(|(own, _)| makes_secret(own)) else { continue };
-            let Some(last_secret) = earlier.iter().rposition(makes_secret) else { continue };
+            if changes.last().is_some_and(|own| own.stamp.at != at) || self.may_override_secret(exchange, name, at) {
+                continue;
+            }
+            let Some(last_secret) = earlier.iter().rposition(makes_secret) else {
+                return Err(format!("it has encrypted {}, which neither was a secret nor overrides one", name.1));
+            };
             let Some(delete) = earlier.get(last_secret + 1).map(|change| change.stamp.at) else { continue };
-            // The log does not name the leader, so all nodes must have shown the delete.
-            let was_shown = |version: LogId| version.group() == delete.group() && version >= delete;
-            let knows = self.shown.nodes().map(|node| self.shown.before(Some(node), exchange.began).any(was_shown));
-            if delete.term == at.term && knows.reduce(|one, other| one && other) == Some(true) {
+            if self.leader_knows(exchange, delete, at) {
                 return Err(format!("it has encrypted {}, whose secret was deleted at {delete}", name.1));
             }
         }
         Ok(())
+    }
+
+    /// Whether the leader of the entry `at` had applied an earlier one when a request began. The log does not name the
+    /// leader, so all nodes must have shown it.
+    fn leader_knows(&self, exchange: &Exchange, earlier: LogId, at: LogId) -> bool {
+        let was_shown = |version: LogId| version.group() == earlier.group() && version >= earlier;
+        let knows = self.shown.nodes().map(|node| self.shown.before(Some(node), exchange.began).any(was_shown));
+        earlier.term == at.term && knows.reduce(|one, other| one && other) == Some(true)
+    }
+
+    /// Whether the leader of the entry `at` can have seen that a value is a new override of a secret.
+    fn may_override_secret(&self, exchange: &Exchange, name: &Name, at: LogId) -> bool {
+        let sealed = self.logs.entry(at).map_or(&[][..], |logged| &logged.sealed);
+        let is_unknown = |change: &Change| !self.leader_knows(exchange, change.stamp.at, at);
+        self.state.inherited_secret_before(name, sealed, (&self.logs, at), is_unknown)
     }
 
     /// Checks that a hook reaches the log only with encrypted credentials. All nodes have a master key.

@@ -73,13 +73,15 @@ impl Draw<'_> {
         }
         let draw = kind_named(kind).expect("a schedule has only known kinds").2;
         let drawn = Drawn { plain: draw(self), name: self.name.clone(), secret: self.secret(), idempotency_key: None };
+        let drawn = self.with_types(drawn);
         if !is_usual {
             return drawn;
         }
         let drawn = if kind == WATCH { self.with_ticket(drawn) } else { drawn };
         let drawn = self.with_review_options(drawn);
         let drawn = self.with_file_options(drawn);
-        let mut drawn = self.with_environment_options(drawn);
+        let drawn = self.with_environment_options(drawn);
+        let mut drawn = self.with_default_stages(drawn);
         if self.has(Share::Extreme) && self.one_in(3) {
             match &mut drawn.plain.body {
                 Some(Value::Object(members)) if self.one_in(2) => drop(members.insert("typo".to_owned(), 1.into())),

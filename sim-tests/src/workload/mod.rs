@@ -21,6 +21,7 @@ mod rollouts;
 mod routines;
 #[cfg(test)]
 mod tests;
+mod types;
 
 pub use credentials::TICKET_KINDS;
 pub use draw::{Draw, Drawn, key_name};

@@ -115,9 +115,6 @@ impl Draw<'_> {
         } else if skips_stages && self.has_option(Share::Required) {
             drawn.plain = drawn.plain.asking("override", self.one_in(2).then_some(self.id));
         }
-        if !drawn.plain.path.contains("dryRun=") && self.has_option(Share::Staged) {
-            drawn.plain = drawn.plain.with("x-confman-rollout", "default");
-        }
         let is_action = is_of_hook && drawn.plain.method == Method::POST;
         let is_write = drawn.plain.method != Method::GET && !is_action;
         if is_of_resource && is_write && self.has_option(Share::Teams) {

@@ -22,8 +22,9 @@ A grant is ROLE:PREFIX. It covers the namespace PREFIX and all namespaces below 
 Roles: reader; writer, which also sets and deletes; publisher, which also approves reviewed changes; admin, which also
 manages API keys and grants.
 
-Reviews tell people apart by their principals. A key with a principal of its own counts as another person, so whoever
-creates keys can approve as somebody else. People should use `confman login --sso`, or a key with their --principal.
+Reviews tell people apart by their principals. A key with a principal of its own counts as another person, so people
+should use `confman login --sso`, or a key with their --principal. For a policy that an admin may not change, that admin
+and all keys that it has created or rotated count as one person.
 
 Examples:
   confman key create payments-ci --grant writer:teams/payments --grant reader:shared --expires 90d

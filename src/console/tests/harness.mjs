@@ -122,7 +122,7 @@ export class Cluster {
 
   /** Sets entries. Each is a string, or like `{ value, type, labels, secret }`. */
   async set(namespace, entries, key) {
-    const content = (value) => (typeof value === "string" ? { value } : value);
+    const content = (value) => (typeof value === "string" ? { value, type: "string" } : value);
     const ops = Object.entries(entries).map(([key, value]) => ({ set: { namespace, key, ...content(value) } }));
     let last;
     for (let at = 0; at < ops.length; at += 512)

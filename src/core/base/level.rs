@@ -37,6 +37,20 @@ impl Level {
     pub const REPAIRS: Level = Level(6);
     /// The cluster has grants for tokens and the names of people, and API keys can be for backups only.
     pub const CLUSTER_GRANTS: Level = Level(6);
+    /// A write can ask for default stages, and a node can object to the instances of a rollout.
+    pub const DEFAULT_STAGES: Level = Level(7);
+    /// A file for a program has the inherited entries, and requires its namespace.
+    pub const WHOLE_FILES: Level = Level(7);
+    /// Nodes tell each other the rights of their instances, so that a check can find those that a write would stop.
+    pub const FOLLOWERS: Level = Level(7);
+    /// A source of Spring cannot be written while it is less protected than a profile that it reaches.
+    pub const SPRING_SOURCES: Level = Level(7);
+    /// API keys and grants have their makers, whose approvals count once.
+    pub const MAKERS: Level = Level(7);
+    /// The earlier plain values of a secret, and the hashes that cover them, need the right to secrets.
+    pub const PRIVATE_PAST: Level = Level(7);
+    /// A value without a type keeps that of its entry, and a new override of an inherited secret is a secret.
+    pub const KEPT_KINDS: Level = Level(7);
     /// The level of the previous release. Below it, a node votes, replicates and applies, but serves no client.
     pub const OLDEST_SERVED: Level = Level(6);
     /// The highest level that this version supports.

@@ -25,7 +25,7 @@ pub struct SetRequest {
 
 impl From<SetRequest> for NewValue {
     fn from(SetRequest { value, value_type, labels }: SetRequest) -> NewValue {
-        NewValue { value, value_type, labels, secret: None }
+        NewValue { labels, ..NewValue::new(value, value_type) }
     }
 }
 

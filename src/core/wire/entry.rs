@@ -28,20 +28,60 @@ pub(super) fn limit_labels(schema: &mut schemars::Schema) {
 
 /// What to set an entry to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "node", derive(schemars::JsonSchema), schemars(rename = "SetRequest"))]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[serde(from = "ValueForm", into = "ValueForm")]
 pub struct NewValue {
     pub value: String,
-    #[serde(rename = "type", default)]
     pub value_type: ValueType,
+    /// Whether the value has no type: see [`NewValue::untyped`]. It counts only while `value_type` is a string.
+    pub keeps_type: bool,
+    /// `None` keeps the labels that the entry has.
+    pub labels: Option<Labels>,
+    /// `None` makes a secret if the entry is one, or if it is a new override of an inherited one.
+    pub secret: Option<bool>,
+}
+
+/// What to set an entry to.
+#[derive(Serialize, Deserialize)]
+#[cfg_attr(feature = "node", derive(schemars::JsonSchema))]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+struct ValueForm {
+    value: String,
+    /// Absent or null: the value must fit the type that the entry has or inherits. Any other new entry is a string.
+    #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
+    value_type: Option<ValueType>,
     /// Absent: the entry keeps the labels that it has. `{}` removes them.
     #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub labels: Option<Labels>,
-    /// True makes the entry a secret. Absent: a secret remains one. False is refused for a secret.
+    labels: Option<Labels>,
+    /// True makes the entry a secret. Absent: a secret remains one, and a new override of an inherited secret becomes
+    /// one. False makes such an override plain, and is refused for a secret.
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<bool>,
+    secret: Option<bool>,
+}
+
+#[cfg(feature = "node")]
+impl schemars::JsonSchema for NewValue {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "SetRequest".into()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        ValueForm::json_schema(generator)
+    }
+}
+
+impl From<ValueForm> for NewValue {
+    fn from(ValueForm { value, value_type, labels, secret }: ValueForm) -> NewValue {
+        NewValue { value, value_type: value_type.unwrap_or_default(), keeps_type: value_type.is_none(), labels, secret }
+    }
+}
+
+impl From<NewValue> for ValueForm {
+    fn from(new: NewValue) -> ValueForm {
+        let value_type = new.named_type();
+        ValueForm { value: new.value, value_type, labels: new.labels, secret: new.secret }
+    }
 }
 
 impl NewValue {
@@ -50,10 +90,20 @@ impl NewValue {
         NewValue { value: value.into(), value_type, ..NewValue::default() }
     }
 
+    /// A value that must fit the type that its entry has or inherits. Any other new entry is a string.
+    pub fn untyped(value: impl Into<String>) -> NewValue {
+        NewValue { value: value.into(), keeps_type: true, ..NewValue::default() }
+    }
+
+    /// The type that a request with this value names.
+    pub fn named_type(&self) -> Option<ValueType> {
+        (!self.keeps_type || self.value_type != ValueType::String).then_some(self.value_type)
+    }
+
     /// Does not check whether the value parses as its type, and does not seal a secret.
     #[doc(hidden)]
     pub fn into_content(self) -> Result<model::Content, model::InvalidLabels> {
-        let NewValue { value, value_type, labels, secret: _ } = self;
+        let NewValue { value, value_type, labels, keeps_type: _, secret: _ } = self;
         let labels = labels.map(model::Labels::try_from).transpose()?;
         Ok(model::Content { value, value_type: value_type.into(), labels, is_sealed: false, is_resolved: false })
     }

@@ -43,6 +43,17 @@ pub enum TxnOp {
         labels: Option<Labels>,
         secret: bool,
     },
+    /// Sets an entry, which keeps its type: see [`NewValue::untyped`].
+    #[serde(rename = "set")]
+    SetUntyped {
+        namespace: String,
+        key: String,
+        value: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        labels: Option<Labels>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        secret: Option<bool>,
+    },
 }
 
 /// One operation of a transaction.
@@ -55,13 +66,15 @@ enum OpForm {
         namespace: String,
         key: String,
         value: String,
-        #[serde(rename = "type", default)]
-        value_type: ValueType,
+        /// Absent or null: the value must fit the type that the entry has or inherits. Any other new entry is a string.
+        #[serde(rename = "type", default, skip_serializing_if = "Option::is_none")]
+        value_type: Option<ValueType>,
         /// Absent: the entry keeps the labels that it has. `{}` removes them.
         #[cfg_attr(feature = "node", schemars(transform = limit_labels))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         labels: Option<Labels>,
-        /// True makes the entry a secret. Absent: a secret remains one. False is refused for a secret.
+        /// True makes the entry a secret. Absent: a secret remains one, and a new override of an inherited secret
+        /// becomes one. False makes such an override plain, and is refused for a secret.
         #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         secret: Option<bool>,
@@ -85,7 +98,9 @@ impl From<OpForm> for TxnOp {
     fn from(form: OpForm) -> TxnOp {
         match form {
             OpForm::Set { namespace, key, value, value_type, labels, secret } => {
-                TxnOp::set(namespace, key, NewValue { value, value_type, labels, secret })
+                let keeps_type = value_type.is_none();
+                let value_type = value_type.unwrap_or_default();
+                TxnOp::set(namespace, key, NewValue { value, value_type, keeps_type, labels, secret })
             }
             OpForm::Delete { namespace, key } => TxnOp::Delete { namespace, key },
         }
@@ -93,11 +108,19 @@ impl From<OpForm> for TxnOp {
 }
 
 impl TxnOp {
-    pub fn set(namespace: String, key: String, NewValue { value, value_type, labels, secret }: NewValue) -> TxnOp {
-        match secret {
-            Some(secret) => TxnOp::SetSecret { namespace, key, value, value_type, labels, secret },
-            None => TxnOp::SetLabelled { namespace, key, value, value_type, labels },
+    pub fn set(namespace: String, key: String, new: NewValue) -> TxnOp {
+        let named_type = new.named_type();
+        let NewValue { value, labels, secret, .. } = new;
+        match (named_type, secret) {
+            (None, _) => TxnOp::SetUntyped { namespace, key, value, labels, secret },
+            (Some(value_type), Some(secret)) => TxnOp::SetSecret { namespace, key, value, value_type, labels, secret },
+            (Some(value_type), None) => TxnOp::SetLabelled { namespace, key, value, value_type, labels },
         }
+    }
+
+    /// Whether it says `"secret":true`.
+    pub fn makes_secret(&self) -> bool {
+        matches!(self, TxnOp::SetSecret { secret: true, .. } | TxnOp::SetUntyped { secret: Some(true), .. })
     }
 
     /// The namespace and the key.
@@ -106,16 +129,18 @@ impl TxnOp {
             TxnOp::Set { namespace, key, .. }
             | TxnOp::SetLabelled { namespace, key, .. }
             | TxnOp::SetSecret { namespace, key, .. }
+            | TxnOp::SetUntyped { namespace, key, .. }
             | TxnOp::Delete { namespace, key } => (namespace, key),
         }
     }
 
-    /// The value that it sets, and its type.
+    /// The value that it sets, and its type. An untyped value counts as a string.
     pub fn value(&self) -> Option<(&str, ValueType)> {
         match self {
             TxnOp::Set { value, value_type, .. }
             | TxnOp::SetLabelled { value, value_type, .. }
             | TxnOp::SetSecret { value, value_type, .. } => Some((value, *value_type)),
+            TxnOp::SetUntyped { value, .. } => Some((value, ValueType::String)),
             TxnOp::Delete { .. } => None,
         }
     }
@@ -127,16 +152,19 @@ impl TxnOp {
                 (namespace, key, Some(NewValue { value, value_type, ..NewValue::default() }))
             }
             TxnOp::SetLabelled { namespace, key, value, value_type, labels } => {
-                (namespace, key, Some(NewValue { value, value_type, labels, secret: None }))
+                (namespace, key, Some(NewValue { labels, ..NewValue::new(value, value_type) }))
             }
             TxnOp::SetSecret { namespace, key, value, value_type, labels, secret } => {
-                (namespace, key, Some(NewValue { value, value_type, labels, secret: Some(secret) }))
+                (namespace, key, Some(NewValue { labels, secret: Some(secret), ..NewValue::new(value, value_type) }))
+            }
+            TxnOp::SetUntyped { namespace, key, value, labels, secret } => {
+                (namespace, key, Some(NewValue { labels, secret, ..NewValue::untyped(value) }))
             }
             TxnOp::Delete { namespace, key } => (namespace, key, None),
         }
     }
 
-    /// Like [`TxnOp::into_new_value`], without whether it is a secret.
+    /// Like [`TxnOp::into_new_value`], without whether it is a secret. An untyped value counts as a string.
     pub fn into_parts(self) -> (String, String, Option<SetRequest>) {
         let (namespace, key, new) = self.into_new_value();
         (namespace, key, new.map(SetRequest::from))

@@ -7,10 +7,8 @@ use serde_json::Value;
 use super::state::State;
 use super::types::Overridden;
 use super::{Plan, Step, kind};
-use crate::model::Key;
+use crate::model::{MEMBER_SEPARATORS, enclosing_keys};
 use crate::wire::{Entry, NewValue, PlanNote, ValueType};
-
-const SEPARATORS: [char; 3] = ['.', ':', '['];
 
 /// The place of a new key in the inherited entry that encloses it.
 pub(super) struct Enclosed<'a> {
@@ -19,11 +17,6 @@ pub(super) struct Enclosed<'a> {
     pub member: Option<Overridden>,
     /// Whether the key names the item 0 of a list.
     replaces_list: bool,
-}
-
-/// The keys that may enclose a key, the nearest first. The first one that exists decides.
-pub fn enclosing_keys(key: &str) -> impl Iterator<Item = &str> {
-    key.rmatch_indices(SEPARATORS).map(|(at, _)| &key[..at]).filter(|outer| Key::parse(outer).is_ok())
 }
 
 /// The value of a `json` entry. `None` for a secret.
@@ -36,7 +29,7 @@ impl<'a> Enclosed<'a> {
     pub fn new(key: &str, outer: &'a Entry, mut value: Option<&Value>) -> Enclosed<'a> {
         let path = &key[outer.key.len()..];
         let mut replaces_list = outer.secret && path.starts_with("[0]");
-        for name in path.split(SEPARATORS).skip(1) {
+        for name in path.split(MEMBER_SEPARATORS).skip(1) {
             let index = name.strip_suffix(']').and_then(|digits| digits.parse::<usize>().ok());
             replaces_list |= index == Some(0) && value.and_then(|list| list.get(0_usize)).is_some();
             value = match index {
@@ -84,7 +77,8 @@ impl State {
         found
     }
 
-    fn enclosing(&self, namespace: &str, key: &str) -> Option<&Entry> {
+    /// The inherited `json` entry of which a new key overrides a member.
+    pub(super) fn enclosing(&self, namespace: &str, key: &str) -> Option<&Entry> {
         if self.family.parents(namespace).is_empty() || self.effective(namespace, key).is_some() {
             return None;
         }

@@ -316,7 +316,7 @@ impl File {
             }
             let overridden = match effective {
                 None => enclosed.get(&n).and_then(|enclosed| enclosed.member),
-                Some(entry) if old.is_none() && is_null(entry.value_type, &entry.value) => {
+                Some(entry) if old.is_none() && !entry.secret && is_null(entry.value_type, &entry.value) => {
                     Some(Overridden { value_type: ValueType::Json, is_null: true, is_inherited: true })
                 }
                 Some(_) => None,
@@ -324,7 +324,7 @@ impl File {
             // The type of what the line replaces, if its value does not parse as that.
             let mut misfit = effective
                 .filter(|entry| is_untyped && entry.value_type != line.value_type)
-                .filter(|entry| !is_null(entry.value_type, &entry.value))
+                .filter(|entry| entry.secret || !is_null(entry.value_type, &entry.value))
                 .map(|entry| entry.value_type.as_str());
             if is_untyped && overridden.is_some() {
                 let typing = Typing::over(overridden, is_secret, |_| &line.value);
@@ -426,6 +426,8 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
         wanted.notes.warnings.extend(file.warnings());
         wanted.notes.remedies.extend(file.parsed.problems.remedies.union(&file.parsed.warnings.remedies));
         wanted.notes.with_credentials.extend(options.namespace.clone().filter(|_| file.parsed.has_secrets));
+        let has_plain_values = options.is_tracked || file.parsed.settings.is_some();
+        wanted.notes.with_plain_values.extend(options.namespace.clone().filter(|_| has_plain_values));
         wanted.notes.format = file.parsed.source.map(Source::name);
         file.want_settings(state, &mut wanted);
         if options.settings_only {
@@ -448,6 +450,12 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
             check.spellings = wanted.spellings.get(&check.namespace).cloned().unwrap_or_default();
             check.run(state, &wanted.steps[first_step..], &mut wanted.notes);
         }
+        // A line whose value is refused has no way back.
+        let invalid = wanted.notes.problems[before..].iter().filter(|problem| problem.kind == kind::INVALID);
+        let refused_lines: BTreeSet<usize> = invalid.filter_map(|problem| problem.line).collect();
+        let mut warnings = wanted.notes.warnings.split_off(first_warning);
+        warnings.retain(|warning| warning.line.is_none_or(|line| !refused_lines.contains(&line)));
+        wanted.notes.warnings.append(&mut warnings);
         // An item that writes nothing changes nothing for its program.
         for warning in &mut wanted.notes.warnings[first_warning..] {
             if warning.kind == kind::CHANGES_MEANING && warning.line.is_some_and(|line| known_lines.contains(&line)) {

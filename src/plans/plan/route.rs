@@ -166,7 +166,7 @@ impl Plan {
 
     /// The settings to write before the entries, and those to write after them. A namespace that exchanges parents has
     /// both the new and the old ones in between.
-    fn settings_in_order(&self) -> [Vec<(String, Settings)>; 2] {
+    pub(super) fn settings_in_order(&self) -> [Vec<(String, Settings)>; 2] {
         let (mut early, mut late, mut family) = (Vec::new(), Vec::new(), self.state.family.clone());
         // A parent must exist before its first entry does.
         let parents = self.settings.values().flat_map(|new| &new.parents);

@@ -123,6 +123,7 @@ pub(super) fn exact_copy(namespace: &str, key: &str, origin: Option<&Entry>) -> 
     let new = NewValue {
         value: std::mem::take(&mut origin.value),
         value_type: origin.value_type,
+        keeps_type: false,
         labels: Some(origin.labels.clone().unwrap_or_default()),
         secret: origin.secret.then_some(true),
     };

@@ -27,15 +27,25 @@ type credentials struct {
 }
 
 func newCredentials(o *options, cluster cluster) (*credentials, error) {
-	c := &credentials{
-		ca:         absolute(cmp.Or(o.ca, variable("CONFMAN_CA"), cluster.ca)),
-		clientCert: absolute(cmp.Or(o.clientCert, variable("CONFMAN_CLIENT_CERT"))),
+	// The option Dev replaces the cluster of the variables, with its credentials.
+	ofEnvironment := variable
+	named := cmp.Or(variable("CONFMAN_ADDRESS"), variable("CONFMAN_DEV"), variable("CONFMAN_PROFILE"))
+	if o.addresses == "" && o.dev != "" && named != "" {
+		ofEnvironment = func(string) string { return "" }
 	}
-	c.clientKey = absolute(cmp.Or(o.clientKey, variable("CONFMAN_CLIENT_KEY"), c.clientCert))
+	c := &credentials{
+		ca:         absolute(cmp.Or(o.ca, ofEnvironment("CONFMAN_CA"), cluster.ca, variable("CONFMAN_CA"))),
+		clientCert: absolute(cmp.Or(o.clientCert, ofEnvironment("CONFMAN_CLIENT_CERT"))),
+	}
+	c.clientKey = absolute(cmp.Or(o.clientKey, ofEnvironment("CONFMAN_CLIENT_KEY"), c.clientCert))
 
+	// A node ignores the certificate of a request with a key. So a weaker key must not join a stronger certificate.
 	key, keyFile := o.key, o.keyFile
-	if key == "" && keyFile == "" {
-		key, keyFile = variable("CONFMAN_KEY"), variable("CONFMAN_KEY_FILE")
+	if key == "" && keyFile == "" && o.clientCert == "" {
+		key, keyFile = ofEnvironment("CONFMAN_KEY"), ofEnvironment("CONFMAN_KEY_FILE")
+	}
+	if c.clientCert != "" {
+		cluster.key = ""
 	}
 	var err error
 	switch {

@@ -55,10 +55,10 @@ pub use service::recent::{RecentFilter, RecentPage};
 pub use service::repairs::EarlierValue;
 pub use service::secrets::KeyStatus;
 pub use service::services::Services;
-pub use service::submit::{Submission, SubmitError};
+pub use service::submit::{Intent, Submission, SubmitError};
 pub use service::warnings::{WriteSummary, plain_over_secret};
 
-pub use crate::audit::{AuditRecord, Verification};
+pub use crate::audit::{AuditRecord, Recipient, Verification};
 pub use crate::keys::{Detail, Difference, Excerpt, ExcerptKeys, Match, Scope, Selection, TREE_BYTES_MAX};
 pub use crate::peer::PeerError;
 pub use crate::raft::{

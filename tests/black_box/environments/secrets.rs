@@ -77,7 +77,7 @@ fn only_the_right_shows_a_secret_and_no_file_has_it() {
             assert!(masked.contains(r#""secret":true"#) && !masked.contains(MARK), "{masked}");
             assert!(!nobody.get(path).to_string().contains(MARK), "{path}");
         }
-        for path in ["config/e/app/-/password", "config/e%2Fapp?format=env"] {
+        for path in ["config/e/app/-/password", "config/e%2Fapp?format=env&effective=false"] {
             assert!(own.ask(&format!("GET {path}")).expect(200).body.contains(MARK), "{path}");
             refused(nobody.ask(&format!("GET {path}")), 403, "forbidden");
         }
@@ -160,12 +160,6 @@ fn a_secret_never_becomes_plain() {
     is_secret("plain");
     let refusal = refused(admin.send("POST changes", draft(&[set("app", "k", MARK)])), 422, "schema-violation");
     assert_eq!(refusal["violations"][0]["message"], "the secret breaks the rule \"pattern\"");
-    admin.put("other/k", "1");
-    let warned = admin.send("PUT config/other/k", json!({ "value": "2", "secret": true })).expect(200);
-    assert!(warned.header("x-confman-warning").contains("change the password"));
-    admin.put("other/l", "1");
-    let warned = admin.send("POST txn", json!({ "ops": [secret("other", "l", "2")] })).expect(200);
-    assert!(warned.header("x-confman-warning").contains("change the password"));
 }
 
 #[test]

@@ -246,6 +246,11 @@ impl File {
         Ok(())
     }
 
+    /// With a problem, a file deletes nothing. Each problem is checked with its key.
+    pub fn limited_by_problems(self, plan: &Value) -> File {
+        File { prunes: self.prunes && super::items(&plan["problems"]).is_empty(), ..self }
+    }
+
     fn has_types(&self) -> bool {
         ["json", "yaml", "toml"].contains(&self.format.as_str())
     }

@@ -109,6 +109,7 @@ impl Reading<'_> {
         let readings = file.readings(&wish.namespace, &Snapshots::new(self, wish, family, then));
         let checks = readings.into_iter().map(|file| {
             file.check_warnings(&self.told.body)?;
+            let file = file.limited_by_problems(&self.told.body);
             self.check_steps(&Wish { namespace: wish.namespace.clone(), goal: Goal::File(file) }, family, then)
         });
         checks.reduce(Result::or).expect("a file has a reading in each state")

@@ -15,6 +15,7 @@ use crate::model::parse::content;
 use crate::model::reads::Reading;
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Change, Id, revision, text};
+use crate::model::veil::Known;
 use crate::model::writes::content_of;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -96,7 +97,10 @@ impl Reading<'_> {
         let is_forbidden = is_partial && within.is_empty();
         let wrote_no_entry = writes.is_empty() && !is_forbidden;
         let has = |member: &str, kind: &str| items(&plan[member]).iter().any(|note| note["kind"] == kind);
+        let is_unpaired = (has("skipped", "secret") || has("skipped", "erased")) && !items(&plan["steps"]).is_empty();
+        let stops = warnings_of(plan, "unpaired-secret").any(|warning| warning["stops"] == true);
         let facts = [
+            ("it leaves a secret behind", stops, is_unpaired),
             ("a part is unreadable", has("problems", "forbidden"), is_forbidden),
             ("a part is outside of the namespace", has("skipped", "outside"), is_partial && !within.is_empty()),
             ("it wrote no entry", has("problems", "irreversible") || has("problems", "settings"), wrote_no_entry),
@@ -193,7 +197,15 @@ impl Reading<'_> {
         let forms = self.current_forms(write);
         let veils = BTreeSet::from_iter(forms.iter().map(|it| it.is_some_and(is_secret)));
         let mut difference = String::new();
-        let veils = Vec::from_iter(veils.iter().flat_map(|before| veils.iter().map(|after| (*before, *after))));
+        let veils_of = |entry: Option<&Value>| match entry.map_or(Known::No, |entry| self.is_veiled(entry)) {
+            Known::No => veils.clone(),
+            Known::Maybe => &veils | &[true].into(),
+            Known::Yes => [true].into(),
+        };
+        let of_after = veils_of(write.after.as_deref());
+        let of_before = veils_of(write.before.as_deref());
+        let veils: Vec<_> =
+            of_before.iter().flat_map(|before| of_after.iter().map(|after| (*before, *after))).collect();
         for &now in &forms {
             let erasures = [Erasure::First, Erasure::Between, Erasure::Last];
             for ((is_veiled, is_veiled_after), erasure) in veils.iter().flat_map(|it| erasures.map(|when| (*it, when)))
@@ -205,7 +217,10 @@ impl Reading<'_> {
                 };
                 if told != expected {
                     difference = format!("{} must be {expected:?}, and is {told:?}", write.id);
-                } else if told != Verdict::Step || plan["change"].is_string() || restores(plan, write, now, is_veiled) {
+                } else if told != Verdict::Step
+                    || plan["change"].is_string()
+                    || self.restores_in_some_state(write, now, is_veiled)
+                {
                     return Ok(());
                 } else {
                     difference = format!("it must compare {}, and write {:?}", write.id, write.before);
@@ -213,6 +228,18 @@ impl Reading<'_> {
             }
         }
         Err(difference)
+    }
+
+    /// A deleted entry returns as a secret if its namespace inherits one for it.
+    fn restores_in_some_state(&self, write: &Change, now: Option<&Value>, is_veiled: bool) -> bool {
+        let Id::Entry(name) = &write.id else { return false };
+        let cuts = self.during(&write.namespace);
+        // The plan may restore the secret in an ancestor too.
+        let sets = in_transactions(&self.told.body, "ops").map(|op| &op["set"]);
+        let sealed: Vec<_> =
+            sets.filter(|set| set["secret"] == true).map(crate::model::reviews::changes::name).collect();
+        let overrides_secret = |cut: &_| now.is_none() && self.state.inherits_secret(name, &sealed, cut);
+        cuts.iter().any(|cut| restores(&self.told.body, write, now, is_veiled || overrides_secret(cut)))
     }
 
     fn verdict_on(&self, revert: &Revert, write: &Change, sight: &Sight<'_>) -> Verdict<'static> {

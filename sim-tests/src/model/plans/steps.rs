@@ -67,7 +67,8 @@ impl<'a> Outcome<'a> {
         });
         Variables::default().check(format_args!("of {}", self.key), &expected, &found)?;
         if let Goal::File(file) = &self.wish.goal {
-            file.check_way_back(self.key, (&self.before, &self.wish.namespace), self.stored.as_ref(), plan)?;
+            let stored = self.stored.as_ref().filter(|_| !matches!(self.decision, Decision::Problem(_)));
+            file.check_way_back(self.key, (&self.before, &self.wish.namespace), stored, plan)?;
         }
 
         let expected = warnings::of(&[self]);

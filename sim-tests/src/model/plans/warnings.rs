@@ -129,7 +129,10 @@ pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
             Decision::Delete => None,
             _ => continue,
         };
-        let (namespace, origin) = (target.clone(), origin.map(Box::new));
+        // A rollback copies from the past of the entry itself.
+        let restored =
+            wish.moment().map(|_| Entry { namespace: target.clone(), key: key.to_string(), ..Entry::default() });
+        let (namespace, origin) = (target.clone(), restored.or(origin).map(Box::new));
         steps.push(Step { namespace, key: key.to_string(), new, line: None, origin, is_unread: false });
     }
     json!(plan::check_steps(steps, excerpt))

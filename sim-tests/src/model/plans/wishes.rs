@@ -151,7 +151,7 @@ impl Wish {
 
     /// What the plan does with a key in one state.
     pub fn decide(&self, key: &str, state: &KeyState<'_>, caller: &Caller) -> Decision {
-        let wanted = match self.wanted(key, state, caller) {
+        let wanted = match super::file::with_variable_name(self.wanted(key, state, caller), state, &self.namespace) {
             Decision::Set(new) if named_label(&new).is_none() => Decision::Set(self.labelled(new, state, caller)),
             other => other,
         };
@@ -163,6 +163,9 @@ impl Wish {
             // A secret that the caller may not read gets a step, so that a plan tells nothing about a guess.
             (Decision::Set(new), Some(old)) if caller.may_see(old) && has_content(old, &new) => Decision::Unchanged,
             (Decision::Set(new), Some(old)) if is_secret(old) => Decision::Set(Content { secret: Some(true), ..new }),
+            (Decision::Set(new), None) if new.secret.is_none() && overrides_secret(state, &self.namespace) => {
+                Decision::Set(Content { secret: Some(true), ..new })
+            }
             (decision, _) => decision,
         }
     }
@@ -197,8 +200,16 @@ impl Wish {
             Goal::Edits(edits) => match edits.get(key) {
                 None => Decision::Nothing,
                 Some(None) => Decision::Delete,
-                Some(Some(new)) if !new.has_its_type() || new.has_duplicate_keys() => Decision::Problem("invalid"),
-                Some(Some(new)) => Decision::Set(new.clone()),
+                Some(Some(new)) => {
+                    let kept =
+                        effective.filter(|_| new.keeps_type).map_or(&*new.value_type, |entry| text(&entry["type"]));
+                    let new = Content { value_type: kept.to_owned(), keeps_type: false, ..new.clone() };
+                    if new.has_its_type() && !new.has_duplicate_keys() {
+                        Decision::Set(new)
+                    } else {
+                        Decision::Problem("invalid")
+                    }
+                }
             },
             Goal::Check(_) | Goal::Revert(_) => Decision::Nothing,
             Goal::File(file) => file.wanted(key, state, &self.namespace, caller),
@@ -232,6 +243,11 @@ impl Wish {
             }
         }
     }
+}
+
+/// Whether a new entry takes the place of an inherited secret, or of a member of one.
+fn overrides_secret(state: &KeyState<'_>, namespace: &str) -> bool {
+    state.effective(namespace).or(state.enclosing.filter(|outer| outer["type"] == "json")).is_some_and(is_secret)
 }
 
 /// Whether a write would leave an entry as it is.

@@ -34,7 +34,7 @@ mod machines;
 mod makers;
 mod policies;
 mod policy_warnings;
-mod profiles;
+pub(super) mod profiles;
 mod reads;
 mod reports;
 mod required;

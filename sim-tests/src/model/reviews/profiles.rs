@@ -2,21 +2,57 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::base::Level;
+use confman_core::base::{GroupId, Level};
 use confman_core::model::{Findings, Protection, SpringMode};
 use serde_json::json;
 
 use super::policies::Policies;
 use crate::model::pattern::any;
-use crate::model::request::Role;
+use crate::model::request::{Role, is_within};
 use crate::model::state::{Cut, State};
 use crate::model::writes::Writing;
 use crate::model::{Exchange, Expected, Model};
 
-/// Whether Spring gives the values of a source to a namespace of a policy. Clients draw no namespace that is named
-/// `application`, `default` or `config`.
+/// The path above a namespace, which may be empty, and its last segment.
+fn split(path: &str) -> (&str, &str) {
+    path.rsplit_once('/').unwrap_or(("", path))
+}
+
+/// What a source has values for. Clients draw no folder of Spring Cloud Consul.
+enum Readers<'a> {
+    /// The profiles of one application.
+    Application(&'a str),
+    /// All applications below a path.
+    All(&'a str),
+    /// One profile of all applications below a path.
+    Profile(&'a str, &'a str),
+}
+
+fn readers(source: &str) -> Readers<'_> {
+    let source = source.strip_suffix("/default").unwrap_or(source);
+    let (folder, name) = split(source);
+    match split(folder) {
+        (top, "application") => Readers::Profile(top, name),
+        _ if name == "application" => Readers::All(folder),
+        _ => Readers::Application(source),
+    }
+}
+
+/// The namespace below which a source reaches policies. It is empty for all namespaces.
+pub(in crate::model) fn range(source: &str) -> &str {
+    let (Readers::Application(top) | Readers::All(top) | Readers::Profile(top, _)) = readers(source);
+    top
+}
+
+/// Whether Spring gives the values of a source to a namespace of a policy.
 fn reaches(source: &str, prefix: &str) -> bool {
-    prefix.rsplit_once('/').is_some_and(|(application, _)| application == source)
+    let is_below = |top: &str| top.is_empty() || (prefix != top && is_within(prefix, top));
+    let (parent, name) = split(prefix);
+    match readers(source) {
+        Readers::Application(application) => parent == application,
+        Readers::All(top) => is_below(top),
+        Readers::Profile(top, profile) => parent == source || parent == top || (name == profile && is_below(top)),
+    }
 }
 
 /// What a policy demands of the sources that reach it.
@@ -69,7 +105,7 @@ impl Writing<'_> {
                 }
                 overridden = self.override_reason.map(str::to_owned);
             }
-            leaving.extend(sources.into_iter().filter(|source| !self.is_here(source, true)));
+            leaving.extend(sources.into_iter().filter(|source| !self.is_here(range(source), true)));
         }
         if leaving.is_empty() {
             return Ok(overridden);
@@ -87,11 +123,15 @@ impl Writing<'_> {
         }
     }
 
-    /// Whether this group has a namespace, and with `below` all below it.
+    /// Whether this group has a namespace, and with `below` all below it. The empty one stands for all namespaces.
     fn is_here(&self, namespace: &str, below: bool) -> bool {
         let mut at = self.stamp.at;
         if self.stamp.is_dry_run {
             at.index = at.index.next();
+        }
+        if namespace.is_empty() {
+            let is_born = |group| group != GroupId::MAIN && self.logs.birth(group) < at.index.0;
+            return at.group() == GroupId::MAIN && !self.logs.groups().any(is_born);
         }
         let own = self.logs.owners(namespace, false, at);
         own == [at.group()] && self.logs.owners(namespace, below, at).iter().all(|group| own.contains(group))

@@ -1,25 +1,30 @@
-//! A secret is never replaced by plain text. Apply has no key: the leader encrypts such a value, and proposes it again.
+//! A secret is never replaced by plain text, and is overridden by it only on request. Apply has no key: the leader
+//! encrypts such a value, and proposes it again.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::Transition;
 use crate::base::{Level, LogId};
+use crate::model::overrides::{assignments, secret_overrides};
 use crate::model::{
     ChangeRequest, Content, Denial, Key, KeyState, Missing, Namespace, NewValues, Op, Outcome, Resource, Role,
     SchemaPolicies, TxnOp, View,
 };
 
 impl<V: View> Transition<'_, V> {
-    /// The content to write over `before`, or the outcome if it is refused. `source` is that of
-    /// [`NewValues`].
+    /// The content to write over `before`, or the outcome if it is refused. `overrides` are the
+    /// [`secret_overrides`] of the write, and `source` is that of [`NewValues`].
     pub(super) fn kept_secret<'c>(
         &self,
         (namespace, key): (&Namespace, &Key),
         content: &'c Content,
         before: Option<&KeyState>,
+        overrides: &BTreeSet<(Namespace, Key)>,
         source: Option<LogId>,
     ) -> Result<Cow<'c, Content>, Box<Outcome>> {
-        let is_secret = matches!(before, Some(KeyState::Live(entry)) if entry.content.is_sealed);
+        let is_secret = matches!(before, Some(KeyState::Live(entry)) if entry.content.is_sealed)
+            || (!overrides.is_empty() && overrides.contains(&(namespace.clone(), key.clone())));
         if !content.is_sealed && !is_secret {
             return Ok(Cow::Borrowed(content));
         }
@@ -80,9 +85,11 @@ impl<V: View> Transition<'_, V> {
         source: Option<LogId>,
     ) -> Result<Result<Cow<'c, [TxnOp]>, Box<Outcome>>, V::Error> {
         let mut kept = Cow::Borrowed(ops);
+        let overrides = secret_overrides(self.view, &self.command.write, &assignments(ops))?;
         for (n, op) in ops.iter().enumerate().filter(|_| self.view.level() >= Level::ENVIRONMENTS) {
             let TxnOp::Set { namespace, key, content } = op else { continue };
-            match self.kept_secret((namespace, key), content, self.view.key(namespace, key)?.as_ref(), source) {
+            let before = self.view.key(namespace, key)?;
+            match self.kept_secret((namespace, key), content, before.as_ref(), &overrides, source) {
                 Ok(Cow::Borrowed(_)) => {}
                 Ok(Cow::Owned(content)) => {
                     kept.to_mut()[n] = TxnOp::Set { namespace: namespace.clone(), key: key.clone(), content }

@@ -46,7 +46,7 @@ fn new_value(value: &str) -> NewValue {
     let labels = value.starts_with('#').then(|| Labels::from([("promote".to_owned(), "never".to_owned())]));
     let value_type = if value.parse::<u32>().is_ok() { ValueType::Number } else { ValueType::String };
     let (secret, value) = (value.starts_with('!').then_some(true), value.trim_start_matches(['!', '#']).to_owned());
-    NewValue { value, value_type, labels, secret }
+    NewValue { value, value_type, keeps_type: false, labels, secret }
 }
 
 impl Source for Model {
@@ -146,7 +146,7 @@ impl Model {
     fn apply(&mut self, op: TxnOp) {
         let (namespace, key, new) = op.into_new_value();
         let old = self.entries.remove(&(namespace.clone(), key.clone())).unwrap_or_default();
-        let Some(NewValue { value, value_type, labels, secret }) = new else { return };
+        let Some(NewValue { value, value_type, labels, secret, .. }) = new else { return };
         self.revision += 1;
         self.settings.entry(namespace.clone()).or_default();
         let (labels, secret) = (labels.or(old.labels).filter(|it| !it.is_empty()), old.secret || secret == Some(true));

@@ -82,6 +82,7 @@ impl Choice {
                     let new = |it: &Entry| NewValue {
                         value: it.value.clone(),
                         value_type: it.value_type,
+                        keeps_type: false,
                         labels: it.labels.clone(),
                         secret: it.secret.then_some(true),
                     };
@@ -154,7 +155,16 @@ proptest! {
         if let Some(stopped) = states.get(stop) {
             let rest = stopped.plan(choice.wish(&model));
             let resumed = stopped.run(&rest, &rest.direct(apart).writes).pop().unwrap_or(stopped.clone());
-            let stored = |it: &Model| Vec::from_iter(it.entries.values().map(|it| (of_entry(it), it.value.clone())));
+            // A new entry is a secret if it overrides one when it is planned. That can hold for a part of the way only.
+            let may_override = |entry: &Entry| {
+                let mut secrets = model.entries.values().chain(end.entries.values()).filter(|other| other.secret);
+                !model.entries.contains_key(&(entry.namespace.clone(), entry.key.clone()))
+                    && secrets.any(|other| other.key == entry.key && other.namespace != entry.namespace)
+            };
+            let content = |entry: &Entry| {
+                (of_entry(&Entry { secret: entry.secret && !may_override(entry), ..entry.clone() }), entry.value.clone())
+            };
+            let stored = |state: &Model| state.entries.values().map(content).collect::<Vec<_>>();
             prop_assert_eq!((stored(&resumed), &resumed.settings), (stored(end), &end.settings));
         }
     }

@@ -14,7 +14,7 @@ use crate::http::HttpState;
 use crate::http::protocol::Visit;
 use crate::http::request::auth::Authorize;
 use crate::http::request::body;
-use crate::http::request::write::{Secrecy, execute};
+use crate::http::request::write::{Intent, execute};
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
@@ -67,9 +67,12 @@ pub(super) async fn put(state: HttpState, visit: Visit) -> Result<Response, Prob
         let form = Some((content.value_type, content.labels.clone(), is_secret));
         let is_settled = cas.is_none() && std::mem::replace(&mut tried, form.clone()) == form;
         let compare = if is_settled { Vec::new() } else { writer.unchanged(&namespace, &key, entry) };
-        let secrecy = Secrecy::from_iter(is_secret.then(|| ((namespace.clone(), key.clone()), true)));
+        // Below format level 7, the leader keeps neither the type nor an inherited secret.
+        let name = (namespace.clone(), key.clone());
+        let intent =
+            Intent { secrecy: is_secret.then(|| (name.clone(), true)).into_iter().collect(), untyped: [name].into() };
         let set = TxnOp::Set { namespace: namespace.clone(), key: key.clone(), content };
-        if writer.write(compare, vec![set], secrecy).await? {
+        if writer.write(compare, vec![set], intent).await? {
             return Ok(answer(true));
         }
     }
@@ -97,7 +100,7 @@ pub(super) async fn delete(state: HttpState, visit: Visit) -> Result<Response, P
         }
         let compare = cas.map_or(Vec::new(), |_| writer.unchanged(&namespace, &key, Some(&entry)));
         let delete = TxnOp::Delete { namespace: namespace.clone(), key: key.clone() };
-        if writer.write(compare, vec![delete], Secrecy::new()).await? {
+        if writer.write(compare, vec![delete], Intent::default()).await? {
             break;
         }
     }
@@ -148,7 +151,7 @@ impl Writer {
         let Some(old) = found.filter(is_text) else { return Ok(false) };
         let Ok(content) = self.content(namespace, Some(&old), value.to_owned(), flags).await else { return Ok(false) };
         let set = TxnOp::Set { namespace: namespace.clone(), key: key.clone(), content };
-        match self.write(self.unchanged(namespace, key, Some(&old)), vec![set], Secrecy::new()).await {
+        match self.write(self.unchanged(namespace, key, Some(&old)), vec![set], Intent::default()).await {
             // The entry may have another type by now.
             Err(problem) if matches!(problem.slug.status(), 409 | 422) => Ok(false),
             written => written,
@@ -186,11 +189,11 @@ impl Writer {
     }
 
     /// Returns false if a comparison has failed. Clients of Consul follow no redirects to other nodes.
-    async fn write(&self, compare: Vec<Compare>, ops: Vec<TxnOp>, secrecy: Secrecy) -> Result<bool, Problem> {
+    async fn write(&self, compare: Vec<Compare>, ops: Vec<TxnOp>, intent: Intent) -> Result<bool, Problem> {
         let txn = Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))?;
         let submission = Submission::checked(Op::Txn(txn), &self.caller.grants, self.caller.credential());
         let mut submission = submission.map_err(|missing| self.caller.forbidden(&missing))?;
-        submission.secrecy = secrecy;
+        submission.intent = intent;
         let sender = (&*self.caller, &Default::default(), 0);
         let applied = execute(&self.state, &self.context, sender, submission, OnFollower::Forward).await?;
         Ok(!matches!(applied.outcome, Outcome::CompareFailed { .. }))
@@ -219,7 +222,7 @@ impl Writer {
         }
         let parts = Vec::from_iter(by_group.values().flat_map(|ops| ops.chunks(TXN_OPS_MAX)));
         for (done, ops) in parts.iter().enumerate() {
-            self.write(Vec::new(), ops.to_vec(), Secrecy::new()).await.map_err(|mut problem| {
+            self.write(Vec::new(), ops.to_vec(), Intent::default()).await.map_err(|mut problem| {
                 if done > 0 {
                     let (all, why) = (parts.len(), &problem.detail);
                     problem.detail = format!("only {done} of {all} parts of the tree were deleted. The next: {why}");

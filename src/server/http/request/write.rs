@@ -36,12 +36,13 @@ pub(crate) const PARAMETERS: &[Parameter] = &[
         "A name for this request, chosen by the client: up to 255 characters, with or without quotes. The same request \
          with the same name is executed once, and gets the same response within 24 hours, from any node.",
     ),
-    in_header(
-        X_CONFMAN_ROLLOUT,
-        || serde_json::json!({ "type": "string", "enum": ["default"] }),
-        "Treat the default stages of policies like required ones, if instances can be canaries. The commands send it.",
-    ),
 ];
+
+pub(crate) const ROLLOUT: Parameter = in_header(
+    X_CONFMAN_ROLLOUT,
+    || serde_json::json!({ "type": "string", "enum": ["default"] }),
+    "Treat the default stages of policies like required ones, if instances can be canaries. The commands send it.",
+);
 
 pub(crate) const DRY_RUN: Parameter = in_query(
     "dryRun",

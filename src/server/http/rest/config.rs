@@ -5,7 +5,7 @@ use axum::http::{StatusCode, header};
 use axum::response::Response;
 
 use super::references::{self, RESOLVE};
-use super::secrets::{self, REVEAL};
+use super::secrets::REVEAL;
 use super::{file, past};
 use crate::api::{Moment, ReadOptions, Reader};
 use crate::base::LogId;
@@ -14,7 +14,7 @@ use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
 use crate::http::openapi::forms::{self, one_of};
 use crate::http::request::admit::Call;
-use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, write, write_values};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write, write_values};
 use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
@@ -66,15 +66,15 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         summary: "Set an entry",
         description: "Answered once a majority has the write on disk and this node has applied it. Setting an equal \
                       value is still a write. A namespace that does not exist is created in the same revision, owned \
-                      by the principal that sets the entry. A body of `text/plain` is the value itself, with the type \
-                      `string`.",
+                      by the principal that sets the entry. A body of `text/plain` is the value itself, without a \
+                      type. Such a value keeps the type that its entry has or inherits.",
         has_etag: true,
         body: &[json::<NewValue>(), text(VALUE)],
         answers: &[
             answer(200, "The entry existed, and was set.", &[json::<FullEntry>()]),
             answer(201, "The entry did not exist, and was created.", &[json::<FullEntry>()]),
         ],
-        parameters: &[DRY_RUN, OVERRIDE],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
         problems: &[
             Slug::InvalidValue,
             Slug::QuotaExceeded,
@@ -91,7 +91,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[
         description: "The namespace remains, even without entries.",
         has_etag: true,
         answers: &[answer(204, "The entry was deleted.", &[])],
-        parameters: &[DRY_RUN, OVERRIDE],
+        parameters: &[DRY_RUN, OVERRIDE, ROLLOUT],
         problems: &[Slug::NotFound, Slug::ChangeRequired],
         ..writes("DELETE", ENTRY, Access::Namespace(Role::Writer), |s, c| Box::pin(delete(s, c)))
     },
@@ -162,27 +162,24 @@ fn is_raw(call: &Call) -> Result<bool, Problem> {
 
 pub(crate) async fn put(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let (namespace, key, hop) = (call.namespace()?, call.key()?, call.query.hop()?);
-    let checked = |new: NewValue| Ok::<_, Problem>((new.secret, content(new, wire::ValueType::check_new)?));
     let body = std::mem::take(&mut call.body);
-    let (secret, content) = if body::is_text(&call.headers)? {
-        let value = body::plain(&call.headers, body).await?;
-        checked(NewValue { value, ..NewValue::default() })?
+    let new = if body::is_text(&call.headers)? {
+        NewValue::untyped(body::plain(&call.headers, body).await?)
     } else {
-        let example = r#"{"value":"...","type":"string"}"#;
-        let new: NewValue = body::json(state.host(), &call.headers, body, example).await?;
-        state.host().compute(new.value_type.check_cost(&new.value), move || checked(new)).await?
+        body::json(state.host(), &call.headers, body, r#"{"value":"...","type":"string"}"#).await?
     };
-    let secrecy = Secrecy::from_iter(secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
-    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&call.reader(&state), &secrecy)).await;
+    let mut intent = Intent::default();
+    intent.add(&namespace, &key, &new);
+    let cost = if new.value_type == wire::ValueType::String { 0 } else { new.value_type.check_cost(&new.value) };
+    let content = state.host().compute(cost, move || content(new, wire::ValueType::check_new)).await?;
     let sent = content.value.clone();
     let op = Op::Set { namespace, key, content };
-    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (op, secrecy)).await?;
+    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (op, intent)).await?;
     let Outcome::Set { entry, created } = applied.outcome else {
         return Err(Problem::internal("a set had an outcome of another operation"));
     };
     // The client has just sent the value, so it needs no right to see it.
     let plain = entry.content.is_sealed.then_some(sent).inspect(|_| call.context.disclosed.mark());
-    secrets::warn_of_old_values(&call.context, was_plain);
     Ok(was_set(applied.revision, (entry, plain), created))
 }
 

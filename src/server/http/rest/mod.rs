@@ -30,6 +30,7 @@ mod patch;
 pub(super) mod plans;
 pub(super) mod policies;
 pub(super) mod quotas;
+mod reach;
 pub(super) mod recent;
 mod references;
 mod resources;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::api::{Caller, EarlierValue, Reader};
 use crate::base::LogId;
-use crate::http::request::write::Secrecy;
+use crate::http::request::write::Intent;
 use crate::http::response::denial;
 use crate::http::response::problem::{self, Problem};
 use crate::model::nesting::{LABEL, NO_LABEL, has_separator};
@@ -17,7 +17,7 @@ pub(super) async fn fill(
     caller: &Caller,
     secrets: &[Restore],
     draft: &mut Draft,
-    secrecy: &mut Secrecy,
+    intent: &mut Intent,
 ) -> Result<LogId, Problem> {
     let mut ops = draft.txn.ops().to_vec();
     let places = ops.split_off(ops.len() - secrets.len());
@@ -45,7 +45,7 @@ pub(super) async fn fill(
         };
         // An old plain value of a secret must not show in the draft.
         if !content.is_sealed {
-            secrecy.insert((namespace.clone(), key.clone()), true);
+            intent.secrecy.insert((namespace.clone(), key.clone()), true);
         }
         ops.push(TxnOp::Set { namespace, key, content });
     }

@@ -12,7 +12,7 @@ use crate::http::endpoint::{Access, Endpoint, answer, json, reads};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
-use crate::http::request::write::{OVERRIDE, Secrecy, note};
+use crate::http::request::write::{Intent, OVERRIDE, note};
 use crate::http::response::problem::Problem;
 use crate::model::{ChangeRequest, Op, Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
 use crate::wire::instance::check_labels;
@@ -78,7 +78,7 @@ async fn abort(state: HttpState, mut call: Call) -> Result<Response, Problem> {
 
 async fn make(state: &HttpState, mut call: Call, step: RolloutStep) -> Result<Response, Problem> {
     let (home, change) = changes::locate(state, &mut call).await?;
-    changes::send(state, call, Op::Rollout { home, id: change.id, step }, Secrecy::new()).await
+    changes::send(state, call, Op::Rollout { home, id: change.id, step }, Intent::default()).await
 }
 
 /// Checks the member `rolloutMinOutcomes`.

@@ -5,7 +5,6 @@ use axum::response::Response;
 use serde_json::Value;
 
 use super::config::content;
-use super::secrets;
 use crate::base::LogId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, writes};
@@ -13,7 +12,7 @@ use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::request::query::Query;
-use crate::http::request::write::{DRY_RUN, OVERRIDE, Secrecy, write_values};
+use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write_values};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
@@ -32,7 +31,7 @@ pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
                   different key, and up to 512 comparisons. A namespace that does not exist is created, as when an \
                   entry is set. Deleting an entry that does not exist changes nothing, and does not prevent the other \
                   changes.",
-    parameters: &[DUPLICATES, DRY_RUN, OVERRIDE],
+    parameters: &[DUPLICATES, DRY_RUN, OVERRIDE, ROLLOUT],
     body: &[json::<TxnRequest>()],
     answers: &[answer(200, "The changes were applied.", &[json::<TxnAnswer>()])],
     problems: &[
@@ -53,18 +52,16 @@ const EXAMPLE: &str = r#"{"compare":[{"namespace":"a","key":"k","revision":"5:42
 pub(crate) async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
     let hop = call.query.hop()?;
     let asked: TxnRequest = body::json(state.host(), &call.headers, std::mem::take(&mut call.body), EXAMPLE).await?;
-    let (txn, secrecy) = checked(&state, &call.query, asked).await?;
+    let (txn, intent) = checked(&state, &call.query, asked).await?;
     // The response needs only the names, not the values.
     let names: Vec<(Namespace, Key)> =
         txn.ops().iter().map(TxnOp::name).map(|(namespace, key)| (namespace.clone(), key.clone())).collect();
     let compares = txn.compare().to_vec();
-    let was_plain = !secrecy.is_empty() && Box::pin(secrets::any_is_plain(&call.reader(&state), &secrecy)).await;
-    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (Op::Txn(txn), secrecy)).await?;
+    let applied = write_values(&state, &call.headers, &call.context, call.caller, hop, (Op::Txn(txn), intent)).await?;
     match applied.outcome {
         Outcome::Txn { results } => {
             let results = names.into_iter().zip(results).map(|(name, result)| result_of(name, result)).collect();
             let answer = TxnAnswer { revision: applied.revision.to_string(), results };
-            secrets::warn_of_old_values(&call.context, was_plain);
             Ok(shape::json(StatusCode::OK, Some(applied.revision), &answer))
         }
         Outcome::CompareFailed { failed } => Err(compare_failed(&compares, &failed).version(Some(applied.revision))),
@@ -73,14 +70,14 @@ pub(crate) async fn post(state: HttpState, mut call: Call) -> Result<Response, P
 }
 
 /// Checks the names and values of a transaction, on another thread if that takes long.
-pub(super) async fn checked(state: &HttpState, query: &Query, asked: TxnRequest) -> Result<(Txn, Secrecy), Problem> {
+pub(super) async fn checked(state: &HttpState, query: &Query, asked: TxnRequest) -> Result<(Txn, Intent), Problem> {
     let check: CheckValue = if query.is_true("duplicates")? { ValueType::check } else { ValueType::check_new };
     let costs = asked.ops.iter().filter_map(wire::TxnOp::value).map(|(value, value_type)| value_type.check_cost(value));
     state.host().compute(costs.sum(), move || txn(asked, check)).await
 }
 
 /// Converts the request to a transaction. An error names the invalid operation or comparison.
-fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Secrecy), Problem> {
+fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Intent), Problem> {
     let compare = asked.compare.into_iter().enumerate().map(|(n, wire::Compare { namespace, key, revision })| {
         let (namespace, key) = name("compare", n, &namespace, &key)?;
         let revision = revision.map(|text| text.parse::<LogId>()).transpose();
@@ -88,13 +85,13 @@ fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Secrecy), Problem> 
         Ok(Compare { namespace, key, revision })
     });
     let compare = compare.collect::<Result<Vec<_>, Problem>>()?;
-    let mut secrecy = Secrecy::new();
+    let mut intent = Intent::default();
     let ops = asked.ops.into_iter().enumerate().map(|(n, op)| {
         let (namespace, key, set) = op.into_new_value();
         let (namespace, key) = name("op", n, &namespace, &key).map_err(|problem| problem.member("op", n))?;
         Ok(match set {
             Some(set) => {
-                secrecy.extend(set.secret.map(|secret| ((namespace.clone(), key.clone()), secret)));
+                intent.add(&namespace, &key, &set);
                 let content = content(set, check).map_err(|problem| problem.of_op(n))?;
                 TxnOp::Set { namespace, key, content }
             }
@@ -102,7 +99,7 @@ fn txn(asked: TxnRequest, check: CheckValue) -> Result<(Txn, Secrecy), Problem> 
         })
     });
     let ops = ops.collect::<Result<Vec<_>, Problem>>()?;
-    Ok((Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))?, secrecy))
+    Ok((Txn::new(compare, ops).map_err(|error| Problem::invalid(error.to_string()))?, intent))
 }
 
 fn name(what: &str, n: usize, namespace: &str, key: &str) -> Result<(Namespace, Key), Problem> {

@@ -144,7 +144,7 @@ fn a_request_with_an_idempotency_key_is_done_once() {
     let value = r#"{"value":"v","type":"json"}"#.replace("\"v\"", "\"[1]\"");
     let first = put(&rest, KEY, &[key], &value);
     assert_eq!(first.status, 201);
-    put(&rest, KEY, &[], r#"{"value":"w"}"#);
+    put(&rest, KEY, &[], r#"{"value":"w","type":"string"}"#);
     // The same request in other spellings.
     let spaced = value.replace(',', " ,\n");
     for (path, header, body) in [

@@ -1,6 +1,6 @@
 //! The way of a client's write, whatever its protocol: grants, idempotency key, session, secrets, and then its group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::repairs::Repairs;
@@ -10,10 +10,10 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::write::Writes;
 use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
-use crate::base::{LogId, SessionToken};
+use crate::base::{Level, LogId, SessionToken};
 use crate::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, Fingerprint, Grants, Hindsight, IdempotencyKey, Key,
-    Missing, Namespace, Once, Op, Qualifier, Step, Write,
+    Applied, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants, Hindsight,
+    IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, Step, Write,
 };
 use crate::secrets::DataKeys;
 
@@ -32,10 +32,37 @@ pub struct Submission {
     /// Why the write cannot wait for approvals or stages.
     pub override_reason: Option<String>,
     pub is_dry_run: bool,
-    /// The entries that must become secrets (true), or must not be (false). The others remain what they are.
-    pub secrecy: BTreeMap<(Namespace, Key), bool>,
+    /// Whether the write must not skip the default stages of a policy.
+    pub uses_default_stages: bool,
+    pub intent: Intent,
     /// The write gets a later log time than all that this session has seen.
     pub session: SessionToken,
+    /// Must stay empty below format level 7.
+    pub findings: Findings,
+}
+
+/// What a client has said about the values of a write, besides their contents.
+#[derive(Clone, Debug, Default)]
+pub struct Intent {
+    /// The entries that must become secrets (true), or must not be (false). The others remain what they are, or become
+    /// what they override.
+    pub secrecy: BTreeMap<(Namespace, Key), bool>,
+    /// The entries whose values have [no type](crate::model::Untyped).
+    pub untyped: BTreeSet<(Namespace, Key)>,
+}
+
+impl Intent {
+    /// Records what a request says about one value.
+    pub fn add(&mut self, namespace: &Namespace, key: &Key, new: &crate::wire::NewValue) {
+        let name = || (namespace.clone(), key.clone());
+        self.secrecy.extend(new.secret.map(|is_secret| (name(), is_secret)));
+        self.untyped.extend(new.named_type().is_none().then(name));
+    }
+
+    fn untyped_positions(&self, op: &Op) -> BTreeSet<usize> {
+        let names = op.assignments().into_iter().map(|(namespace, key, _)| (namespace.clone(), key.clone()));
+        names.enumerate().filter(|(_, name)| self.untyped.contains(name)).map(|(position, _)| position).collect()
+    }
 }
 
 /// Why a submission has no result.
@@ -55,7 +82,7 @@ impl Submission {
     /// Apply checks `credential` again, because a key may be revoked in the meantime.
     pub fn checked(op: Op, grants: &Grants, credential: Option<Credential>) -> Result<Submission, Missing> {
         grants.require_for(&op)?;
-        let (condition, session, secrecy) = Default::default();
+        let (condition, session, intent) = Default::default();
         Ok(Submission {
             op,
             credential,
@@ -65,8 +92,10 @@ impl Submission {
             idempotency_key: None,
             override_reason: None,
             is_dry_run: false,
-            secrecy,
+            uses_default_stages: false,
+            intent,
             session,
+            findings: Findings::default(),
         })
     }
 
@@ -89,8 +118,12 @@ impl Submission {
         self.idempotency_key.is_some() && !self.is_dry_run
     }
 
-    fn into_write(self, vault: &Vault, keys: Option<&DataKeys>) -> Result<Write, Denial> {
-        let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, secrecy, .. } = self;
+    fn into_write(mut self, vault: &Vault, keys: Option<&DataKeys>, level: Level) -> Result<Write, Denial> {
+        if level >= Level::KEPT_KINDS {
+            self.findings.untyped.positions = self.intent.untyped_positions(&self.op);
+        }
+        let Submission { op, credential, condition, idempotency_key, override_reason, is_dry_run, intent, .. } = self;
+        let secrecy = intent.secrecy;
         let once = idempotency_key.filter(|_| !is_dry_run).map(|key| {
             let plain = Fingerprint::of_request(&op, &condition);
             let fingerprint = override_reason.as_ref().map_or(plain, |reason| plain.overriding(reason));
@@ -101,7 +134,9 @@ impl Submission {
         let clearance = Clearance { checked, override_reason, is_dry_run, plain, ..Clearance::default() };
         let clearance = (clearance != Clearance::default()).then(|| Box::new(clearance));
         let hindsight = self.copied_at.map(|at| Box::new(Hindsight::Copied { at }));
-        let mut write = Write { op, condition, once, credential: credential.map(Box::new), clearance, hindsight };
+        let findings = (self.findings != Findings::default()).then(|| Box::new(self.findings));
+        let credential = credential.map(Box::new);
+        let mut write = Write { op, condition, once, credential, clearance, hindsight, findings };
         if let Some(keys) = keys {
             vault.seal_write(keys, &mut write, |name| secrecy.get(name) == Some(&true))?;
         }
@@ -140,26 +175,30 @@ impl Submissions {
         if !submission.session.versions.is_empty() && !Box::pin(self.writes.order_after(&submission.session)).await? {
             return Err(SubmitError::SessionAhead);
         }
-        let has_secrets = submission.secrecy.values().any(|is_secret| *is_secret);
+        let has_secrets = submission.intent.secrecy.values().any(|is_secret| *is_secret);
         let keys = if has_secrets { Some(Box::pin(self.secrets.data_keys(&request.request_id)).await?) } else { None };
         // The fingerprint is a hash of everything that is written. Large writes are hashed on another thread.
         let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
+        let uses_default_stages = submission.uses_default_stages;
         let vault = self.groups.main().vault().clone();
+        let level = self.groups.main().level();
         let prepare = move || {
             let LeaderRequest { operation, actor, request_id, on_follower, trace } = request;
             Ok(LeaderRequest {
-                operation: operation.into_write(&vault, keys.as_deref())?,
+                operation: operation.into_write(&vault, keys.as_deref(), level)?,
                 actor,
                 request_id,
                 on_follower,
                 trace,
             })
         };
-        Ok(self.write(self.groups.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?).await?)
+        Ok(self
+            .write(self.groups.host().compute(bytes, prepare).await.map_err(SubmitError::Denied)?, uses_default_stages)
+            .await?)
     }
 
     /// Executes a write that is already prepared, in any group.
-    pub async fn write(&self, mut request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
+    async fn write(&self, mut request: LeaderRequest<Write>, uses_default_stages: bool) -> Result<Applied, WriteError> {
         self.writes.require_level(&request.operation).await?;
         if let Op::Erase { namespace, key } = &request.operation.op
             && !request.operation.is_dry_run()
@@ -180,11 +219,9 @@ impl Submissions {
         if let Op::Review(review) = &mut request.operation.op
             && review.qualifier.is_none()
             && matches!(review.step, Step::Publish(_))
-            && Box::pin(self.rollouts.lacks_instances(&review.home, &review.id))
-                .await
-                .map_err(|_| WriteError::NoLeader)?
         {
-            review.qualifier = Some(Qualifier::NoInstances);
+            let obstacle = Box::pin(self.rollouts.obstacle(&review.home, &review.id)).await;
+            review.qualifier = obstacle.map_err(|_| WriteError::NoLeader)?;
         }
         // A failed look at the instances must not hold up a publishing that needs no exemption.
         if request.operation.override_reason().is_none()
@@ -193,6 +230,11 @@ impl Submissions {
             && Box::pin(self.rollouts.lacks_evidence(&review.home, &review.id)).await.unwrap_or(false)
         {
             review.qualifier = Some(Qualifier::NoEvidence);
+        }
+        if uses_default_stages {
+            Box::pin(self.repairs.add_default_stages(&mut request.operation))
+                .await
+                .map_err(|_| WriteError::NoLeader)?;
         }
         self.writes.route(request).await
     }

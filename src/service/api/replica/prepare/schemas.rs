@@ -228,7 +228,11 @@ fn subject(view: &StateView, write: &Write) -> Result<(Checked, Subject), StoreE
     let above = Policies::above(&view, BTreeSet::from_iter(names.iter().map(|name| name.0)))?;
     let policies = SchemaPolicies::of_entries(&view, above, &names)?;
     // Apply refuses an erased value.
-    for value in values.into_iter().filter(|(.., content)| !content.is_erased()) {
+    for mut value in values.into_iter().filter(|(.., content)| !content.is_erased()) {
+        // A violation must not quote an earlier value of a secret.
+        if write.op.restores_veiled_value(&view)? {
+            value.2.veil();
+        }
         let matching = policies.matching(&value.0, &value.1).map(|(prefix, pattern)| (prefix.clone(), pattern.clone()));
         let matching = Vec::from_iter(BTreeSet::from_iter(matching));
         subject.add(&view, value, matching)?;
@@ -252,6 +256,7 @@ pub(in crate::api) fn violations(
         message,
     };
     let opened = match keys {
+        _ if let Some(plain) = content.unveiled() => Some(plain.to_owned()),
         Keys::Open(keys) if content.is_sealed => keys.open((namespace, key), &content.value).ok(),
         _ => None,
     };

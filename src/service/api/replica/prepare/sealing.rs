@@ -1,4 +1,4 @@
-//! The leader encrypts the plain values that a write would put over secrets, before it proposes the write.
+//! The leader encrypts the plain values that a write would put over own or inherited secrets, before it proposes the write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -7,9 +7,9 @@ use crate::api::replica::vault::{Keys, Vault};
 use crate::api::{ReadError, WriteError};
 use crate::apply::model_view;
 use crate::base::limits::BODY_BYTES_MAX;
-use crate::host::{Host, StoreError, Work};
+use crate::host::{Host, StoreError};
 use crate::keys::StateView;
-use crate::model::{Denial, Key, Namespace, NewValues, Op, SealedValues, View, Write};
+use crate::model::{Denial, Key, Namespace, NewValues, Op, SealedValues, Write, secret_overrides};
 use crate::secrets::{DataKeys, SECRET_BYTES_MAX};
 
 /// Why a write is not proposed.
@@ -25,8 +25,8 @@ impl From<ReadError> for Unsealed {
 }
 
 impl Vault {
-    /// The write, with all values encrypted whose entries are secrets in this view. With `is_asked`, apply has found
-    /// such an entry, or wants schemas checked.
+    /// The write, with all values encrypted that must be secrets in this view. With `is_asked`, apply has found such a
+    /// value, or wants something else checked.
     pub(in crate::api) async fn keep_secrets(
         self: &Arc<Self>,
         host: &Host,
@@ -116,37 +116,18 @@ impl Vault {
         }
         Ok(self.seal(keys, (namespace, key), value))
     }
-
-    /// The form in which a write was first executed, if that is not the one that was `sent`. Its entries may have become
-    /// secrets between two attempts, or have been deleted.
-    pub(in crate::api) async fn first_form(
-        self: &Arc<Self>,
-        host: &Host,
-        view: StateView,
-        actor: &str,
-        (write, sent): (&Arc<Write>, &Write),
-    ) -> Option<Arc<Write>> {
-        let Ok(Keys::Open(keys)) = self.current_keys().await else { return None };
-        let (vault, write, actor, sent) = (self.clone(), write.clone(), actor.to_owned(), sent.once.clone()?);
-        let find = move || {
-            let first = model_view(&view).receipt(&actor, &sent.key).ok()??.fingerprint;
-            let plain = write.once.as_ref().filter(|_| first != sent.fingerprint)?.fingerprint;
-            if first != keys.keyed(plain) {
-                return (first == plain).then_some(write);
-            }
-            let mut write = Write::clone(&write);
-            vault.seal_write(&keys, &mut write, |_| true).ok().map(|()| Arc::new(write))
-        };
-        host.offload(Work::Read, find).await
-    }
 }
 
-/// The plain values of a write whose entries are secrets.
+/// The plain values of a write whose entries are secrets, or are new overrides of secrets.
 fn exposed(view: &StateView, write: &Write) -> Result<NewValues, StoreError> {
     let NewValues { values: all, source } = NewValues::of(&model_view(view), &write.op)?;
+    let assignments: Vec<_> = all.iter().map(|(namespace, key, content)| (namespace, key, content)).collect();
+    let overrides = secret_overrides(&model_view(view), write, &assignments)?;
+    let is_veiled = write.op.restores_veiled_value(&model_view(view))?;
     let mut values = Vec::new();
     for (namespace, key, content) in all.into_iter().filter(|(.., content)| !content.is_sealed) {
-        if view.read_entry(&namespace, &key)?.is_some_and(|entry| entry.content.is_sealed) {
+        let is_secret = view.read_entry(&namespace, &key)?.is_some_and(|entry| entry.content.is_sealed);
+        if is_secret || is_veiled || overrides.contains(&(namespace.clone(), key.clone())) {
             values.push((namespace, key, content));
         }
     }

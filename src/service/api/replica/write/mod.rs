@@ -3,6 +3,7 @@
 mod bulk;
 pub(in crate::api) mod forward;
 pub(in crate::api) mod log_time;
+mod repeats;
 pub(in crate::api) mod trace;
 
 use std::pin::pin;
@@ -20,11 +21,12 @@ use super::backend::Backend;
 use super::prepare::quotas::{Erasures, count_ahead};
 use super::prepare::schemas::SchemaChecks;
 use super::prepare::sealing::Unsealed;
+use super::prepare::typing::keep_types;
 use super::vault::Vault;
 use crate::api::replica::cluster::upgrade::is_allowed_at_any_level;
 use crate::apply::model_view;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
-use crate::base::{GroupId, Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
+use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
 use crate::model::{self, Applied, Checked, Command, Denial, Op, Outcome, Requester, Step, Write};
 use crate::peer::{FrameKind, PeerTarget};
@@ -274,8 +276,8 @@ impl Routing {
         }
     }
 
-    /// Encrypts what a write puts over secrets, checks its values against their schemas, and executes it. This is repeated
-    /// if an entry or a policy has changed in between.
+    /// Encrypts what a write puts over secrets, checks its values against their types and schemas, and executes it. This
+    /// is repeated if an entry or a policy has changed in between.
     pub async fn propose(
         &self,
         request: &LeaderRequest<Operation>,
@@ -311,18 +313,15 @@ impl Routing {
             let Some(_turn) = host.until(deadline, turn).await else {
                 return Attempt::Ended(Err(WriteError::Overloaded));
             };
+            if let Some(repeat) = Box::pin(self.repeat(request, write, vault, deadline)).await {
+                return repeat;
+            }
             let prepare = async {
                 let sent = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
+                let sent = Box::pin(keep_types(host, vault, backend.state.view(), sent)).await?;
                 // If the store cannot be read, Apply reports that.
                 let checked = self.schemas.check(host, vault, backend.state.view(), &sent).await?;
-                // The repeat of a write to a secret that was deleted since must not be plain in the log.
-                let first = match sent.once {
-                    Some(_) => {
-                        Box::pin(vault.first_form(host, backend.state.view(), &request.actor, (write, &sent))).await
-                    }
-                    None => None,
-                };
-                Ok((first.unwrap_or(sent), checked))
+                Ok((sent, checked))
             };
             let (sent, checked) = match host.until(deadline, prepare).await {
                 Some(Ok(prepared)) => prepared,
@@ -331,10 +330,7 @@ impl Routing {
                 {
                     (write.clone(), None)
                 }
-                Some(Err(Unsealed::Denied(denial))) => {
-                    let revision = backend.state.status().applied.unwrap_or_default();
-                    return Attempt::Ended(Ok(Done::Written(Applied { revision, outcome: denial.into() })));
-                }
+                Some(Err(Unsealed::Denied(denial))) => return self.denied(denial),
                 Some(Err(Unsealed::Failed(error))) => return Attempt::Ended(Err(error)),
                 None => return Attempt::Ended(Err(WriteError::Overloaded)),
             };
@@ -345,14 +341,8 @@ impl Routing {
                     is_asked = true;
                 }
                 Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::IdempotencyMismatch, .. }))) => {
-                    // Without the keyring, the repeat of a write to a secret looks like another write.
-                    let may_lag = self.identity.group != GroupId::MAIN;
-                    if may_lag && Box::pin(vault.lacks_keyring(host, backend.state.view(), write)).await {
-                        return Attempt::Ended(Err(WriteError::Overloaded));
-                    }
-                    let first = vault.first_form(host, backend.state.view(), &request.actor, (write, &sent));
-                    let Some(first) = Box::pin(first).await else { return attempt };
-                    return Box::pin(self.execute(request, &first, None, deadline)).await;
+                    // The first attempt may have been applied since, in another form.
+                    return Box::pin(self.repeat(request, write, vault, deadline)).await.unwrap_or(attempt);
                 }
                 _ => return attempt,
             }

@@ -2,6 +2,7 @@ use std::collections::BTreeMap;
 
 use super::*;
 use crate::api::testing::{FakeNode, Scripted, World};
+use crate::base::GroupId;
 use crate::base::LogId;
 use crate::model::{Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, ValueType};
 use crate::peer::PeerError;
