@@ -21,6 +21,9 @@ use crate::formats::{Line, ini_writer};
 use crate::wire::Entry;
 use crate::wire::layers::{self, Target};
 
+/// The maximum number of secrets that an error names.
+const NAMED_SECRETS_MAX: usize = 10;
+
 #[derive(clap::Args)]
 #[command(after_help = EXPORT_EXAMPLES)]
 pub(in crate::cli) struct Export {
@@ -41,9 +44,12 @@ pub(in crate::cli) struct Export {
     /// Replace references like ${db.host} with those entries.
     #[arg(long)]
     resolve: bool,
-    /// Include secrets, in plain text. Your key must be able to read all of them [default: leave them out].
+    /// Include secrets, in plain text. Your key must be able to read all of them.
     #[arg(long)]
     reveal: bool,
+    /// Write a file without the secrets. Lines of JSON and a ConfigMap omit them by default.
+    #[arg(long, conflicts_with = "reveal")]
+    no_secrets: bool,
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -63,8 +69,8 @@ Examples:
   confman export payments --format dotenv > .env
   confman export payments --format json --nested > appsettings.json
 
-Exit codes: 0 success, 1 a namespace was not found (the others were printed), 2 usage, 3 refused, or a value that
-the format cannot represent, 4 unavailable, 6 the requested history is no longer kept.";
+Exit codes: 0 success, 1 a namespace was not found (the others were printed), 2 usage, 3 refused, the file would lack
+a secret, or the format cannot represent a value, 4 unavailable, 6 the requested history is no longer kept.";
 
 fn format_names() -> Vec<&'static str> {
     Layout::format_names().into_iter().chain(StoreFormat::ALL.map(|(name, _)| name)).collect()
@@ -78,6 +84,17 @@ fn without_secrets(namespace: &str, entries: Vec<Entry>) -> Vec<Entry> {
         output::note(&format!("left out the secrets of {namespace}: {keys}. Add --reveal to export them"));
     }
     others
+}
+
+/// Fails if a file would lack secrets. Its program would start without them.
+fn require_secrets(namespace: &str, entries: &[Entry]) -> Result<(), Failure> {
+    let keys: Vec<String> = entries.iter().filter(|entry| entry.masked).map(|entry| entry.key.clone()).collect();
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let keys = output::some_of(&keys, NAMED_SECRETS_MAX);
+    let failure = Failure::refused(format!("the file would lack the secrets of {namespace}: {keys}"));
+    Err(failure.advise("Add --reveal to export them in plain text, or --no-secrets to leave them out"))
 }
 
 impl Export {
@@ -112,6 +129,11 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
             Ok(layout) => layout.merged(&entries, &ancestors),
             Err(_) => layers::merge(&entries, &ancestors, Target::Flat),
         };
+        // Kubernetes keeps secrets in another kind of object.
+        let is_config_map = matches!(layout, Err(StoreFormat::Kubernetes));
+        if !arguments.no_secrets && !is_config_map {
+            require_secrets(namespace, &entries)?;
+        }
         let entries = without_secrets(namespace, entries.into_owned());
         if arguments.resolve {
             references::note_left(&entries);

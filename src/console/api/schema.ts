@@ -137,7 +137,7 @@ export interface components {
             newDigest?: components["schemas"]["Digest"];
             /** @description Like `oldValue`, after the event. */
             newValue?: components["schemas"]["Value"];
-            /** @description The digest of the old value, as it enters the hash. Absent if there was none. If a guess at a hidden value could be tested against it, a key without the right to secrets gets `withheld`, with the revision of the value. */
+            /** @description The digest of the old value, as it enters the hash. Absent if there was none. Of an erased value, or an earlier one of a secret, a key without the right to secrets gets `withheld`, with the revision of the value. */
             oldDigest?: components["schemas"]["Digest"];
             /** @description Absent if there was none, or if history no longer has it. An earlier value of a secret needs the right to secrets. */
             oldValue?: components["schemas"]["Value"];

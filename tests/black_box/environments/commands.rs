@@ -93,7 +93,9 @@ fn commands_show_and_move_secrets_only_on_request() {
     admin.says("set app password on-the-line --secret", 2, "shell's history");
     let (code, printed) = writer.run("set app password --secret", "hunter2");
     assert!(code == 0 && printed.contains("change the password"), "{printed}");
-    for words in ["list app", "history app password", "diff none app", "export app", "export app --format dotenv"] {
+    assert!(!admin.says("export app --format dotenv", 3, "would lack the secrets of app: password").contains("PLAIN"));
+    let exports = ["export app", "export app --format dotenv --no-secrets", "export app --format kubernetes"];
+    for words in ["list app", "history app password", "diff none app"].into_iter().chain(exports) {
         assert!(!admin.says(words, 0, "secret").contains("hunter2"), "{words}");
     }
     for words in ["get app password", "list app --output json", "export app --reveal"] {

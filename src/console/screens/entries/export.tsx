@@ -68,7 +68,7 @@ export function Export({
   const isComplete = included.length === chosen.length || format === "entries" || format === "pulled";
   const whyNot = isComplete
     ? undefined
-    : `To leave secrets out, choose a format with types and labels, or run: confman export ${namespace} --format ${format}`;
+    : `To leave secrets out, choose a format with types and labels, or run: confman export ${namespace} --format ${format} --no-secrets`;
   const textOf = async (): Promise<string> => {
     if (format === "entries") return linesOf(included);
     if (format === "pulled") return writeNamespace(new Map(included.map((entry) => [entry.key, entry]))).text;

@@ -157,7 +157,7 @@ fn a_request_with_an_idempotency_key_is_done_once() {
     assert_eq!(rest.get(KEY).json()["value"], "w");
     expect![[r#"
         422 Unprocessable Entity
-        x-confman-version: 5:6
+        x-confman-version: 5:3
         content-type: application/problem+json
         {
           "detail": "nothing was written: this idempotency key was used for a different request within the last 24 hours. Use a new key for each request, and the same key only to repeat a request",
