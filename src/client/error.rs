@@ -61,6 +61,13 @@ impl Error {
         matches!(self, Error::Refused(Refusal { problem: Some(problem), .. }) if problem.is_rollout_required())
     }
 
+    /// Whether those stages are only a default, which the client has asked for.
+    #[doc(hidden)]
+    pub fn is_rollout_default(&self) -> bool {
+        let Error::Refused(Refusal { problem: Some(problem), .. }) = self else { return false };
+        problem.members.contains_key("rolloutIsDefault")
+    }
+
     /// Whether the request needs a value that was erased.
     #[doc(hidden)]
     pub fn is_erased(&self) -> bool {

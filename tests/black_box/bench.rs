@@ -21,6 +21,11 @@ fn measures(kinds: &[&str], bench: impl Fn(&str) -> Vec<u8>) {
         let report: Value = serde_json::from_slice(&bench(duration)).expect("JSON");
         let mut has_all = true;
         for summary in kinds.iter().map(|kind| &report["operations"][kind]).chain([&report["watchers"]]) {
+            // A report lacks the kinds of which no request has begun.
+            if summary.is_null() {
+                has_all = false;
+                continue;
+            }
             assert_eq!(summary["errors"], serde_json::json!({}), "{report}");
             let (count, median) = (summary["count"].as_u64().expect("a count"), summary["p50Ms"].as_f64());
             assert!((count > 0) == (median > Some(0.0)) && median <= summary["maxMs"].as_f64(), "{report}");

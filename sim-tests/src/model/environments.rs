@@ -112,6 +112,7 @@ impl Writing<'_> {
             return Err(Expected::problem(409, "inheritance-conflict"));
         }
         let overridden = self.obeys_approvals([path])?.or(self.obeys_stages([path])?);
+        self.obeys_default_stages()?;
         let overridden = self.obeys_profiles([path])?.or(overridden);
         self.keeps_required_keys(path, &[], new)?;
         let names = if parents.is_empty() { "none".to_owned() } else { parents.join(", ") };

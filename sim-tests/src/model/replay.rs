@@ -175,7 +175,10 @@ impl Model {
                         let concerns_all = matches!(
                             exchange.request.op,
                             Op::Write(
-                                Write::Erase(_) | Write::CreateKey { .. } | Write::RotateKey { .. } | Write::SetGrant(..)
+                                Write::Erase(_)
+                                    | Write::CreateKey { .. }
+                                    | Write::RotateKey { .. }
+                                    | Write::SetGrant(..)
                             )
                         );
                         let own = exchange.request.idempotency_key.as_deref().and_then(|key| repeatable.get(key));

@@ -36,6 +36,7 @@ impl Draw<'_> {
         let Plain { method, path, .. } = &drawn.plain;
         let is_of = |resource| path.starts_with(&format!("/api/v1/{resource}"));
         let is_write = *method != Method::GET && ["config", "txn", "changes"].into_iter().any(is_of);
+        let is_write = is_write || (*method == Method::PUT && is_of("namespaces"));
         if is_write && !path.contains("dryRun=") && self.has_option(Share::Staged) {
             drawn.plain = drawn.plain.with("x-confman-rollout", "default");
         }

@@ -17,20 +17,6 @@ const DEPTH_MAX: usize = 64;
 const EXPANDED_BYTES_MAX: usize = 32 << 20;
 /// Spring reads properties with their exact names from this variable.
 const SPRING_JSON: &str = "SPRING_APPLICATION_JSON";
-/// The variables with which the system finds programs, libraries and files. Only a key with that very name sets one.
-const OF_SYSTEM: [&str; 11] = [
-    "BASH_ENV",
-    "DYLD_INSERT_LIBRARIES",
-    "DYLD_LIBRARY_PATH",
-    "HOME",
-    "IFS",
-    "LD_AUDIT",
-    "LD_LIBRARY_PATH",
-    "LD_PRELOAD",
-    "PATH",
-    "PWD",
-    "SHELL",
-];
 /// The number of keys that a warning names.
 const NAMED_MAX: usize = 10;
 
@@ -75,7 +61,7 @@ impl Names {
                 continue;
             }
             for (name, value) in style.variables_of(entry, &mut bytes_left)? {
-                if is_taken(&name, key) {
+                if wire::Variables::is_of_system(&name, key) {
                     continue;
                 }
                 // .NET ignores the case of names.
@@ -107,7 +93,7 @@ impl Names {
     pub fn left_out(self, entries: &[Entry]) -> Vec<String> {
         let note = |entry: &Entry| {
             let key = &entry.key;
-            let name = self.name(entry).ok().filter(|name| is_taken(name, key))?;
+            let name = self.name(entry).ok().filter(|name| wire::Variables::is_of_system(name, key))?;
             Some(format!(
                 "left out the key {key:?}, which would replace {name}. To set that variable, name the key {name}"
             ))
@@ -193,11 +179,6 @@ impl Names {
         }
         Some(())
     }
-}
-
-/// Whether a key would set a variable of the system only because it is renamed.
-fn is_taken(name: &str, key: &str) -> bool {
-    name != key && OF_SYSTEM.contains(&name)
 }
 
 /// A path like `db/host` has slashes between its names. After a dot, and in a key of a nested file, they belong to a name.

@@ -75,6 +75,7 @@ pub fn probe_file(name: &str, bytes: &[u8], format: Option<&str>, encoding: Enco
     let (text, mut warnings) = formats::decode(name, bytes, source, encoding).map_err(|error| error.what)?;
     let parsed = formats::read(name, &text, source, &Destination::namespace("n")).map_err(|error| error.what)?;
     warnings.extend(parsed.warnings);
+    warnings.extend(parsed.changes);
     let entries = parsed.lines.into_iter().map(|line| (line.key, line.value_type, line.value)).collect();
     let owned = |problems: Problems| problems.iter().map(|(line, why)| (line, why.to_owned())).collect();
     Ok(ProbedFile { entries, numbers: parsed.numbers, problems: owned(parsed.problems), warnings: owned(warnings) })

@@ -325,7 +325,11 @@ async fn check_rollback(client: &Client, arguments: &Rollback, key: &str, revisi
         // The rollback says what is wrong with the revision.
         Err(_) => return Ok(Warnings::from(Vec::new())),
     };
-    let HistoryItem { value, value_type, labels, secret, deleted, .. } = item;
+    let HistoryItem { mut value, value_type, labels, secret, deleted, .. } = item;
+    if value.is_none() && !deleted {
+        // A key that may not read the secret can still restore it.
+        value = client.get_at(&namespace, key, revision).await.ok().flatten().map(|entry| entry.value);
+    }
     let is_masked = value.is_none();
     let new = NewValue { labels, secret, ..NewValue::new(value.unwrap_or_default(), value_type.unwrap_or_default()) };
     let key = key.to_owned();

@@ -233,7 +233,8 @@ async fn propose(client: &Client, arguments: &Set, input: &Input, reason: &str) 
         return Err(Failure::refused(why));
     }
     let empty = arguments.review.draft(reason, TxnRequest { compare: Vec::new(), ops: Vec::new() })?;
-    let created = client.create_change(DraftRequest { ops: vec![operation(arguments, &new)], ..empty }).await?;
+    let draft = DraftRequest { ops: vec![operation(arguments, &new)], ..empty };
+    let created = client.with_default_stages().create_change(draft).await?;
     warnings.print();
     Ok(change::summary(created))
 }

@@ -27,7 +27,7 @@ impl Warnings {
         // The cluster refuses a transaction without operations, and the edit of a draft may keep all that it has.
         let mut all = if ops.is_empty() { Vec::new() } else { client.check_write(ops).await };
         if all.iter().any(|warning| warning.kind == kind::UNCHECKED) {
-            let own = match Box::pin(plan::read_and_check(client, ops.to_vec())).await {
+            let own = match Box::pin(plan::read_and_check(client, ops.to_vec(), Secrets::Given)).await {
                 Ok(own) => own,
                 Err(error @ Error::Unavailable { .. }) => return Err(error.into()),
                 // The write gets its own answer. Until then, only its values can be judged.

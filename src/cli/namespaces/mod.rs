@@ -72,6 +72,9 @@ enum Command {
         /// Change the parents where a policy wants approvals. Only its admin may, and the audit log shows the reason.
         #[arg(long = "override", value_name = "REASON", requires = "inheritance")]
         override_reason: Option<String>,
+        /// Give all instances the new parents at once, although a policy has default stages.
+        #[arg(long, requires = "inheritance")]
+        no_rollout: bool,
         #[command(flatten)]
         warnings: WarningOptions,
         #[command(flatten)]
@@ -106,17 +109,31 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
             })?;
             show(found, format)
         }
-        Command::Set { namespace, owner, description, parents, no_parents, override_reason, warnings, connection } => {
+        Command::Set {
+            namespace,
+            owner,
+            description,
+            parents,
+            no_parents,
+            override_reason,
+            no_rollout,
+            warnings,
+            connection,
+        } => {
             let format = connection.format()?;
             let written = connection.run_linearizable(async |client| match (owner, description) {
                 _ if *no_parents || !parents.is_empty() => {
-                    check_parents(&client, namespace, parents, warnings).await?;
+                    let changes_entries = check_parents(&client, namespace, parents, warnings).await?;
                     let new = NamespaceSettings {
                         description: description.clone(),
                         owner: owner.clone(),
                         parents: Some(parents.clone()),
                     };
-                    let client = override_reason.as_ref().map_or(client.clone(), |reason| client.with_override(reason));
+                    let client = match override_reason {
+                        Some(reason) => client.with_override(reason),
+                        None if changes_entries && !no_rollout => client.with_default_stages(),
+                        None => client,
+                    };
                     client.set_settings(namespace, &new).await.map_err(needs_override)
                 }
                 (Some(owner), Some(description)) => Ok(client.set_namespace(namespace, description, owner).await?),
@@ -143,18 +160,22 @@ pub(super) fn run(arguments: &Arguments) -> Result<(), Failure> {
     }
 }
 
-/// Prints the warnings of new parents, and fails if one of them stops the command.
+/// Prints the warnings of new parents, and fails if one of them stops the command. Returns whether they may change the
+/// effective entries.
 async fn check_parents(
     client: &Client,
     namespace: &str,
     parents: &[String],
     options: &WarningOptions,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     match crate::plan::make(client, Wish::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
-        Ok(plan) if plan.notes.problems.is_empty() => options.check(&plan.notes.warnings),
+        Ok(plan) if plan.notes.problems.is_empty() => {
+            options.check(&plan.notes.warnings)?;
+            Ok(!plan.effects_of_parents(namespace).is_empty())
+        }
         Err(Unplanned::Unread(error)) if error.slug() != Some(Slug::Forbidden) => Err(error.into()),
         // The cluster refuses the write, and says why.
-        _ => Ok(()),
+        _ => Ok(true),
     }
 }
 
@@ -200,8 +221,17 @@ async fn empty(
     Ok(is_empty)
 }
 
+/// The error for new parents that would reach instances under default stages.
+pub(super) fn skipped_stages() -> Failure {
+    Failure::refused("a policy has stages, and new parents would reach all of its instances at once")
+        .advise("Roll the values out as entries first, or add --no-rollout")
+}
+
 /// Parents cannot be changed by a draft.
 fn needs_override(error: Error) -> Failure {
+    if error.is_rollout_default() {
+        return skipped_stages();
+    }
     let needed = match error.slug() {
         Some(Slug::ChangeRequired) => "approvals",
         _ if error.is_rollout_required() => "stages",

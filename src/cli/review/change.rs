@@ -1,5 +1,6 @@
 //! `confman change`, and the options `--propose` and `--override` of the commands that write entries.
 
+mod checks;
 mod editor;
 pub(super) mod follow;
 mod rollout;
@@ -130,6 +131,8 @@ enum Command {
         /// Revert at once, without the default stages of a policy, even if that is not a repair.
         #[arg(long)]
         no_rollout: bool,
+        #[command(flatten)]
+        warnings: WarningOptions,
         #[command(flatten)]
         step: Step,
     },
@@ -305,16 +308,13 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Reject { reason: None, step: Step { id, options } } => step(options, id, ChangeAction::Reject),
         Command::Confirm(Step { id, options }) => step(options, id, ChangeAction::Confirm),
-        Command::Revert { override_reason, no_rollout, step: Step { id, options } } => step_as(
-            options,
-            id,
-            ChangeAction::Revert,
-            &ReviewOptions {
-                override_reason: override_reason.clone(),
-                no_rollout: *no_rollout,
-                ..ReviewOptions::default()
-            },
-        ),
+        Command::Revert { override_reason, no_rollout, warnings, step: Step { id, options } } => {
+            let found = options.connection().run_linearizable(async |client| checks::of_revert(&client, id).await)?;
+            warnings.check(&found)?;
+            let override_reason = override_reason.clone();
+            let review = ReviewOptions { override_reason, no_rollout: *no_rollout, ..ReviewOptions::default() };
+            step_as(options, id, ChangeAction::Revert, &review)
+        }
         Command::Comment { id, text, options } => step(options, id, ChangeAction::Comment { text: text.clone() }),
     }
 }
@@ -352,7 +352,7 @@ pub(in crate::cli) async fn propose(
     txn: TxnRequest,
 ) -> Result<ChangeRequest, Failure> {
     check_size(&txn)?;
-    Ok(client.create_change(review.draft(reason, txn)?).await.map(summary)?)
+    Ok(client.with_default_stages().create_change(review.draft(reason, txn)?).await.map(summary)?)
 }
 
 /// Creates a draft of earlier values.
@@ -459,7 +459,7 @@ fn new(arguments: &New) -> Result<(), Failure> {
         let mut draft = content.draft(reason, txn, None)?;
         options.run(async |client| {
             Warnings::after_offer(&client, &mut draft.ops, &content.warnings).await?.check(&content.warnings)?;
-            Ok(summary(client.create_change(draft).await?))
+            Ok(summary(client.with_default_stages().create_change(draft).await?))
         })
     };
     print_created(format, &compose(content, read, submit)?)

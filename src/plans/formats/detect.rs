@@ -149,13 +149,15 @@ fn of_other(name: Option<&Path>, text: &str, items_max: usize) -> Result<Source,
     if has_section && matches!(extension.as_str(), "cfg" | "cnf") {
         return Ok(Source::Ini);
     }
+    // Only TOML has arrays of tables.
+    let is_ini = has_section && !lines().any(|line| line.starts_with("[["));
     // Java reads any text as properties, so they must look like it.
     let has_assignments = lines().all(|line| line.contains('=') && !line.starts_with("export"));
     let candidates = [
         (Source::Yaml, true),
         (Source::Env, true),
         (Source::Properties, has_assignments),
-        (Source::Ini, has_section),
+        (Source::Ini, is_ini),
         (Source::Toml, true),
     ];
     let mut fitting = Vec::new();

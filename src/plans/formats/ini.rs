@@ -46,6 +46,8 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
             leaf.labels = label(&leaf.key, section.as_deref().unwrap_or_default(), to);
         }
         let quoting = match &leaf.value {
+            // The writer chooses these quotes by itself.
+            Ok((_, value)) if has_quotes && ini_writer::php_quote(value) == Ok(&written.trim()[..1]) => None,
             Ok(_) if has_quotes && written.trim().starts_with('"') => Some(spelling::DOUBLE_QUOTED),
             Ok(_) if has_quotes => Some(spelling::SINGLE_QUOTED),
             Ok((_, value)) if ini_writer::php_quote(value) != Ok("") => Some(spelling::PLAIN),

@@ -9,7 +9,7 @@ use super::state::State;
 use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, general_note, kind, note};
 use crate::formats::shell_word;
 use crate::model::references::has_references;
-use crate::wire::{PlanNote, PlanOutline, TxnOp, ValueType};
+use crate::wire::{ChangeDiff, NewValue, PlanNote, PlanOutline, TxnOp, ValueType};
 
 /// Whether operations have the values of their secrets.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,18 +31,31 @@ pub fn check_with_outline(ops: Vec<TxnOp>, excerpt: Excerpt, secrets: Secrets) -
 }
 
 /// Like [`check()`], from all entries of the written namespaces and their relatives. It is slower, and has no limit.
-pub async fn read_and_check<S: Source>(source: &S, ops: Vec<TxnOp>) -> Result<Vec<PlanNote>, S::Error> {
+pub async fn read_and_check<S: Source>(
+    source: &S,
+    ops: Vec<TxnOp>,
+    secrets: Secrets,
+) -> Result<Vec<PlanNote>, S::Error> {
     let written: BTreeSet<String> = ops.iter().map(|op| op.name().0.to_owned()).collect();
     let mut state = make::list(source, written.clone()).await?;
     let heirs = written.iter().flat_map(|namespace| state.family.heirs(namespace)).map(str::to_owned);
     let affected = heirs.chain(written.iter().cloned()).collect();
     make::load(source, &mut state, affected).await?;
     let is_listed = state.is_listed;
-    let (mut warnings, outline) = check_in(state, ops, Secrets::Given);
+    let (mut warnings, outline) = check_in(state, ops, secrets);
     if is_listed && !outline.is_empty() {
         warnings.extend(source.reach(outline).await?);
     }
     Ok(warnings)
+}
+
+/// The operation of an item of a draft. That of a secret has no value: see [`Secrets::Masked`].
+pub fn operation_of(item: &ChangeDiff) -> TxnOp {
+    let namespace = item.namespace.clone();
+    let key = item.key.clone();
+    let Some(new) = item.proposed.clone() else { return TxnOp::Delete { namespace, key } };
+    let value = NewValue::new(new.value.unwrap_or_default(), new.value_type);
+    TxnOp::set(namespace, key, NewValue { labels: new.labels, secret: new.secret, ..value })
 }
 
 fn check_in(mut state: State, ops: Vec<TxnOp>, secrets: Secrets) -> (Vec<PlanNote>, Vec<PlanOutline>) {

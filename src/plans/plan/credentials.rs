@@ -13,11 +13,14 @@ const ENDINGS: &[&str] = &[
     "appkey",
 ];
 /// These count only as a word of their own: `db.pass`, and not `bypass`.
-const LAST_WORDS: &[&str] = &["pass", "pwd"];
+const LAST_WORDS: &[&str] = &["pass", "pwd", "pw"];
 /// The endings of a credential that a person chooses. It may be a number, or any word.
-const PASSWORDS: &[&str] = &["password", "passwd", "passphrase", "pass", "pwd"];
+const PASSWORDS: &[&str] = &["password", "passwd", "passphrase", "pass", "pwd", "pw"];
 /// The names of Kubernetes Secrets in Helm charts.
-const REFERENCES: &[&str] = &["existingsecret", "pullsecret"];
+const REFERENCES: &[&str] = &["existingsecret", "pullsecret", "tlssecret"];
+/// These endings are often those of settings, so they count only with a value that looks random.
+const VAGUE_ENDINGS: &[&str] =
+    &["auth", "apikeys", "passwords", "secrets", "tokens", "servicekey", "routingkey", "integrationkey"];
 /// After the name of a credential, these say which one it is: `API_TOKEN_PROD`.
 #[rustfmt::skip]
 const QUALIFIERS: &[&str] = &[
@@ -43,10 +46,12 @@ const ATTRIBUTES: &[&str] = &[
 #[rustfmt::skip]
 const SWITCHES: &[&str] = &[
     "true", "false", "yes", "no", "on", "off", "0", "1", "enabled", "disabled", "required", "optional", "auto", "default",
-    "always", "never", "include", "omit", "same-origin",
+    "always", "never", "include", "omit", "same-origin", "trace", "debug", "info", "warn", "warning", "error", "fatal",
 ];
 /// A value that begins like this says where a credential is.
-const LOCATIONS: &[&str] = &["./", "../", "~/", "file:", "classpath:", "env:", "vault:", "arn:"];
+const LOCATIONS: &[&str] = &["./", "../", "~/", "file:", "classpath:", "env:", "vault:", "arn:", "projects/"];
+/// So does one that ends like this.
+const FILE_ENDINGS: &[&str] = &[".key", ".pem", ".p12", ".jks", ".json", ".yaml", ".yml", ".txt", ".html"];
 
 /// A private key has one of these, as text or in base64.
 #[rustfmt::skip]
@@ -81,7 +86,10 @@ pub(super) fn strong_evidence(key: &str, value_type: ValueType, value: &str) -> 
 fn find(key: &str, value_type: ValueType, value: &str, judge: Judge) -> Option<&'static str> {
     let text = value_type.as_text(value).trim();
     if value_type == ValueType::Boolean || !is_content(text) {
-        return has_token_as_default(value).then_some("it has the form of a token");
+        let default = text.strip_suffix('}').and_then(|reference| reference.split_once(':'));
+        let default = default.map_or("", |(_, default)| default.trim_start_matches('-'));
+        let is_secret = has_token_as_default(value) || (looks_random(default) && judge(key, default));
+        return is_secret.then_some("its default has the form of one");
     }
     if matches!(value_type, ValueType::String | ValueType::Number) && judge(key, text) {
         return Some("by its name");
@@ -89,10 +97,17 @@ fn find(key: &str, value_type: ValueType, value: &str, judge: Judge) -> Option<&
     if PRIVATE_KEYS.iter().any(|mark| value.contains(mark)) {
         return Some("it has a private key");
     }
-    if value.split("://").skip(1).filter_map(password_of).any(|password| judge("password", password)) {
+    let mut passwords = value.split("://").skip(1).filter_map(password_of).chain(password_of_login(text));
+    if passwords.any(|password| judge("password", password)) {
         return Some("it has a URL with a password");
     }
-    if has_token(value) || has_token_as_default(value) || value.contains("://hooks.slack.com/services/T") {
+    let is_authorization =
+        ["Bearer ", "Basic "].iter().any(|scheme| text.strip_prefix(scheme).is_some_and(looks_random));
+    if is_authorization
+        || has_token(value)
+        || has_token_as_default(value)
+        || value.contains("://hooks.slack.com/services/T")
+    {
         return Some("it has the form of a token");
     }
     if is_kubernetes_secret(value) {
@@ -145,6 +160,9 @@ fn ending(words: &[String]) -> Option<&'static str> {
 /// Whether any word of a name is that of a credential, and the value could be one.
 fn is_credential(name: &str, value: &str) -> bool {
     let mut words = words(name);
+    if looks_random(value) && !is_setting(value) && has_vague_ending(&words) {
+        return true;
+    }
     // A group of credentials, like `passwords.billing`.
     for word in words.iter_mut().rev().skip(1).filter(|word| ["passwords", "secrets"].contains(&word.as_str())) {
         word.pop();
@@ -155,7 +173,9 @@ fn is_credential(name: &str, value: &str) -> bool {
     let rest = &words[end..];
     let is_password = PASSWORDS.contains(&ending);
     let is_qualified = rest.iter().all(|word| QUALIFIERS.contains(&word.as_str()));
-    if is_setting(value) || rest.iter().any(|word| ATTRIBUTES.contains(&word.as_str())) {
+    // A token has no spaces, so this is a text like `Invalid token`.
+    let is_label = ending == "token" && value.contains(' ') && value.to_ascii_lowercase().contains(ending);
+    if is_label || is_setting(value) || rest.iter().any(|word| ATTRIBUTES.contains(&word.as_str())) {
         false
     } else if is_qualified {
         is_password || value.len() > QUANTITY_BYTES_MAX || !is_quantity(value)
@@ -166,6 +186,17 @@ fn is_credential(name: &str, value: &str) -> bool {
         let is_word = value.len() >= bytes_min && !value.contains([' ', ',']) && !is_quantity(value);
         is_word && ((is_password && is_variable) || value.contains(|c: char| c.is_ascii_digit()))
     }
+}
+
+fn has_vague_ending(words: &[String]) -> bool {
+    let tails = (1..=words.len().min(2)).map(|count| words[words.len() - count..].concat());
+    tails.into_iter().any(|tail| VAGUE_ENDINGS.contains(&tail.as_str()))
+}
+
+/// Whether it is one word in which digits and letters take turns, as in `Xk29fjq0Lm`. In `oauth2-sha256` they do not.
+fn looks_random(value: &str) -> bool {
+    let is_turn = |pair: &&[u8]| pair[0].is_ascii_digit() && pair[1].is_ascii_alphabetic();
+    value.len() >= 10 && !value.contains([' ', '\n']) && value.as_bytes().windows(2).filter(is_turn).count() >= 2
 }
 
 /// A longer number is not a limit, like that of `max_token`.
@@ -186,9 +217,20 @@ fn is_setting(value: &str) -> bool {
     let is_url =
         value.split_once("://").is_some_and(|(scheme, _)| scheme.bytes().all(|byte| byte.is_ascii_lowercase()));
     let is_location = is_path || is_url || LOCATIONS.iter().any(|start| value.starts_with(start));
+    let is_location = is_location || FILE_ENDINGS.iter().any(|end| value.ends_with(end));
+    // The name of a header, a rate, or a parameter of SQL or of `printf`.
+    let is_rate =
+        ["/s", "/sec", "/min", "/h", "/hour"].iter().any(|unit| value.strip_suffix(unit).is_some_and(is_quantity));
+    let is_syntax = value.starts_with("X-") || value.starts_with("? ") || value == "%s" || is_rate;
     let is_label = value.contains(' ') && !value.contains('\n') && value.to_ascii_lowercase().contains("password");
     let is_switch = SWITCHES.iter().any(|word| value.eq_ignore_ascii_case(word));
-    !is_content(value) || is_switch || is_location || is_label || is_placeholder(value) || is_ciphertext(value)
+    !is_content(value)
+        || is_switch
+        || is_location
+        || is_label
+        || is_syntax
+        || is_placeholder(value)
+        || is_ciphertext(value)
 }
 
 fn is_content(value: &str) -> bool {
@@ -200,6 +242,15 @@ fn password_of(rest: &str) -> Option<&str> {
     let authority = rest.split(|c: char| c.is_whitespace() || "/?#\"".contains(c)).next()?;
     let (user, _) = authority.rsplit_once('@')?;
     user.split_once(':').map(|(_, password)| password)
+}
+
+/// The password of a login without a scheme: `user:password@tcp(host)` of Go, and `user/password@host` of Oracle.
+fn password_of_login(value: &str) -> Option<&str> {
+    let (login, separator) = match value.strip_prefix("jdbc:oracle:") {
+        Some(rest) => (rest.split_once('@')?.0, '/'),
+        None => (value.split_once("@tcp(")?.0, ':'),
+    };
+    login.split_once(separator).map(|(_, password)| password)
 }
 
 fn is_kubernetes_secret(value: &str) -> bool {
@@ -236,7 +287,7 @@ fn has_assignment(value_type: ValueType, value: &str, judge: Judge) -> bool {
     let parts = Vec::from_iter(value.split_inclusive(['=', ':']));
     parts.windows(2).any(|pair| {
         let (name, sign) = pair[0].split_at(pair[0].len() - 1);
-        let is_member = name.ends_with('"') || value_type == ValueType::Yaml;
+        let is_member = name.ends_with('"') || value_type == ValueType::Yaml || is_line_of_yaml(name, pair[1]);
         let name = name.trim_end_matches(['"', ' ']);
         let name = name.rsplit(|c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c)).next().unwrap_or_default();
         let content = pair[1].trim_start_matches([' ', '"', '\'']);
@@ -246,6 +297,12 @@ fn has_assignment(value_type: ValueType, value: &str, judge: Judge) -> bool {
         let content = content.split([';', '&', ',', '"', '\'', '}', '\n']).next().unwrap_or_default();
         (sign == "=" || is_member) && !is_nested && judge(name, content.trim())
     })
+}
+
+/// Whether the texts around a colon are a line like `password: hunter2`, after another line. Prose has more words.
+fn is_line_of_yaml(before: &str, after: &str) -> bool {
+    let is_word = |text: &str| !text.trim().contains(' ');
+    before.rsplit_once('\n').is_some_and(|(_, name)| is_word(name)) && after.lines().next().is_some_and(is_word)
 }
 
 /// Finds an item like `{"name":"DB_PASSWORD","value":"..."}`, as containers have them.
@@ -289,6 +346,14 @@ mod tests {
             ("users", Json, r#"[{"name":"a","password":"b"}]"#),
             ("env", Json, r#"[{"name":"DB_PASSWORD","value":"b"}]"#),
             ("users", Yaml, "- name: a\n  token: b\n"),
+            ("config", Text, "db:\n  password: lantern\n"),
+            ("db.password", Text, "${DB_PASSWORD:Xk29fjq0Lm}"),
+            ("dsn", Text, "app:lantern@tcp(db:3306)/shop"),
+            ("db.url", Text, "jdbc:oracle:thin:app/lantern@db:1521/shop"),
+            ("header", Text, "Bearer Xk29fjq0LmXk29fjq0Lm"),
+            ("REDIS_AUTH", Text, "Xk29fjq0Lm"),
+            ("passwords[0]", Text, "Xk29fjq0Lm"),
+            ("db.pw", Text, "lantern"),
         ] {
             assert!(strong_evidence(key, value_type, value).is_some(), "{key} {value}");
         }
@@ -312,6 +377,9 @@ mod tests {
             ("db.url", Text, "postgres://shop@db:5432/shop"),
             ("db.url", Text, "postgres://shop:${PASSWORD}@db/shop"),
             ("prompt", Text, "Forgot your password: ask us"),
+            ("mail", Text, "Hello,\nyour password: unchanged\n"),
+            ("proxy.auth", Text, "oauth2-sha256"),
+            ("tls.secret", Text, "shop-tls"),
             ("region", Text, "ASIA-PACIFIC-SOUTHEAST"),
             ("env", Json, r#"[{"name":"DB_PASSWORD","value":""},{"name":"TOKEN","valueFrom":{}}]"#),
             ("form", Json, r#"{"password":{"min":8},"token":"","secret":false}"#),
@@ -327,6 +395,13 @@ mod tests {
             ("db.password", "ENC(c2VjcmV0)"),
             ("require_password", "Yes"),
             ("max_token", "4096"),
+            ("logging.level.oauth2.token", "DEBUG"),
+            ("private_key", "certs/server.key"),
+            ("errors.invalid_token", "Invalid token"),
+            ("csrf_token", "X-CSRF-Token"),
+            ("ratelimit.password", "5/min"),
+            ("sql", "UPDATE users SET password=? WHERE id=?"),
+            ("db.url", "postgres://%s:%s@db/shop"),
             ("proxy_pass", "http://backend"),
             ("tls.private_key", "/etc/ssl/shop.key"),
             ("login.password", "Enter your password"),

@@ -1,22 +1,23 @@
 //! The warnings of one new value: it destroys a secret, or it exposes a credential.
 
-use super::{Plan, Step, credentials, kind, placeholders};
-use crate::wire::{NewValue, PlanNote};
+use std::collections::BTreeMap;
+
+use super::{Plan, Step, credentials, kind, note, placeholders};
+use crate::wire::{Entry, NewValue, PlanNote, ValueType};
 
 impl Plan {
     /// The entry decides, also an inherited one. It does not matter whether the write asks for a secret.
     pub(super) fn of_value(&self, step: &Step) -> Vec<PlanNote> {
         let Some(new) = step.new.as_ref().filter(|_| !step.is_unread) else { return Vec::new() };
-        let replaces_secret = self.before(&step.namespace, &step.key).is_some_and(|old| old.is_secret());
         let is_secret = new.secret == Some(true);
         let mut found = Vec::new();
         if placeholders::is_sops(&new.value) {
             found.push(step.note(kind::SOPS, "the value is still encrypted with sops. Decrypt the file first"));
-        } else if let Some((kind, what)) = unusable(new).filter(|_| replaces_secret) {
+        } else if let Some((kind, what)) = unusable(new.value_type, &new.value).filter(|_| self.replaces_secret(step)) {
             found.push(step.note(kind, format!("the secret would be replaced with {what}")));
         } else if !is_secret {
             found.extend(self.of_plain_value(step, new));
-        } else if let Some((kind::EMPTY_SECRET | kind::PLACEHOLDER, what)) = unusable(new) {
+        } else if let Some((kind::EMPTY_SECRET | kind::PLACEHOLDER, what)) = unusable(new.value_type, &new.value) {
             found.push(step.note(kind::UNSET_SECRET, format!("the new secret gets {what}")));
         }
         if is_secret && self.replaced(step).is_some_and(|old| !old.secret) {
@@ -24,6 +25,41 @@ impl Plan {
             found.push(step.note(kind::OLD_VALUES, why));
         }
         found
+    }
+
+    /// The secrets that give way to an unusable value of another layer: by a delete, by new parents, or by a write to an
+    /// earlier parent. The value of a stored secret is unknown.
+    pub(super) fn displaced_secrets(&self, affected: &[&str]) -> Vec<PlanNote> {
+        let secrets_of = |source: &str| self.state.entries(source).filter(|entry| entry.secret).collect();
+        let mut secrets = BTreeMap::<&str, Vec<&Entry>>::new();
+        let mut found = BTreeMap::new();
+        for namespace in affected.iter().filter(|namespace| !self.family.parents(namespace).is_empty()) {
+            for source in self.state.family.lineage(namespace) {
+                for Entry { key, .. } in secrets.entry(source).or_insert_with(|| secrets_of(source)).iter() {
+                    let is_seen =
+                        self.before(namespace, key).is_some_and(|old| old.is_secret() && old.source == source);
+                    let Some(new) = self.after(namespace, key).filter(|_| is_seen) else { continue };
+                    let (cause, value) = match self.step(new.source, key) {
+                        // `of_value` has this one.
+                        Some(step) if step.is_unread || self.replaces_secret(step) => continue,
+                        Some(step) => (new.source, step.new.as_ref().map(|new| new.value.as_str())),
+                        None if self.step(source, key).is_some() => (source, new.value),
+                        // A plain value of new parents is `overrides-secret`.
+                        None => continue,
+                    };
+                    if let Some((kind, what)) = value.and_then(|value| unusable(new.value_type, value)) {
+                        let why =
+                            format!("the secret of {namespace} would be replaced with {what}, from {}", new.source);
+                        found.entry((cause, key)).or_insert(note(kind, cause, Some(key), why));
+                    }
+                }
+            }
+        }
+        found.into_values().collect()
+    }
+
+    fn replaces_secret(&self, step: &Step) -> bool {
+        self.before(&step.namespace, &step.key).is_some_and(|old| old.is_secret())
     }
 
     fn of_plain_value(&self, step: &Step, new: &NewValue) -> Option<PlanNote> {
@@ -40,12 +76,12 @@ impl Plan {
 }
 
 /// The kind of warning and a description, if no program can log in with a value.
-fn unusable(new: &NewValue) -> Option<(&'static str, &'static str)> {
-    if new.value_type.as_text(&new.value).trim().is_empty() {
+fn unusable(value_type: ValueType, value: &str) -> Option<(&'static str, &'static str)> {
+    if matches!(value_type.as_text(value).trim(), "" | "{}" | "[]") {
         Some((kind::EMPTY_SECRET, "an empty value"))
-    } else if placeholders::is_ciphertext(&new.value) {
+    } else if placeholders::is_ciphertext(value) {
         Some((kind::CIPHERTEXT, "a value that is still encrypted"))
-    } else if placeholders::is_placeholder(&new.value) {
+    } else if placeholders::is_placeholder(value) {
         Some((kind::PLACEHOLDER, "what looks like a placeholder"))
     } else {
         None

@@ -68,7 +68,7 @@ mod wishes;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[cfg(feature = "node")]
-pub use self::check::{Secrets, check, check_steps, check_with_outline, read_and_check, unchecked};
+pub use self::check::{Secrets, check, check_steps, check_with_outline, operation_of, read_and_check, unchecked};
 pub use self::drafts::Drafts;
 pub use self::effects::{Effect, Seen};
 #[cfg(feature = "node")]

@@ -6,7 +6,7 @@ use super::credentials::words;
 use super::{Plan, Step, general_note, kind};
 use crate::wire::PlanNote;
 
-/// How the name of a user ends, and how that of its secret ends after the same beginning.
+/// A part of the name of a user, and what the name of its secret has in that place.
 #[rustfmt::skip]
 const PAIRS: &[(&str, &[&str])] = &[
     ("username", PASSWORDS), ("user", PASSWORDS), ("login", PASSWORDS), ("clientid", &["clientsecret"]),
@@ -39,8 +39,8 @@ impl Plan {
         let is_replaced = effect.before.zip(effect.after).is_some_and(|(old, new)| old.value != new.value);
         let name = words(&step.key).concat();
         let has_secret = |(user, endings): &(&str, &[&str])| {
-            let Some(start) = name.strip_suffix(user) else { return false };
-            endings.iter().any(|ending| secrets.contains(&format!("{start}{ending}")))
+            let Some((start, rest)) = name.rsplit_once(user) else { return false };
+            endings.iter().any(|ending| secrets.contains(&format!("{start}{ending}{rest}")))
         };
         is_replaced && step.origin.is_some() && !step.restores_entry() && PAIRS.iter().any(has_secret)
     }

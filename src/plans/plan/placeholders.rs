@@ -7,24 +7,37 @@ use super::credentials::{is_credential_name, letters};
 const PLACEHOLDERS: &[&str] = &[
     "changeme", "changeit", "changethis", "replaceme", "fixme", "todo", "tbd", "placeholder", "redacted", "hidden",
     "masked", "secret", "none", "null", "nil", "undefined", "dummy", "setme", "notset", "unset", "password", "example",
-    "na", "empty", "novalue", "fillme", "fillmein",
+    "na", "empty", "novalue", "fillme", "fillmein", "filtered", "sensitive", "sensitivevalue",
 ];
 /// The beginnings of longer placeholders, like `change-me-in-production`.
 const REQUESTS: &[&str] = &["changeme", "changethis", "replaceme", "replacethis", "replacewith", "pleasechange"];
 
-/// How the output of encrypting tools begins: eyaml, Jasypt, Spring Cloud Config, Ansible, age, PGP, dotenvx and Vault.
+/// How the output of encrypting tools begins: eyaml, Jasypt, Spring Cloud Config, Ansible, age, PGP, dotenvx, Vault,
+/// OpenSSL, ejson and AWS KMS.
 #[rustfmt::skip]
 const CIPHERTEXTS: &[&str] = &[
     "ENC[", "ENC(", "{cipher}", "$ANSIBLE_VAULT;", "!vault", "-----BEGIN AGE ENCRYPTED FILE-----", "age-encryption.org/",
-    "-----BEGIN PGP MESSAGE-----", "encrypted:", "vault:v1:", "U2FsdGVkX1",
+    "-----BEGIN PGP MESSAGE-----", "encrypted:", "vault:v1:", "U2FsdGVkX1", "EJ[1:", "AQICAH",
 ];
 
 /// Whether a value names another one, like `${DB_PASSWORD}`.
 pub(super) fn is_reference(value: &str) -> bool {
     let is_variable =
         |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-    let brackets =
-        [("${", "}"), ("$(", ")"), ("{{", "}}"), ("#{", "}"), ("<", ">"), ("%", "%"), ("%(", ")s"), ("__", "__")];
+    let brackets = [
+        ("${", "}"),
+        ("$(", ")"),
+        ("{{", "}}"),
+        ("#{", "}"),
+        ("<", ">"),
+        ("%", "%"),
+        ("%(", ")s"),
+        ("__", "__"),
+        ("#{", "}#"),
+        ("@", "@"),
+        ("op://", ""),
+        ("ref+", ""),
+    ];
     let is_enclosed = brackets.iter().any(|(start, end)| value.starts_with(start) && value.ends_with(end));
     let is_document = value.contains('\n') || value.rfind("</").is_some_and(|at| at > 0);
     (is_enclosed && !is_document) || value.strip_prefix('$').is_some_and(is_variable)
@@ -33,7 +46,7 @@ pub(super) fn is_reference(value: &str) -> bool {
 pub(super) fn is_placeholder(value: &str) -> bool {
     let value = value.trim();
     let word = letters(&value[..value.floor_char_boundary(64)]);
-    let is_mask = value.chars().all(|c| matches!(c, '*' | 'x' | 'X' | '.' | '?' | '-' | '"' | '\'' | '\u{2022}'));
+    let is_mask = value.chars().all(|c| matches!(c, '*' | 'x' | 'X' | '.' | '?' | '-' | '"' | '\'' | '~' | '\u{2022}'));
     let is_addressed = ["your", "insert", "enter", "put"].iter().any(|start| word.starts_with(start));
     let is_request = (is_addressed && (word.ends_with("here") || is_credential_name(&word)))
         || REQUESTS.iter().any(|start| word.starts_with(start));
@@ -47,7 +60,7 @@ pub(super) fn is_sops(value: &str) -> bool {
 
 /// Whether a tool has encrypted it. Some programs decrypt such values themselves.
 pub(super) fn is_ciphertext(value: &str) -> bool {
-    CIPHERTEXTS.iter().any(|start| value.trim_start().starts_with(start))
+    CIPHERTEXTS.iter().any(|start| value.trim_start().trim_start_matches(['\'', '"']).starts_with(start))
 }
 
 #[cfg(test)]
@@ -67,6 +80,9 @@ mod tests {
             "\"\"",
             "your-api-key-here",
             "(secret)",
+            "#{DbPassword}#",
+            "@db.password@",
+            "(sensitive value)",
         ] {
             assert!(is_placeholder(value), "{value}");
         }

@@ -6,6 +6,10 @@ use super::{Plan, Seen, kind, note};
 use crate::model::references::{Referent, Resolver, Unresolved, has_references, syntax};
 use crate::wire::{PlanNote, ValueType};
 
+/// The beginnings of the properties that Java and Spring define themselves.
+#[cfg(feature = "node")]
+const OF_JAVA: &[&str] = &["user.home", "user.dir", "user.name", "java.", "os.", "random.", "spring.", "catalina."];
+
 impl Plan {
     pub(super) fn broken_references(&self, affected: &[&str]) -> Vec<PlanNote> {
         let (mut referring, mut found) = (BTreeMap::<&str, Vec<&str>>::new(), BTreeMap::new());
@@ -72,6 +76,7 @@ impl Plan {
     #[cfg(feature = "node")]
     fn misses_key(&self, namespace: &str, key: &str, value: &str) -> bool {
         let names = value.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+        let names = names.filter(|name| !OF_JAVA.iter().any(|start| name.starts_with(start)));
         let mut keys = names.filter(|name| name.contains(char::is_lowercase) && !name.contains([':', ' ']));
         !value.trim_end().contains('\n') && keys.any(|name| name == key || self.after(namespace, name).is_none())
     }

@@ -26,6 +26,7 @@ impl Plan {
             |note: &PlanNote| note.kind == kind::CREDENTIAL || note.kind == kind::POSSIBLE_CREDENTIAL;
         found.retain(|note| !is_of_credential(note) || !named.contains(&(&note.namespace, &note.key)));
         found.extend(overrides);
+        found.extend(self.displaced_secrets(&affected));
         found.extend(self.types_of_heirs(&affected));
         for namespace in &self.notes.with_credentials {
             if self.steps_of(namespace).any(|step| step.new.as_ref().is_some_and(|new| new.secret != Some(true))) {

@@ -94,6 +94,7 @@ fn a_program_gets_what_its_file_gave_it_and_what_it_inherits() {
         let (code, told) = admin.run(&format!("import -n prod --format {format}"), &file);
         assert!(code == 0 && told.contains("0 changes"), "{format}: {told}");
     }
+    assert!(admin.ask("GET config/prod?format=env").body.lines().any(|line| line == "path=/shop"));
     assert_eq!(printed(&admin, "export prod --format env --own"), "TF_VAR_region=us\n");
     assert_eq!(admin.ask("GET config/prod?format=env").body, printed(&admin, "export prod --reveal --format env"));
 

@@ -48,6 +48,36 @@ fn no_command_replaces_a_secret_with_what_is_no_password() {
 }
 
 #[test]
+fn no_other_layer_or_revision_replaces_a_secret_with_a_placeholder() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("base/login", "changeme");
+    admin.put("region/zone", "a");
+    admin.inherit("shop", &["base"]).expect(201);
+    admin.put_secret("shop/login", "changeme");
+    let unset = admin.get("config/shop/login");
+    admin.put_secret("shop/login", "right");
+    admin.inherit("prod", &["region", "shop"]).expect(201);
+    assert_stopped(&admin, "delete shop login", "", "placeholder");
+    assert_stopped(&admin, "set region login --secret", "changeme", "placeholder");
+    assert_stopped(&admin, &format!("rollback shop login {}", text(&unset["revision"])), "", "placeholder");
+    assert_eq!(admin.get("config/prod/login?effective=true")["value"], "right");
+}
+
+#[test]
+fn the_revert_of_a_change_breaks_no_later_reference() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    assert_passes(&admin, "set app host db --propose why", "");
+    let id = text(&admin.get("changes")["items"][0]["id"]).to_owned();
+    assert_passes(&admin, &format!("change publish {id}"), "");
+    assert_passes(&admin, "set app log ${user.home}/app.log", "");
+    assert_passes(&admin, "set app url pg://${host}", "");
+    assert_stopped(&admin, &format!("change revert {id}"), "", "broken-reference");
+    assert_passes(&admin, &format!("change revert {id} --allow-warning broken-reference"), "");
+}
+
+#[test]
 fn a_credential_stops_a_write_and_an_ordinary_file_passes() {
     let cluster = with_keys(1);
     let folder = Folder::new();
@@ -77,15 +107,15 @@ fn a_user_keeps_its_password_unless_the_caller_chooses() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     for (namespace, age) in [("shop", "old"), ("shop", "new"), ("staging", "test")] {
-        let file = format!("db.user={age}\ndb.password={age}-lantern\n");
-        assert_passes(&admin, &format!("import -n {namespace} --format properties --secret-keys *password"), &file);
+        let file = format!("db.user.eu={age}\ndb.password.eu={age}-lantern\n");
+        assert_passes(&admin, &format!("import -n {namespace} --format properties --secret-keys *password*"), &file);
     }
     assert_stopped(&admin, "promote staging shop", "", "unpaired-secret");
-    let revert = format!("revert {}", text(&admin.get("config/shop/db.user")["revision"]));
+    let revert = format!("revert {}", text(&admin.get("config/shop/db.user.eu")["revision"]));
     assert_stopped(&admin, &format!("{revert} --yes"), "", "unpaired-secret");
-    assert_eq!(admin.pairs("shop"), "db.password=new-lantern db.user=new");
+    assert_eq!(admin.pairs("shop"), "db.password.eu=new-lantern db.user.eu=new");
     assert_passes(&admin, &format!("{revert} --secrets"), "");
-    assert_eq!(admin.pairs("shop"), "db.password=old-lantern db.user=old");
+    assert_eq!(admin.pairs("shop"), "db.password.eu=old-lantern db.user.eu=old");
 }
 
 #[test]
@@ -108,4 +138,7 @@ fn a_command_checks_what_a_node_has_left_unchecked() {
     ops.extend([set("app", "hub", "h"), set("app", "url", "${hub}")]);
     admin.send("POST txn", json!({ "ops": ops })).expect(200);
     assert_stopped(&admin, "delete app hub", "", "broken-reference");
+    assert_passes(&admin, "delete app hub --propose why --allow-warning broken-reference", "");
+    let publish = format!("change publish {}", text(&admin.get("changes")["items"][0]["id"]));
+    assert_stopped(&admin, &publish, "", "broken-reference");
 }

@@ -69,7 +69,9 @@ fn a_review_shows_what_is_inherited_and_keeps_its_secrets() {
     run(&cluster, &format!("change edit {} --keep --reason later", text(&change["id"])));
     let (path, tag) = (format!("PUT changes/{}", text(&change["id"])), change["revision"].to_string());
     admin.send_with(&path, &[("If-Match", &tag)], draft(&[set("prod", "a", "1")])).expect(412);
-    admin.says("policy set prod --require token", 0, "lowers the approvals from 1 to 0");
+    admin.says("policy set prod --require token", 3, "lowers the approvals from 1 to 0");
+    assert_eq!(admin.get("policies/prod")["approvals"], 1);
+    admin.says("policy set prod --require token --yes", 0, "lowers the approvals from 1 to 0");
     admin.step("publish", &admin.show(&change)).expect(200);
     assert_eq!(admin.get("config/prod/token")["value"], "kept");
 }

@@ -36,7 +36,7 @@ In between it is changed.
 <   "namespace": "once",
 <   "key": "k",
 <   "value": "2",
-<   "type": "string",
+<   "type": "number",
 <   "version": 2,
 <   "revision": "<r2>",
 <   "createdAt": "<time>",
@@ -94,13 +94,13 @@ It was not done again.
 < 200 OK
 < content-type: application/json
 < etag: "<r2>"
-< x-confman-version: <r3>
+< x-confman-version: <r2>
 <
 < {
 <   "namespace": "once",
 <   "key": "k",
 <   "value": "2",
-<   "type": "string",
+<   "type": "number",
 <   "version": 2,
 <   "revision": "<r2>",
 <   "createdAt": "<time>",
@@ -116,7 +116,7 @@ Another request under that key: another value, another condition, another path, 
 > {"value":"3"}
 < 422 Unprocessable Entity
 < content-type: application/problem+json
-< x-confman-version: <r4>
+< x-confman-version: <r3>
 <
 < {
 <   "type": "https://confman/errors/idempotency-mismatch",
@@ -136,7 +136,7 @@ Another request under that key: another value, another condition, another path, 
 > {"value":"1","type":"number"}
 < 422 Unprocessable Entity
 < content-type: application/problem+json
-< x-confman-version: <r5>
+< x-confman-version: <r4>
 <
 < {
 <   "type": "https://confman/errors/idempotency-mismatch",
@@ -155,7 +155,7 @@ Another request under that key: another value, another condition, another path, 
 > {"description":"d","owner":"o"}
 < 422 Unprocessable Entity
 < content-type: application/problem+json
-< x-confman-version: <r6>
+< x-confman-version: <r5>
 <
 < {
 <   "type": "https://confman/errors/idempotency-mismatch",
@@ -171,7 +171,7 @@ Another request under that key: another value, another condition, another path, 
 > Idempotency-Key: a-1
 < 422 Unprocessable Entity
 < content-type: application/problem+json
-< x-confman-version: <r7>
+< x-confman-version: <r6>
 <
 < {
 <   "type": "https://confman/errors/idempotency-mismatch",
@@ -193,7 +193,7 @@ What was refused stays refused.
 < 412 Precondition Failed
 < content-type: application/problem+json
 < etag: "<r2>"
-< x-confman-version: <r8>
+< x-confman-version: <r7>
 <
 < {
 <   "type": "https://confman/errors/precondition-failed",
@@ -209,7 +209,7 @@ What was refused stays refused.
 > leader admin DELETE /api/v1/config/once/k
 > Idempotency-Key: a-3
 < 204 No Content
-< x-confman-version: <r9>
+< x-confman-version: <r8>
 
 > leader admin PUT /api/v1/config/once/k
 > Content-Type: application/json
@@ -220,7 +220,7 @@ What was refused stays refused.
 < 412 Precondition Failed
 < content-type: application/problem+json
 < etag: "<r2>"
-< x-confman-version: <r8>
+< x-confman-version: <r7>
 <
 < {
 <   "type": "https://confman/errors/precondition-failed",
@@ -240,8 +240,8 @@ A delete, of what was there and of what was not.
 > {"value":"5"}
 < 201 Created
 < content-type: application/json
-< etag: "<r10>"
-< x-confman-version: <r10>
+< etag: "<r9>"
+< x-confman-version: <r9>
 <
 < {
 <   "namespace": "once",
@@ -249,7 +249,7 @@ A delete, of what was there and of what was not.
 <   "value": "5",
 <   "type": "string",
 <   "version": 1,
-<   "revision": "<r10>",
+<   "revision": "<r9>",
 <   "createdAt": "<time>",
 <   "updatedAt": "<time>",
 <   "updatedBy": "admin@test"
@@ -258,23 +258,23 @@ A delete, of what was there and of what was not.
 > leader admin DELETE /api/v1/config/once/k
 > Idempotency-Key: a-3
 < 204 No Content
-< x-confman-version: <r9>
+< x-confman-version: <r8>
 
 > leader reader HEAD /api/v1/config/once/k
 < 200 OK
 < content-type: application/json
-< etag: "<r10>"
-< x-confman-version: <r11>
+< etag: "<r9>"
+< x-confman-version: <r10>
 
 > leader admin DELETE /api/v1/config/once/k
 < 204 No Content
-< x-confman-version: <r12>
+< x-confman-version: <r11>
 
 > leader admin DELETE /api/v1/config/once/k
 > Idempotency-Key: a-4
 < 404 Not Found
 < content-type: application/problem+json
-< x-confman-version: <r13>
+< x-confman-version: <r12>
 <
 < {
 <   "type": "https://confman/errors/not-found",
@@ -293,8 +293,8 @@ A delete, of what was there and of what was not.
 > {"value":"6"}
 < 201 Created
 < content-type: application/json
-< etag: "<r14>"
-< x-confman-version: <r14>
+< etag: "<r13>"
+< x-confman-version: <r13>
 <
 < {
 <   "namespace": "once",
@@ -302,7 +302,7 @@ A delete, of what was there and of what was not.
 <   "value": "6",
 <   "type": "string",
 <   "version": 1,
-<   "revision": "<r14>",
+<   "revision": "<r13>",
 <   "createdAt": "<time>",
 <   "updatedAt": "<time>",
 <   "updatedBy": "admin@test"
@@ -312,7 +312,7 @@ A delete, of what was there and of what was not.
 > Idempotency-Key: a-4
 < 404 Not Found
 < content-type: application/problem+json
-< x-confman-version: <r13>
+< x-confman-version: <r12>
 <
 < {
 <   "type": "https://confman/errors/not-found",
@@ -333,22 +333,22 @@ Namespaces.
 > {"description":"d","owner":"o"}
 < 200 OK
 < content-type: application/json
-< etag: "<r15>"
-< x-confman-version: <r15>
+< etag: "<r14>"
+< x-confman-version: <r14>
 <
 < {
 <   "path": "once",
 <   "description": "d",
 <   "owner": "o",
 <   "createdAt": "<time>",
-<   "revision": "<r15>"
+<   "revision": "<r14>"
 < }
 
 > leader admin DELETE /api/v1/namespaces/once
 > Idempotency-Key: a-6
 < 409 Conflict
 < content-type: application/problem+json
-< x-confman-version: <r16>
+< x-confman-version: <r15>
 <
 < {
 <   "type": "https://confman/errors/namespace-not-empty",
@@ -363,13 +363,13 @@ Namespaces.
 
 > leader admin DELETE /api/v1/config/once/k
 < 204 No Content
-< x-confman-version: <r17>
+< x-confman-version: <r16>
 
 > leader admin DELETE /api/v1/namespaces/once
 > Idempotency-Key: a-6
 < 409 Conflict
 < content-type: application/problem+json
-< x-confman-version: <r16>
+< x-confman-version: <r15>
 <
 < {
 <   "type": "https://confman/errors/namespace-not-empty",
@@ -384,7 +384,7 @@ Namespaces.
 
 > leader admin DELETE /api/v1/namespaces/once
 < 204 No Content
-< x-confman-version: <r18>
+< x-confman-version: <r17>
 
 > leader admin PUT /api/v1/namespaces/once
 > Content-Type: application/json
@@ -393,44 +393,44 @@ Namespaces.
 > {"description":"d","owner":"o"}
 < 200 OK
 < content-type: application/json
-< etag: "<r15>"
-< x-confman-version: <r15>
+< etag: "<r14>"
+< x-confman-version: <r14>
 <
 < {
 <   "path": "once",
 <   "description": "d",
 <   "owner": "o",
 <   "createdAt": "<time>",
-<   "revision": "<r15>"
+<   "revision": "<r14>"
 < }
 
 > leader reader HEAD /api/v1/namespaces/once
 < 404 Not Found
 < content-type: application/problem+json
-< x-confman-version: <r19>
+< x-confman-version: <r18>
 
 The audit has each change once.
 > leader admin GET /api/v1/audit/once?limit=3
 < 200 OK
 < content-type: application/json
-< x-confman-version: <r19>
+< x-confman-version: <r18>
 <
 < {
 <   "items": [
 <     {
-<       "id": "<r18>:0",
+<       "id": "<r17>:0",
 <       "timestamp": "<time>",
 <       "action": "namespace.delete",
 <       "actor": "admin@test",
 <       "namespace": "once",
 <       "oldDigest": "sha256:7b66bf655bf5896c722d44ad24a896a83e4d826021637d1f15bd19f40273f076",
-<       "revision": "<r18>",
+<       "revision": "<r17>",
 <       "requestId": "<request id>",
 <       "previousHash": "<hash 1>",
 <       "hash": "<hash 2>"
 <     },
 <     {
-<       "id": "<r17>:0",
+<       "id": "<r16>:0",
 <       "timestamp": "<time>",
 <       "action": "config.delete",
 <       "actor": "admin@test",
@@ -438,26 +438,26 @@ The audit has each change once.
 <       "key": "k",
 <       "oldValue": "6",
 <       "oldDigest": "sha256:4778f83f73a57b353a4705e6f73396f30d72cfbf5014021ae68d05fd6715c128",
-<       "revision": "<r17>",
+<       "revision": "<r16>",
 <       "requestId": "<request id>",
 <       "previousHash": "<hash 3>",
 <       "hash": "<hash 1>"
 <     },
 <     {
-<       "id": "<r15>:0",
+<       "id": "<r14>:0",
 <       "timestamp": "<time>",
 <       "action": "namespace.set",
 <       "actor": "admin@test",
 <       "namespace": "once",
 <       "oldDigest": "sha256:1ccd47362275a7dcb5bd2687c56a273f1d3e42a64ff92f0ae599ca384a44d24d",
 <       "newDigest": "sha256:7b66bf655bf5896c722d44ad24a896a83e4d826021637d1f15bd19f40273f076",
-<       "revision": "<r15>",
+<       "revision": "<r14>",
 <       "requestId": "<request id>",
 <       "previousHash": "<hash 4>",
 <       "hash": "<hash 3>"
 <     }
 <   ],
-<   "revision": "<r19>",
+<   "revision": "<r18>",
 <   "pagination": {
 <     "limit": 3,
 <     "hasMore": true,

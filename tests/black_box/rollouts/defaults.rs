@@ -52,6 +52,26 @@ fn a_write_to_a_base_gets_the_stages_of_a_child_that_its_writer_may_not_read() {
     assert_eq!(pairs(&admin.overlay("prod?effective=true")["items"]), "a=0 host=b");
     admin.says(&format!("change advance {}", text(&admin.get("changes")["items"][0]["id"])), 0, "published");
     assert_eq!(admin.pairs("base"), "host=b");
+    writer.says("set base host c --propose later", 0, "created");
+    assert_eq!(admin.get("changes")["items"][0]["rollout"]["stages"], json!([{ "percent": 100 }]));
+}
+
+#[test]
+fn new_parents_reach_instances_only_on_request() {
+    let cluster = with_default_stages("100%");
+    let admin = User::admin(&cluster);
+    admin.put("good/pool", "5");
+    admin.put("bad/pool", "0");
+    admin.says("namespaces set prod --parent good", 0, "good");
+    admin.apply("prod?effective=true");
+    admin.says("namespaces set prod --parent bad", 3, "--no-rollout");
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("prod.yaml"), "confman: namespace/v1\nparents: [bad]\nentries: {a: '0'}\n")
+        .unwrap();
+    admin.says(&format!("apply {}", folder.path().display()), 3, "--no-rollout");
+    assert_eq!(admin.pairs("prod?effective=true"), "a=0 pool=5");
+    admin.says("namespaces set prod --parent good --parent bad", 0, "bad");
+    admin.says("namespaces set prod --parent bad --no-rollout", 0, "bad");
 }
 
 #[test]

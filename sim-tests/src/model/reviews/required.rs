@@ -117,7 +117,7 @@ impl Writing<'_> {
     }
 
     /// Refuses a write whose node has found canaries for the default stages that it asks for.
-    pub(super) fn obeys_default_stages(&self) -> Result<(), Expected> {
+    pub(in crate::model) fn obeys_default_stages(&self) -> Result<(), Expected> {
         let Some(Hindsight::Staged { flaw }) = self.logged().and_then(|logged| logged.hindsight) else { return Ok(()) };
         let refusal = Expected::problem(403, "rollout-required").with("rolloutIsDefault", json!(true));
         Err(if flaw.is_some() { refusal.with("noRepair", any()) } else { refusal })

@@ -75,7 +75,7 @@ impl Proposal<'_> {
             let old = take_predecessor(&mut open, &txn, parts);
             let draft = self.draft(txn, n + 1, parts)?;
             let Some(old) = old else {
-                tell("created", client.create_change(draft).await.map_err(refusal)?);
+                tell("created", client.with_default_stages().create_change(draft).await.map_err(refusal)?);
                 continue;
             };
             let draft = DraftRequest { publish_at: old.publish_at, confirm_within: old.confirm_within, ..draft };

@@ -182,6 +182,7 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
                 "the plan needs a review, and does not fit into one change: at most 512 entries in one Raft group";
             Failure::refused(what).advise("Divide the entries among several changes")
         }
+        Refused::Settings(_, error) if error.is_rollout_default() => crate::cli::namespaces::skipped_stages(),
         Refused::Settings(namespace, error)
             if error.slug() == Some(Slug::ChangeRequired) || error.is_rollout_required() =>
         {

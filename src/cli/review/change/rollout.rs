@@ -1,10 +1,9 @@
 //! `confman change publish`, `follow`, `advance` and `abort`.
 
-use super::{Decision, fetch, follow, text};
-use crate::cli::Failure;
+use super::{Decision, checks, fetch, follow, text};
 use crate::cli::bulk::plan::consent::{Asking, WarningOptions};
 use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
-use crate::cli::output;
+use crate::cli::{Failure, UNAVAILABLE, output};
 use crate::client::{ChangeAction, Client};
 use crate::wire::{ChangeRequest, ChangeState};
 
@@ -30,7 +29,10 @@ pub(super) fn publish(
 ) -> Result<(), Failure> {
     let (Decision { id, options, .. }, format) = (decision, decision.options.format()?);
     let (old, forecast) = options.run(async |client| {
-        let old = fetch(&client, id).await;
+        let old = match checks::fetch_checked(&client, id).await {
+            Err(failure) if failure.exit_code == UNAVAILABLE => return Err(failure),
+            old => old,
+        };
         let draft = old.as_ref().ok().filter(|it| it.state == ChangeState::Draft && !no_rollout);
         let Some(draft) = draft else { return Ok((old, Vec::new())) };
         let forecast = follow::forecast(&client, draft).await?;

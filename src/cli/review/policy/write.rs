@@ -14,6 +14,8 @@ use crate::cli::terminal::output::{self, Screen};
 use crate::formats::json::count_nodes;
 use crate::wire::{Policy, Rollout, SetPolicyRequest};
 
+const UPDATE_ADVICE: &str = "`confman policy update` keeps all that you do not name";
+
 #[derive(clap::Args)]
 pub(super) struct Set {
     /// The namespace of the policy.
@@ -41,7 +43,7 @@ pub(super) struct Set {
     /// Set the policy even if a schema refuses current values.
     #[arg(long)]
     force: bool,
-    /// Do not ask on a terminal before the policy is weakened.
+    /// Weaken the policy without a question. A script needs this for a `set` that omits a rule of the old policy.
     #[arg(long, short)]
     yes: bool,
     #[command(flatten)]
@@ -155,9 +157,18 @@ impl Rules {
 }
 
 pub(super) fn set(named: &Set) -> Result<(), Failure> {
+    let schemas = read_schemas(&named.schemas, &named.input)?;
+    let old = current(named)?;
+    let mut updated = old.as_ref().map(Rules::of).unwrap_or_default();
+    updated.add(named, schemas.clone());
     let mut rules = Rules::default();
-    rules.add(named, read_schemas(&named.schemas, &named.input)?);
-    write(named, current(named)?.as_ref(), rules, ". `confman policy update` keeps all that you do not name")
+    rules.add(named, schemas);
+    let unnamed_losses = rules.weakened(&updated);
+    if !unnamed_losses.is_empty() && !named.yes && !output::can_ask() {
+        let failure = Failure::refused(format!("nothing was changed: this {}", unnamed_losses.join(", and ")));
+        return Err(failure.advise(format!("{UPDATE_ADVICE}. To replace the whole policy, add --yes")));
+    }
+    write(named, old.as_ref(), rules, &format!(". {UPDATE_ADVICE}"))
 }
 
 pub(super) fn update(

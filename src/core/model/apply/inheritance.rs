@@ -40,7 +40,8 @@ impl<V: View> Transition<'_, V> {
         if let Some(refusal) = refusal.or_else(|| self.refused_without_approvals(&policies)) {
             return Ok(Some(refusal));
         }
-        if let Some(refusal) = self.refused_shortcut(&policies, Shortcut::Parents) {
+        if let Some(refusal) = self.refused_shortcut(&policies, Shortcut::Parents).or(self.refused_by_default_stages())
+        {
             return Ok(Some(refusal));
         }
         if let Some(refusal) = self.refused_as_weak_source([namespace])? {

@@ -57,6 +57,12 @@ impl Variables {
         variable(key)
     }
 
+    /// Whether a key would set a variable of the system only because it is renamed.
+    #[doc(hidden)]
+    pub fn is_of_system(name: &str, key: &str) -> bool {
+        name != key && OF_SYSTEM.contains(&name)
+    }
+
     /// The name of the next entry's variable, whose value is the entry's.
     pub fn add(&mut self, key: &str, value: &str) -> Result<String, Unsayable> {
         self.add_named(key, false, value)
@@ -64,7 +70,10 @@ impl Variables {
 
     pub(super) fn add_named(&mut self, key: &str, keeps_name: bool, value: &str) -> Result<String, Unsayable> {
         let unsayable = |why: String| Unsayable { keys: vec![key.to_owned()], why };
-        let name = Variables::name_of(key, keeps_name).map_err(unsayable)?;
+        let mut name = Variables::name_of(key, keeps_name).map_err(unsayable)?;
+        if Variables::is_of_system(&name, key) {
+            name.make_ascii_lowercase();
+        }
         if let Some(other) = self.keys.insert(name.clone(), key.to_owned()) {
             let why = format!("the keys {other:?} and {key:?} would be one variable, {name}");
             return Err(Unsayable { keys: vec![other, key.to_owned()], why });
@@ -88,6 +97,13 @@ fn variable(key: &str) -> Result<String, String> {
     }
     Ok(name)
 }
+
+/// The variables with which the system finds programs, libraries and files. Only a key with that very name sets one.
+#[rustfmt::skip]
+const OF_SYSTEM: &[&str] = &[
+    "BASH_ENV", "DYLD_INSERT_LIBRARIES", "DYLD_LIBRARY_PATH", "HOME", "IFS", "LD_AUDIT", "LD_LIBRARY_PATH", "LD_PRELOAD",
+    "PATH", "PWD", "SHELL",
+];
 
 /// Variables that bash or dash do not set, or not to what they are told to. bash as `sh` reads no further behind some.
 #[rustfmt::skip]

@@ -64,6 +64,7 @@ fn kinds(namespace: &str, key: &str, before: &Entries, after: &Entries, is_trans
         (kind::TYPE_CHANGE, old.is_some_and(|old| old.value_type != new.value_type)),
         (kind::OVERRIDES_SECRET, is_set && !new.secret && old.is_some_and(|old| old.secret)),
         (kind::EMPTY_SECRET, is_written && is_empty && replaces_secret),
+        (kind::EMPTY_SECRET, is_set && !is_written && is_empty && replaces_secret),
         (kind::UNSET_SECRET, is_written && is_empty && !replaces_secret),
         (kind::SECRET_REFERENCE, is_transaction && is_set && new.secret && new.value.contains("${")),
         (kind::OLD_VALUES, new.secret && old.is_some_and(|old| !old.secret && old.namespace == new.namespace)),

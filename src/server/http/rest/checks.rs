@@ -11,7 +11,7 @@ use crate::http::HttpState;
 use crate::http::response::problem::Problem;
 use crate::model::{Key, Namespace};
 use crate::plan::{self, Secrets};
-use crate::wire::{ChangeDiff, ChangeRequest, NewValue, PlanNote, TxnOp};
+use crate::wire::{ChangeRequest, PlanNote, TxnOp};
 
 limits! {
     /// The number of checks that a node computes at the same time. They do not wait for plans, which take far longer.
@@ -52,7 +52,7 @@ pub(super) async fn of_draft(
     draft: &ChangeRequest,
     disarmed: impl Future<Output = Result<Vec<String>, ReadError>> + Send,
 ) -> Vec<PlanNote> {
-    let ops = draft.diff.iter().map(operation).collect();
+    let ops = draft.diff.iter().map(plan::operation_of).collect();
     let host = state.host();
     let deadline = host.clock.now().after(DRAFT_WAIT.get());
     let read = async {
@@ -66,18 +66,6 @@ pub(super) async fn of_draft(
         Some(Err(_)) => vec![plan::unchecked("the node cannot read the entries")],
         None => vec![plan::unchecked("the node did not read the entries in time")],
     }
-}
-
-fn operation(item: &ChangeDiff) -> TxnOp {
-    let namespace = item.namespace.clone();
-    let key = item.key.clone();
-    let Some(new) = item.proposed.clone() else { return TxnOp::Delete { namespace, key } };
-    let value = new.value.unwrap_or_default();
-    TxnOp::set(
-        namespace,
-        key,
-        NewValue { labels: new.labels, secret: new.secret, ..NewValue::new(value, new.value_type) },
-    )
 }
 
 /// Operations, and what must be read for them.

@@ -32,7 +32,12 @@ impl Reports<'_> {
         }
         let Some(at) = self.model.last_entry_of(exchange) else { return Ok(()) };
         let Some(logged) = self.model.logs.entry(at) else { return Ok(()) };
+        let whole_namespace;
         let names: Vec<&Name> = match &request.op {
+            Op::Write(Write::SetNamespace { path, .. }) => {
+                whole_namespace = (path.clone(), String::new());
+                vec![&whole_namespace]
+            }
             Op::Write(Write::Set(name, ..) | Write::Delete(name, _) | Write::RollBack(name, ..)) => vec![name],
             Op::Write(Write::Txn { ops, .. }) => ops.iter().map(|(name, _)| name).collect(),
             _ => return Ok(()),

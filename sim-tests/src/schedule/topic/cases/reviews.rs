@@ -287,7 +287,7 @@ pub(super) const CASES: &[Topic] = &[
             "defaultStages set+small+staged poll set+small+staged delete+staged|txn+staged set+small set+small \
              repair+staged|rollBack+staged get",
             "inherit defaultStages poll ^set+small+staged ^propose+small+staged change publish+noRollout+staged|publish \
-             abort reject deletePolicy disinherit",
+             abort reject disinherit+staged deletePolicy disinherit",
             "inherit ^set+small delete defaultStages poll propose+small publish+noRollout ^set revert+staged change \
              publish+noRollout+staged|publish abort reject disinherit",
             "revokeKey createKey+spanning ^defaultStages ^set+small ^propose+small+ownKey \

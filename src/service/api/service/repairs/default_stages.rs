@@ -34,6 +34,8 @@ enum Subject {
     Entries(Vec<EntryWrite>),
     /// It needs no stages if it is a repair.
     WayBack(ExamineWrite),
+    /// New parents of this namespace. They cannot be rolled out.
+    Parents(Namespace),
 }
 
 /// The plan of each namespace that has one, and the outcomes that its stages wait for.
@@ -52,7 +54,7 @@ pub(in crate::api) struct DefaultStages {
 }
 
 impl Subject {
-    /// The subject of an operation that writes or proposes entries, and a namespace of its group.
+    /// The subject of an operation that writes parents, or writes or proposes entries, and a namespace of its group.
     fn of(op: &Op) -> Option<(Namespace, Subject)> {
         let entries: Vec<EntryWrite> = match op {
             Op::Set { namespace, key, .. } | Op::Delete { namespace, key } => {
@@ -60,6 +62,9 @@ impl Subject {
                 vec![EntryWrite { namespace: namespace.clone(), key: key.clone(), is_delete }]
             }
             Op::Txn(txn) => txn.ops().iter().map(EntryWrite::from).collect(),
+            Op::Settings(new) if new.parents.is_some() => {
+                return Some((new.namespace.clone(), Subject::Parents(new.namespace.clone())));
+            }
             Op::Review(review) => match (&review.step, &review.qualifier) {
                 (Step::Create(draft), None) => draft.txn.ops().iter().map(EntryWrite::from).collect(),
                 (Step::Publish(_), Some(Qualifier::NoRollout | Qualifier::NoEvidence)) => {
@@ -165,9 +170,13 @@ impl FindDefaultStages {
         let ops = match &self.subject {
             Subject::Entries(entries) => entries.iter().map(without_value).collect(),
             Subject::WayBack(request) => request.ops(view)?,
+            Subject::Parents(_) => Vec::new(),
         };
         let state = model_view(view);
-        let written: BTreeSet<Namespace> = ops.iter().map(|op| op.name().0.clone()).collect();
+        let written: BTreeSet<Namespace> = match &self.subject {
+            Subject::Parents(namespace) => [namespace.clone()].into(),
+            _ => ops.iter().map(|op| op.name().0.clone()).collect(),
+        };
         let reached = with_descendants(&state, &written)?;
         let mut all = Policies::above(&state, &reached)?;
         all.0.values_mut().for_each(|(_, policy)| policy.schemas.clear());
@@ -191,7 +200,10 @@ impl FindDefaultStages {
         if plans.is_empty() {
             return Ok(None);
         }
-        let affected = affected_by(view, &ops, &self.selections)?;
+        let affected = match &self.subject {
+            Subject::Parents(_) => self.selections.iter().filter(|followed| followed.is_effective).cloned().collect(),
+            _ => affected_by(view, &ops, &self.selections)?,
+        };
         let examined = match &self.subject {
             Subject::WayBack(request) if !affected.is_empty() => request.examine(states, Stages::Default(&plans))?,
             _ => None,
