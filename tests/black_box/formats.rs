@@ -65,11 +65,9 @@ fn an_import_of_an_export_changes_nothing_or_the_export_says_so() {
     assert!(user.import("a.yaml", "other:\n  per//day: 5\n", &[], 2).1.contains("line 2"));
     // An entry that is null is replaced by its members.
     assert_eq!(user.import("a.yaml", "nothing:\n  a: 5\n", &[], 0).0, "created\tapp\tnothing.a\n");
-    let notes = user.import("a.properties", "limits.a=5\nready=maybe\n", &[], 0).1;
-    assert!(
-        notes.contains("app/ready: the type changes from boolean to string") && !notes.contains("limits.a"),
-        "{notes}"
-    );
+    let notes = user.import("a.properties", "limits.a=5\nready=maybe\n", &[], 3).1;
+    assert!(notes.contains("app/ready: the entry has the type boolean") && !notes.contains("limits.a"), "{notes}");
+    assert_eq!(user.get("ready"), "true");
 }
 
 #[test]

@@ -33,6 +33,7 @@ const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
     ("storage-full", "a full disk: disk_full.rs"),
     ("upgrade-in-progress", "a cluster of the release: released/upgrade.rs"),
     ("version-not-reached", "a node that has just started: the unit tests of http/"),
+    ("weak-source", "a source of Spring below a profile with approvals: weak_sources.rs"),
 ];
 
 /// Headers of every response. They are checked, but not shown.

@@ -105,7 +105,7 @@ fn unquoted(text: &str, is_for_shell: bool, syntax: &mut Syntax) -> String {
     let value = comment.map_or(text, |(at, _)| &text[..at]).trim();
     if whole.starts_with('#') {
         syntax.change = Some(LEADING_HASH);
-    } else if value.matches('`').count() > 1 {
+    } else if value.starts_with('`') || value.matches('`').count() > 1 {
         syntax.change = Some(BACKTICKS);
     } else if is_for_shell && value.starts_with('~') {
         syntax.change = Some(TILDE);
