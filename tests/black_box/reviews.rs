@@ -118,7 +118,7 @@ fn a_schema_holds_on_every_way_in() {
     );
 
     admin.ask("DELETE policies/app").expect(204);
-    admin.send("PUT config/app/db.port", json!({ "value": "none" })).expect(200);
+    admin.send("PUT config/app/db.port", json!({ "value": "none", "type": "string" })).expect(200);
     admin.verify_audit();
 }
 

@@ -44,7 +44,8 @@ fn errors_in_the_configuration_have_their_location() {
 #[test]
 fn a_port_or_directory_in_use_is_named() {
     let mut cluster = Cluster::start(1, "");
-    let taken = serve(&cluster, |text| text.replace("dataDir = \"data\"", "dataDir = \"other\""));
+    let of_other_cluster = |text: String| text.replace("cluster = \"black-box\"", "cluster = \"other\"");
+    let taken = serve(&cluster, |text| of_other_cluster(text).replace("dataDir = \"data\"", "dataDir = \"other\""));
     let http = cluster.url(1).trim_start_matches("http://").to_owned();
     let text = String::from_utf8_lossy(&taken.stderr).into_owned();
     expect_error(

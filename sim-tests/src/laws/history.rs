@@ -147,7 +147,7 @@ impl Laws {
             let reports = Reports { model, polls: &polls, machines, could_ask };
             note(rollouts::CAUSES, None, reports.judge_picks());
             note(rollouts::CAUSES, None, reports.judge_fates(&|during| circumstances.reachable(during)));
-            note(rollouts::CAUSES, None, model.judge_endings(&polls, machines));
+            note(rollouts::CAUSES, None, model.judge_endings(&reports));
             note(fleets::SHARE, None, model.judge_shares(&polls));
             note(rollouts::EVIDENCE, None, model.judge_evidence(&polls, || trace.count("stages passed on evidence")));
             coverage::of_reviews(trace, model.actions(), &ending.messages);

@@ -226,7 +226,7 @@ impl Reading<'_> {
             let recipient = Recipient {
                 has_right: caller.has(Role::Secrets, Some(&state.changes[number].namespace)),
                 has_all_rights: caller.has(Role::Secrets, Some("")),
-                group: GroupId::MAIN,
+                groups: [GroupId::MAIN; 2],
                 gets_all_values: true,
             };
             let mut event = audit.event(number);

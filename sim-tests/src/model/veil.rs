@@ -53,7 +53,7 @@ impl State {
     fn is_private_in(&self, logs: &Logs, group: GroupId, cut: &Cut) -> bool {
         let is_born = group != GroupId::MAIN && cut.0.contains_key(&group);
         self.private_since.iter().any(|at| match at.group() {
-            GroupId::MAIN if is_born => at.index.0 <= logs.birth(group),
+            GroupId::MAIN if is_born => at.index.0 <= logs.birth(group).min(cut.index(group)),
             GroupId::MAIN => cut.has(*at),
             other => other == group && cut.has(*at),
         })
@@ -105,7 +105,7 @@ impl State {
             replaced.is_none_or(|at| at.index.0 > logs.floor(group, cut.index(group)))
                 && erasure.is_none_or(|erasure| !cut.has(erasure.at))
         };
-        let is_had = |at: LogId| cut.has(at) || (group != GroupId::MAIN && at.group() == GroupId::MAIN);
+        let is_had = |at: LogId| cut.has(at) || (at.group() == GroupId::MAIN && at.index.0 <= cut.index(group));
         self.secrets_after(name, since).any(|secret| is_had(secret.stamp.at) && is_kept(secret))
             && self.is_private_in(logs, group, cut)
     }
@@ -212,8 +212,8 @@ pub struct Recipient {
     /// Whether it has the right to the secrets of the namespace of the event, and to all secrets.
     pub has_right: bool,
     pub has_all_rights: bool,
-    /// The group whose replica tells the level.
-    pub group: GroupId,
+    /// The groups of which one has told the level.
+    pub groups: [GroupId; 2],
     /// False if the node may have left values out.
     pub gets_all_values: bool,
 }
@@ -225,8 +225,8 @@ impl Audit<'_> {
             return;
         }
         let change = &self.state.changes[number];
-        let is_private =
-            self.state.is_private(self.logs, recipient.group, self.applied).or_else(|| shown["hash"] == "");
+        let [one, other] = recipient.groups.map(|group| self.state.is_private(self.logs, group, self.applied));
+        let is_private = if one == other { one } else { Known::Maybe }.or_else(|| shown["hash"] == "");
         if is_private {
             event["hash"] = "".into();
             event["previousHash"] = "".into();

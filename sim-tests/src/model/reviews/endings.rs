@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::canaries::placed;
 use super::rollouts::{Decision, bake, fate};
-use super::{Machines, Polls, changes, items};
+use super::{Machines, Polls, Reports, changes, items};
 use crate::model::Model;
 use crate::model::state::text;
 
@@ -17,14 +17,19 @@ pub(super) const LOG_TIME_AHEAD: Duration = Duration::from_millis(50);
 
 impl Model {
     /// Checks each abort and each pass that a leader has decided.
-    pub fn judge_endings(&self, polls: &Polls<'_>, machines: &Machines) -> Result<(), String> {
+    pub fn judge_endings(&self, reports: &Reports<'_>) -> Result<(), String> {
+        let Reports { polls, machines, .. } = reports;
         for (at, decision) in self.executions.decisions.iter().filter(|(_, it)| it.has_passed || it.has_failed) {
             let Decision { id, before, after, .. } = decision;
             let now = self.latest_time(decision, *at, machines);
             let time = |member: &str| WallTime::parse(text(&before["progress"][member]));
             if decision.has_failed {
                 let is_late = time("deadline").is_some_and(|deadline| deadline < now);
-                if !is_late && !blames_canaries(after, polls, *at) && !self.has_been_stale(decision, *at) {
+                let has_cause = is_late
+                    || blames_canaries(after, polls, *at)
+                    || self.has_been_stale(decision, *at)
+                    || reports.may_object(decision, *at);
+                if !has_cause {
                     return Err(format!("{id} is aborted without a cause at {at:.3?}, before {now}: {after}"));
                 }
             } else if time("bakingSince").zip(bake(before)).is_none_or(|(since, bake)| now < since.after(bake)) {

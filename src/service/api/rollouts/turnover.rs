@@ -62,11 +62,17 @@ impl<'a> Turnover<'a> {
             let started_ago = last.started_ago().saturating_add(margin);
             // A worker of the same generation still counts if it is the first one that had the overlay.
             let ran_beside = |it: &Ending<'_>| started_ago >= it.last.age && last.overlay() == it.last.overlay();
-            let successor = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age));
-            if let Some(successor) = successor
-                && !self.vanished.last().is_some_and(ran_beside)
-            {
-                self.vanished.push(Ending { last, replaced_ago: successor.started_ago() });
+            let Some(successor) = by_start.get(by_start.partition_point(|report| report.started_ago() >= last.age))
+            else {
+                continue;
+            };
+            match self.vanished.last_mut().filter(|ending| ran_beside(ending)) {
+                None => self.vanished.push(Ending { last, replaced_ago: successor.started_ago() }),
+                // They have died together. The ending keeps its time if the node with the report of the first one fails.
+                Some(ending) if ending.last.age - last.age <= ending.last.wait() => {
+                    ending.replaced_ago = successor.started_ago();
+                }
+                Some(_) => {}
             }
         }
     }

@@ -159,7 +159,8 @@ impl Model {
         let recipient = Recipient {
             has_right: is_of_cluster,
             has_all_rights: is_of_cluster,
-            group: change.stamp.at.group(),
+            // A group that is split off sends the events that it has inherited.
+            groups: [change.stamp.at.group(), logs.owner(&change.namespace)],
             gets_all_values: hook["values"] == true && !sender.was_refused && !self.is_large(change),
         };
         audit.withhold(number, &mut event, &recipient, sent);

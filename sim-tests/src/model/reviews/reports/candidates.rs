@@ -132,20 +132,37 @@ impl<'a> Reports<'a> {
         self.model.executions.decisions.iter().try_for_each(|(at, decision)| self.check_pick(decision, *at))
     }
 
-    fn check_pick(&self, decision: &Decision, at: Duration) -> Result<(), String> {
-        let Decision { id, before, after, .. } = decision;
-        let added = &items(&after["canaries"])[items(&before["canaries"]).len()..];
-        let Some(first) = added.first() else { return Ok(()) };
-        // The leader has read this stage, and has then collected the reports.
+    /// Whether the leader can have had an objection to a namespace without canaries.
+    pub fn may_object(&self, decision: &Decision, at: Duration) -> bool {
+        let (_, states, collection) = self.round_of(decision, at);
+        let found = self.candidates(&decision.id, &states, &collection);
+        let scrutiny = Scrutiny { state: &self.model.state, id: &decision.id, states: &states, candidates: &found };
+        let has_canaries =
+            |namespace: &str| items(&decision.before["canaries"]).iter().any(|canary| canary[0] == namespace);
+        self.model.raise_to_default_stages().is_some()
+            && found.iter().any(|candidate| !has_canaries(candidate.namespace) && scrutiny.may_object(candidate))
+    }
+
+    /// The revision that began the stage of a decision, and the states and the reports that its leader can have read since.
+    fn round_of(&self, Decision { id, before, .. }: &Decision, at: Duration) -> (LogId, Vec<Cut>, Collection) {
         let is_of_stage = |change: &&Value| {
             ["rollout", "stage"].iter().all(|it| change["attempt"]["progress"][it] == before["progress"][it])
         };
         let mut rows = self.model.state.changes(id).filter_map(|it| it.after.as_deref());
         let since: LogId = rows.find(is_of_stage).and_then(revision).expect("a row had this attempt");
         let began = self.model.logs.entry(since).map(|it| it.seen).unwrap_or_default();
-        let home = self.model.state.latest(id).map_or(text(&first[0]), |change| text(&change["home"]));
-        let states = self.model.states_since(home, since, at);
-        let collection = Collection { began, ended: at, reached: BTreeSet::new(), unreachable: Vec::new() };
+        let mut rows = self.model.state.changes(id).filter_map(|change| change.after.as_deref());
+        let states = self.model.states_since(rows.next().map_or("", |change| text(&change["home"])), since, at);
+        (since, states, Collection { began, ended: at, reached: BTreeSet::new(), unreachable: Vec::new() })
+    }
+
+    fn check_pick(&self, decision: &Decision, at: Duration) -> Result<(), String> {
+        let Decision { id, before, after, .. } = decision;
+        let added = &items(&after["canaries"])[items(&before["canaries"]).len()..];
+        if added.is_empty() {
+            return Ok(());
+        }
+        let (since, states, collection) = self.round_of(decision, at);
         let found = self.candidates(id, &states, &collection);
         let scrutiny = Scrutiny { state: &self.model.state, id, states: &states, candidates: &found };
         let is_strict =

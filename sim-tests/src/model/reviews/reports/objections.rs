@@ -50,6 +50,13 @@ impl Scrutiny<'_> {
         certain.map(|candidate| candidate.principal).collect()
     }
 
+    /// Whether a candidate can be the reason for an objection to its namespace.
+    pub fn may_object(&self, candidate: &Candidate<'_>) -> bool {
+        let mut others = self.within(candidate.namespace).filter(|other| self.may_be_evidence(other));
+        let has_rival = self.may_be_evidence(candidate) && others.any(|other| other.principal != candidate.principal);
+        !self.must_be_evidence(candidate) || (has_rival && self.is_named(candidate.namespace).contains(&false))
+    }
+
     /// Checks the objection with which a node has refused a publishing.
     pub fn check_objection(&self, objection: &Objection) -> Result<(), String> {
         let namespace = objection.namespace().as_str();

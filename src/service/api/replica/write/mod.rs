@@ -294,7 +294,7 @@ impl Routing {
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
         // A large write waits for the others once, and keeps its place if it must be prepared again.
         let bytes = write.op.value_bytes();
-        let _place = if bytes >= LARGE_WRITE_BYTES.get() {
+        let mut place = if bytes >= LARGE_WRITE_BYTES.get() {
             let place = self.large.acquire_many((bytes.min(LARGE_WRITES_BYTES.get()) >> 10) as u32);
             match host.until(deadline, place).await {
                 Some(place) => Some(place.expect("it is never closed")),
@@ -313,8 +313,12 @@ impl Routing {
             let Some(_turn) = host.until(deadline, turn).await else {
                 return Attempt::Ended(Err(WriteError::Overloaded));
             };
-            if let Some(repeat) = Box::pin(self.repeat(request, write, vault, deadline)).await {
-                return repeat;
+            if let Some(receipt) = Box::pin(self.receipt(&request.actor, write)).await {
+                // A repeat adds nothing to the log, so the retries of slow writes must not lengthen their queue.
+                drop(place.take());
+                if let Some(repeat) = Box::pin(self.repeat(request, write, receipt, vault, deadline)).await {
+                    return repeat;
+                }
             }
             let prepare = async {
                 let sent = vault.keep_secrets(host, backend.state.view(), write, is_asked).await?;
@@ -342,7 +346,8 @@ impl Routing {
                 }
                 Attempt::Ended(Ok(Done::Written(Applied { outcome: Outcome::IdempotencyMismatch, .. }))) => {
                     // The first attempt may have been applied since, in another form.
-                    return Box::pin(self.repeat(request, write, vault, deadline)).await.unwrap_or(attempt);
+                    let Some(receipt) = Box::pin(self.receipt(&request.actor, write)).await else { return attempt };
+                    return Box::pin(self.repeat(request, write, receipt, vault, deadline)).await.unwrap_or(attempt);
                 }
                 _ => return attempt,
             }

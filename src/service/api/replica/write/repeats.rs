@@ -13,15 +13,15 @@ use crate::keys::StateView;
 use crate::model::{self, Applied, Command, Denial, Fingerprint, Op, Outcome, View, Write};
 
 impl Routing {
-    /// The first result of a write with values. `None` unless this node has its receipt.
+    /// The first result of a write, from its [receipt](Routing::receipt). `None` if that is of another request.
     pub(super) async fn repeat(
         &self,
         request: &LeaderRequest<Operation>,
         write: &Arc<Write>,
+        (revision, first): (LogId, Fingerprint),
         vault: &Arc<Vault>,
         deadline: Monotonic,
     ) -> Option<Attempt> {
-        let (revision, first) = self.receipt(&request.actor, write).await?;
         let write = match self.first_form(vault, write, first).await {
             Ok(write) => write?,
             Err(Unsealed::Denied(denial)) => return Some(self.denied(denial)),
@@ -52,7 +52,7 @@ impl Routing {
     }
 
     /// The revision and the fingerprint of the receipt for the idempotency key of a write with values.
-    async fn receipt(&self, actor: &str, write: &Write) -> Option<(LogId, Fingerprint)> {
+    pub(super) async fn receipt(&self, actor: &str, write: &Write) -> Option<(LogId, Fingerprint)> {
         let key = write.once.as_ref().filter(|_| !write.op.assignments().is_empty())?.key.clone();
         let actor = actor.to_owned();
         let read = move |view: &StateView| -> Result<_, StoreError> {
