@@ -40,7 +40,7 @@ def flat(value, path):
 def ini(name):
     parser = configparser.ConfigParser(interpolation=None)
     parser.read(name, encoding='utf-8')
-    return {{name: dict(parser[name]) for name in parser.sections() if len(parser[name])}}
+    return {{name: dict(parser[name]) for name in parser.sections()}}
 for name in map(str, range(int(sys.argv[1]))):
     try:
         print(json.dumps(flat({read}, []), default=repr, allow_nan=False))

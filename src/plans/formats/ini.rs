@@ -1,8 +1,11 @@
-//! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`.
+//! INI files. A key begins with the names of its section, which may be `[a]` or `[a "b"]`. A section without settings
+//! is the empty object, as in TOML.
+
+use std::collections::BTreeSet;
 
 use super::fingerprint::digest;
 use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped, ini_writer, nesting, spelling};
-use crate::wire::Labels;
+use crate::wire::{Labels, ValueType};
 
 const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
 const COMMENT: &str = "some programs read a comment here, others do not: remove it, or put the value in quotes";
@@ -14,6 +17,9 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
     // The digest of the header as it is written.
     let mut names = 0;
     let mut has_subsection = false;
+    // The current section until its first setting, and the names that an empty section cannot have as its key.
+    let mut empty: Option<Leaf> = None;
+    let mut taken = BTreeSet::new();
     for (number, line) in (1..).zip(from.lines()) {
         let indent = line.len() - line.trim_start().len();
         let line = line.trim();
@@ -28,8 +34,12 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
             (section, indent_of_name) = (start_of_keys(header, to.separator, number, parsed), None);
             has_subsection = header.split(']').next().is_some_and(|name| name.contains('"'));
             names = digest(header.split(']').next().map(str::trim));
+            leaves.extend(empty.take().map(|leaf| parsed.budget.admit(leaf)).transpose()?);
+            let name = section.as_deref().and_then(|start| start.strip_suffix(to.separator));
+            empty = name.filter(|_| !has_subsection).map(|name| empty_section(number, name));
             continue;
         }
+        taken.extend(empty.take().map(|leaf| leaf.key));
         let Some((name, written)) = line.split_once(['=', ':']) else {
             parsed.problems.add(number, "expected [section] or name = value");
             continue;
@@ -58,7 +68,17 @@ pub(super) fn leaves(from: &str, to: &Destination<'_>, parsed: &mut Parsed) -> R
         leaf.fingerprint.notation = has_quotes.into();
         leaves.push(parsed.budget.admit(leaf)?);
     }
+    leaves.extend(empty.map(|leaf| parsed.budget.admit(leaf)).transpose()?);
+    let is_section = |leaf: &Leaf| matches!(leaf.value, Ok((ValueType::Json, _)));
+    if leaves.iter().any(is_section) {
+        taken.extend(leaves.iter().filter(|leaf| !is_section(leaf)).map(|leaf| leaf.key.clone()));
+        leaves.retain(|leaf| !is_section(leaf) || taken.insert(leaf.key.clone()));
+    }
     Ok(leaves)
+}
+
+fn empty_section(line: usize, name: &str) -> Leaf {
+    Leaf::new(line, name.to_owned(), Ok((ValueType::Json, ini_writer::EMPTY_SECTION.to_owned())))
 }
 
 /// The label that keeps the first name of a key together: a section like `[auth.github]`, or a name before all sections.

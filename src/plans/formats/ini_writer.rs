@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{ini, is_unusual, spelling};
-use crate::wire::{Entry, Labels, nesting};
+use crate::wire::{Entry, Labels, ValueType, nesting};
+
+/// The value of the type `json` that stands for a section without settings.
+pub(super) const EMPTY_SECTION: &str = "{}";
 
 /// The section of a key, which is its first name, and the rest. A key with one name has no section.
 pub(crate) fn divide<'a>(key: &'a str, separator: &str, labels: Option<&Labels>) -> (&'a str, &'a str) {
@@ -18,10 +21,13 @@ pub(crate) fn divide<'a>(key: &'a str, separator: &str, labels: Option<&Labels>)
 pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
     let mut sections = BTreeMap::<&str, String>::new();
     for entry @ Entry { key, value_type, value, labels, .. } in entries {
+        if *value_type == ValueType::Json && value == EMPTY_SECTION && is_section(key) && !key.contains('"') {
+            sections.entry(key).or_default();
+            continue;
+        }
         let value = value_type.as_text(value);
         let (section, name) = divide(key, separator, labels.as_ref());
-        let is_section = section.trim() == section && !section.contains(']') && !section.split(' ').any(is_unusual);
-        if !is_section || !is_ini_name(name) || name.contains(':') || is_unusual(name) {
+        if !is_section(section) || !is_ini_name(name) || name.contains(':') || is_unusual(name) {
             return Err(format!("the key {key:?} is not a valid name in an INI file"));
         }
         if value.contains('\0') {
@@ -33,6 +39,10 @@ pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
     }
     let section = |(name, text): (&str, String)| if name.is_empty() { text } else { format!("[{name}]\n{text}") };
     Ok(sections.into_iter().map(section).collect::<Vec<_>>().join("\n"))
+}
+
+fn is_section(name: &str) -> bool {
+    name.trim() == name && !name.contains(']') && !name.split(' ').any(is_unusual)
 }
 
 /// PHP refuses these words as a name, and within a longer value without quotes.

@@ -190,7 +190,7 @@ impl Leaf {
                 self.value = self.value.and(Err("invalid character in the name of a variable".to_owned()));
                 false
             }
-            Source::Ini => is_unusual(key),
+            Source::Ini => is_unusual(key) && !matches!(self.value, Ok((ValueType::Json, _))),
             Source::Properties => key.starts_with(['"', '\'', '{', '<', '>', ';']),
             Source::Yaml => is_null && key.contains('='),
             _ => false,

@@ -107,7 +107,7 @@ fn only_a_repair_goes_back_without_stages_also_for_an_admin() {
     let change = admin.propose(draft(&[set("prod", "host", "db")]));
     admin.says(&format!("change publish {} --no-rollout", text(&change["id"])), 0, "published");
     admin.put("prod/url", "db://${host}");
-    let revert = format!("change revert {}", text(&change["id"]));
+    let revert = format!("change revert {} --allow-warning broken-reference", text(&change["id"]));
     admin.says(&revert, 5, "waits for a person");
     abort();
     admin.says(&format!("{revert} --no-rollout"), 0, "reverted");

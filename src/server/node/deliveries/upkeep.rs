@@ -50,13 +50,14 @@ async fn end(duties: Duties, ended: Arc<Record>) {
     let (view, before) = (main.view(), (LogIndex(revision.index.0 - 1), u32::MAX));
     let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
     let records = events.into_iter().map(AuditRecord::bare).collect();
-    let message = Message { revision, records, level: api.level(), ..Message::default() };
+    let message = Message { revision, records, ..Message::default() };
     // A restore fires nothing.
     let attempts =
         if Hook::is_paused(&ended, services.hooks.restored()) { 0 } else { LAST_MESSAGE_ATTEMPTS.get() as u32 };
     for number in 0..attempts {
         let hook = services.hook_credentials.open_hook(&record).await;
-        if hooks::send_message(host, services.hooks.receivers(), hook, message.clone()).await.0.is_delivered() {
+        let message = Message { level: api.level(), ..message.clone() };
+        if hooks::send_message(host, services.hooks.receivers(), hook, message).await.0.is_delivered() {
             break;
         }
         host.sleep(BACKOFF_MIN.get() * (1 << number)).await;
