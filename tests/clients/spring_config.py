@@ -44,7 +44,7 @@ async def follows_writes_deletes_and_a_rollback(trial: Trial) -> None:
     await shop.expect(size=4)
     for command, size in [
         ("set shop/prod pool.size 400", 400),
-        (f"rollback shop/prod --to {good['revision']} --yes", 4),
+        (f"rollback shop/prod --to {good['revision']} --yes --allow-warning no-entries", 4),
         ("set shop/prod pool.size 5", 5),
         ("delete shop/prod pool.size", 4),
     ]:

@@ -452,6 +452,8 @@ test("every member of a policy can be edited and seen, and saving loses none", a
     rollout,
     rolloutRequired: true,
     rolloutMinOutcomes: 30,
+    rolloutAcceptUnchecked: true,
+    spring: false,
   };
   await assertComplete({ SetPolicyRequest: policy, Rollout: rollout, RolloutStage: stage });
   await cluster.api("PUT policies/whole", { schemas: { port: { type: "integer" } } });
@@ -461,6 +463,8 @@ test("every member of a policy can be edited and seen, and saving loses none", a
     "The approval of an author": true,
     "Default stages": "5%:1m:zone=a",
     "Require these stages": true,
+    "Accept canaries that check nothing": true,
+    "No application reads this with Spring": true,
     "Principals of canaries": "canary",
     Timeout: "7m",
     "Tolerated share": "10%",

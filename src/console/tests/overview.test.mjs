@@ -128,6 +128,7 @@ test("a revert names conflicts, spans namespaces, and includes secrets only if a
   assert.deepEqual(await values("pay/us"), ["old", "new"]);
 
   await button(page, `Revert ${(await write("newest")).revision}`).click();
+  await accept(dialog);
   await button(dialog, "Revert").click({ trial: true });
   await cluster.set("pay/eu", { host: "meanwhile" });
   await button(dialog, "Revert").click();
