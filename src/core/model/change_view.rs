@@ -1,6 +1,6 @@
 //! What a reviewer sees of a change request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
 use serde::{Deserialize, Serialize};
@@ -11,8 +11,8 @@ use super::required_stages::RolloutTerms;
 use super::rollout::RolloutSummary;
 use super::veil::is_secret;
 use super::{
-    CHANGE_BYTES_MAX, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, Policies, Reach, Record,
-    TxnOp, View, lineage_in,
+    CHANGE_BYTES_MAX, Change, ChangeRequest, Compare, Edits, Entry, Key, KeyState, Namespace, Parties, Policies, Reach,
+    Record, TxnOp, View, lineage_in,
 };
 use crate::base::{Level, LogId, WallTime};
 
@@ -150,6 +150,25 @@ impl ChangeView {
             }
         }
         Ok(())
+    }
+
+    /// Hides the plain values of the entries that its step has just written as secrets, like a new override of one.
+    pub(super) fn veil_new_secrets(&mut self, changes: &[Change]) {
+        let written = changes.iter().filter_map(|change| match change {
+            Change::Key { state: KeyState::Live(entry), .. } if entry.content.is_sealed => Some(entry),
+            _ => None,
+        });
+        let secrets: BTreeSet<(&Namespace, &Key)> = written.map(|entry| (&entry.namespace, &entry.key)).collect();
+        for Entry { namespace, key, content, .. } in self.change.base.iter_mut().flatten() {
+            if secrets.contains(&(&*namespace, &*key)) {
+                content.veil();
+            }
+        }
+        for (namespace, key, content) in self.change.draft.txn.contents_mut() {
+            if secrets.contains(&(namespace, key)) {
+                content.veil();
+            }
+        }
     }
 
     /// The size of its values and comments.

@@ -19,18 +19,18 @@ impl Model {
     /// Checks each abort and each pass that a leader has decided.
     pub fn judge_endings(&self, reports: &Reports<'_>) -> Result<(), String> {
         let Reports { polls, machines, .. } = reports;
-        for (at, decision) in self.executions.decisions.iter().filter(|(_, it)| it.has_passed || it.has_failed) {
+        for (at, decision) in self.executions.decisions.iter().filter(|(_, it)| it.has_passed || it.failure.is_some()) {
             let Decision { id, before, after, .. } = decision;
             let now = self.latest_time(decision, *at, machines);
             let time = |member: &str| WallTime::parse(text(&before["progress"][member]));
-            if decision.has_failed {
+            if let Some(why) = &decision.failure {
                 let is_late = time("deadline").is_some_and(|deadline| deadline < now);
                 let has_cause = is_late
                     || blames_canaries(after, polls, *at)
                     || self.has_been_stale(decision, *at)
                     || reports.may_object(decision, *at);
                 if !has_cause {
-                    return Err(format!("{id} is aborted without a cause at {at:.3?}, before {now}: {after}"));
+                    return Err(format!("{id} is aborted without a cause at {at:.3?}, before {now} ({why}): {after}"));
                 }
             } else if time("bakingSince").zip(bake(before)).is_none_or(|(since, bake)| now < since.after(bake)) {
                 return Err(format!("a stage of {id} passes too early at {at:.3?}, before {now}: {before}"));

@@ -27,8 +27,8 @@ pub struct Decision {
     pub after: Value,
     /// Whether the stage, or its first wave, has passed.
     pub has_passed: bool,
-    /// Whether the leader has decided to abort.
-    pub has_failed: bool,
+    /// The reason that the leader has given for an abort.
+    pub failure: Option<String>,
     /// The namespaces that must get canaries in this stage, also if no instance there has its labels.
     pub bound: BTreeSet<String>,
 }
@@ -311,7 +311,7 @@ impl Writing<'_> {
             after,
             bound,
             has_passed: matches!(step, Pass(..)) || (matches!(step, Widen(..)) && has_time),
-            has_failed: matches!(step, Fail(..) | FailWith(..)),
+            failure: if let Fail(_, why) | FailWith(_, why, _) = step { Some(why.clone()) } else { None },
         }))
     }
 

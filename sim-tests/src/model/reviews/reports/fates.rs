@@ -200,7 +200,7 @@ impl Reports<'_> {
             processes: processes.values().map(Observed::of).collect(),
             goodbyes: goodbyes.map(|it| at.saturating_sub(it.exchange.began)).collect(),
             tolerance: at - round.began + 2 * self.machines.clock_error,
-            is_abort: decision.has_failed,
+            is_abort: decision.failure.is_some(),
             may_be_replacement: items(&decision.before["canaries"]).iter().any(has_left),
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Subject;
-use crate::base::LogId;
+use crate::base::{Level, LogId};
 use crate::model::apply::{ChangeDetails, Transition};
 use crate::model::resource::encode;
 use crate::model::{
@@ -107,7 +107,10 @@ impl<V: View> Transition<'_, V> {
             let bytes = if self.has_teams() { record.body.len() as u64 } else { 0 };
             self.new_record(closed(self.at), BTreeSet::new(), encode(&ClosedChange { id: id.name.clone(), bytes }))
         };
-        let shown = ChangeView::during(self.view, &record, Some(self.at))?;
+        let mut shown = ChangeView::during(self.view, &record, Some(self.at))?;
+        if self.view.level() >= Level::PRIVATE_PAST {
+            shown.veil_new_secrets(&self.keys);
+        }
         // No client gets the outcome of a leader's step.
         let is_of_leader = matches!(&self.command.write.op, Op::Rollout { step, .. } if step.is_of_leader());
         let shown = Box::new(if is_of_leader { shown } else { shown.with_reach(self.view)? });
