@@ -79,9 +79,13 @@ impl Duties {
 
     /// A write of the node itself.
     pub async fn write(&self, to: &ApiHandle, op: Op) -> Result<Applied, WriteError> {
+        self.send(to, op, OnFollower::Forward).await
+    }
+
+    async fn send(&self, to: &ApiHandle, op: Op, on_follower: OnFollower) -> Result<Applied, WriteError> {
         let request_id = RequestId::from_random(self.host.entropy.fork("duties").random());
         let (operation, actor) = (Write::from(op), "confman".to_owned());
-        to.write(LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None }).await
+        to.write(LeaderRequest { operation, actor, request_id, on_follower, trace: None }).await
     }
 }
 
@@ -103,6 +107,7 @@ impl Leader for Duties {
     }
 
     async fn propose(&self, op: Op) -> Result<Applied, WriteError> {
-        self.write(&self.api, op).await
+        // A deposed leader has decided from an old state, so its step must not reach the new leader.
+        self.send(&self.api, op, OnFollower::Refuse).await
     }
 }
