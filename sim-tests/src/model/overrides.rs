@@ -32,7 +32,27 @@ impl State {
         outer.is_some_and(|outer| outer["namespace"] != **namespace && outer["type"] == "json" && is_secret(outer))
     }
 
-    /// Whether that held just before one of the chosen changes up to `at`. A leader may have seen such a state.
+    /// The keys of the inherited secrets that an absent entry would enclose.
+    fn secrets_within<'a>(&'a self, name @ (namespace, outer): &Name, cut: &'a Cut) -> Vec<&'a str> {
+        if self.row(&Id::Entry(name.clone()), cut).is_some() {
+            return Vec::new();
+        }
+        let mut winners = self.winners(&self.sources(namespace, cut), cut);
+        winners.retain(|key, winner| {
+            enclosing_keys(key).any(|other| other == outer)
+                && winner.is_some_and(|entry| entry["namespace"] != **namespace && is_secret(entry))
+        });
+        winners.into_keys().collect()
+    }
+
+    /// Whether a new `json` value has a member with the key of an inherited secret.
+    fn has_secret_member(&self, name: &Name, content: &Content, cut: &Cut) -> bool {
+        let is_member = |key: &str| !member(&content.value, &key[name.1.len()..]).is_null();
+        content.value_type == "json" && self.secrets_within(name, cut).into_iter().any(is_member)
+    }
+
+    /// Whether a value could override a secret just before one of the chosen changes up to `at`. A leader may have seen
+    /// such a state.
     pub(super) fn inherited_secret_before(
         &self,
         name: &Name,
@@ -40,14 +60,16 @@ impl State {
         (logs, at): (&Logs, LogId),
         is_chosen: impl Fn(&Change) -> bool,
     ) -> bool {
+        let is_within = |key: &str, outer: &str| enclosing_keys(key).any(|other| other == outer);
         let matters = |change: &&Change| match &change.id {
             Id::Namespace(_) => true,
-            Id::Entry((_, key)) => *key == name.1 || enclosing_keys(&name.1).any(|outer| outer == key),
+            Id::Entry((_, key)) => *key == name.1 || is_within(&name.1, key) || is_within(key, &name.1),
             _ => false,
         };
         let changes = self.changes.iter().filter(matters).filter(|change| is_chosen(change));
-        let mut indexes = changes.filter_map(|change| logs.index_in(at.group(), change.stamp.at));
-        indexes.any(|index| index <= at.index.0 && self.inherits_secret(name, sealed, &logs.cut(at.group(), index - 1)))
+        let indexes = changes.filter_map(|change| logs.index_in(at.group(), change.stamp.at));
+        let mut cuts = indexes.filter(|index| *index <= at.index.0).map(|index| logs.cut(at.group(), index - 1));
+        cuts.any(|cut| self.inherits_secret(name, sealed, &cut) || !self.secrets_within(name, &cut).is_empty())
     }
 }
 
@@ -57,7 +79,10 @@ impl Writing<'_> {
         let secrets = ops.iter().filter(|(_, new)| new.as_ref().is_some_and(|new| new.secret == Some(true)));
         let mut sealed: Vec<Name> = secrets.map(|(name, _)| name.clone()).collect();
         sealed.extend_from_slice(self.sealed_in_log());
-        content.secret.is_none() && self.keeps_kinds() && self.state.inherits_secret(name, &sealed, &self.now())
+        content.secret.is_none()
+            && self.keeps_kinds()
+            && (self.state.inherits_secret(name, &sealed, &self.now())
+                || self.state.has_secret_member(name, content, &self.now()))
     }
 
     /// Whether the leader can have taken a value for such an override. `sealing.rs` limits how old its state can be.
@@ -119,4 +144,11 @@ impl Writing<'_> {
 
 fn is_declared(change: &Value, name: &Name) -> bool {
     change["plain"].as_array().is_some_and(|names| names.contains(&json!(name)))
+}
+
+/// The member of a JSON text at a path like `.hosts[0]`. Null if there is none.
+pub(super) fn member(document: &str, path: &str) -> Value {
+    let pointer = path.replace('/', "~1").replace(['.', ':', '['], "/").replace(']', "");
+    let document = serde_json::from_str::<Value>(document).unwrap_or_default();
+    document.pointer(&pointer).cloned().unwrap_or_default()
 }

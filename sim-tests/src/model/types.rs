@@ -3,9 +3,13 @@
 //! Source: the guide on the REST API, "Entries".
 
 use confman_core::base::Level;
+use confman_plans::plan::enclosing_keys;
+use serde_json::Value;
 
 use super::Expected;
+use super::environments::is_secret;
 use super::logs::{Does, Logs};
+use super::overrides::member;
 use super::request::{Content, Draft, Name, Ops, Step, Write};
 use super::state::{Id, text};
 use super::writes::Writing;
@@ -85,7 +89,12 @@ impl Writing<'_> {
                 None => self.state.latest(&Id::Entry(name)).map(|entry| text(&entry["type"]).to_owned()),
             }
         };
-        self.state.sources(namespace, &self.now()).into_iter().find_map(type_in).unwrap_or_else(|| "string".to_owned())
+        let sources = self.state.sources(namespace, &self.now());
+        let of_member = || {
+            let outer = enclosing_keys(key).find_map(|outer| self.state.winner(&sources, outer, &self.now()))?;
+            member_type(key, outer).filter(|_| outer["namespace"] != **namespace)
+        };
+        sources.iter().cloned().find_map(type_in).unwrap_or_else(|| of_member().unwrap_or("string").to_owned())
     }
 
     fn failed_condition(&self, write: &Write) -> Option<Expected> {
@@ -105,5 +114,19 @@ impl Writing<'_> {
             .ops
             .iter()
             .any(|((namespace, _), new)| new.is_some() && owners(namespace) != owners(text(&change["home"])))
+    }
+}
+
+/// The type of what a key overrides within a plain `json` entry. A null takes any value.
+pub(super) fn member_type(key: &str, outer: &Value) -> Option<&'static str> {
+    if outer["type"] != "json" || is_secret(outer) {
+        return None;
+    }
+    match member(text(&outer["value"]), &key[text(&outer["key"]).len()..]) {
+        Value::Null => None,
+        Value::Bool(_) => Some("boolean"),
+        Value::Number(_) => Some("number"),
+        Value::String(_) => Some("string"),
+        Value::Array(_) | Value::Object(_) => Some("json"),
     }
 }

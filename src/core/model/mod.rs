@@ -27,6 +27,7 @@ mod hook;
 mod inheritance;
 mod keyring;
 mod makers;
+mod members;
 mod membership;
 pub mod mentions;
 mod name;
@@ -93,6 +94,7 @@ pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, dep
 pub use keyring::Keyring;
 pub(crate) use makers::Parties;
 pub use makers::{Maker, Origin};
+pub use members::{MEMBER_SEPARATORS, enclosing_keys, member_at, member_type};
 pub use membership::Requester;
 #[cfg(feature = "node")]
 pub use name::UNPRINTABLE;
@@ -107,7 +109,7 @@ pub use once::{
 };
 pub use op::{CursorKey, Op};
 pub use outcome::{Applied, Outcome};
-pub use overrides::{Assignment, MEMBER_SEPARATORS, enclosing_keys, secret_overrides};
+pub use overrides::{Assignment, secret_overrides};
 pub use people::{ClaimValue, ClusterGrant, PrincipalName};
 pub use policy::Protection;
 pub use policy::{

@@ -1,24 +1,20 @@
 //! What a new entry takes from the one that it overrides. Apply and the leader ask the same functions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::LazyCell;
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 use std::slice::from_ref;
 
+use serde_json::Value;
+
 use super::{
-    ChangeRequest, Content, Key, KeyState, Namespace, Op, Resource, Step, TxnOp, ValueType, View, Write, lineage_in,
+    ChangeRequest, Content, Entry, Key, KeyState, MEMBER_SEPARATORS, Namespace, Op, Resource, Step, TxnOp, ValueType,
+    View, Write, enclosing_keys, lineage_in, member_at,
 };
 use crate::base::Level;
 use crate::base::limits::SECRET_BYTES_MAX;
 
-/// The characters that begin a member of a `json` entry within a key, like `servers[1].tls` within `servers`.
-pub const MEMBER_SEPARATORS: [char; 3] = ['.', ':', '['];
-
 /// The new content of an entry, with its names.
 pub type Assignment<'a> = (&'a Namespace, &'a Key, &'a Content);
-
-/// The keys that may enclose a key, the nearest first. The first one that exists decides.
-pub fn enclosing_keys(key: &str) -> impl Iterator<Item = &str> {
-    key.rmatch_indices(MEMBER_SEPARATORS).map(|(at, _)| &key[..at]).filter(|outer| Key::parse(outer).is_ok())
-}
 
 impl Op {
     /// The values that the operation itself contains, in the order of [`Op::contents_mut`].
@@ -76,47 +72,120 @@ pub fn secret_overrides<V: View>(
     let (sealed, plain): (Vec<Assignment<'_>>, Vec<_>) =
         assignments.iter().partition(|(.., content)| content.is_sealed);
     let sealed = sealed.into_iter().map(|(namespace, key, _)| (namespace, key)).collect();
+    let mut inherited = InheritedSecrets { view, sealed, within: BTreeMap::new() };
     let is_from_state = write.op.assignments().is_empty();
     for (namespace, key, content) in plain {
         // Such a value is plain in the state already, and a timer must be able to write it.
         let cannot_be_secret = is_from_state && content.value.len() > SECRET_BYTES_MAX;
-        if !cannot_be_secret && overrides_secret(view, (namespace, key), &ancestors[namespace], &sealed)? {
+        if !cannot_be_secret && inherited.is_overridden_by((namespace, key, content), &ancestors[namespace])? {
             found.insert((namespace.clone(), key.clone()));
         }
     }
     if found.is_empty() { Ok(found) } else { Ok(&found - &declared_plain(view, write)?) }
 }
 
-/// Whether an entry is new, and takes the place of an inherited secret or of a member of one. `sealed` has the secrets
-/// of the same write.
-fn overrides_secret<V: View>(
+/// The inherited `json` entry of which a new key overrides a member.
+pub(super) fn enclosing<V: View>(
     view: &V,
     (namespace, key): (&Namespace, &Key),
     ancestors: &[Namespace],
-    sealed: &BTreeSet<(&Namespace, &Key)>,
-) -> Result<bool, V::Error> {
-    if ancestors.is_empty() || stored(view, namespace, key)?.is_some() {
-        return Ok(false);
-    }
-    for ancestor in ancestors {
-        if sealed.contains(&(ancestor, key)) {
-            return Ok(true);
-        }
-        if let Some(inherited) = stored(view, ancestor, key)? {
-            return Ok(inherited.is_sealed);
-        }
+) -> Result<Option<Entry>, V::Error> {
+    if ancestors.is_empty() {
+        return Ok(None);
     }
     for outer in enclosing_keys(key.as_str()).flat_map(Key::parse) {
-        if stored(view, namespace, &outer)?.is_some() {
-            return Ok(false);
-        }
-        for ancestor in ancestors {
-            if let Some(inherited) = stored(view, ancestor, &outer)? {
-                return Ok(inherited.is_sealed && inherited.value_type == ValueType::Json);
-            }
+        if let Some(entry) = effective(view, (namespace, &outer), ancestors)? {
+            return Ok(Some(entry)
+                .filter(|entry| entry.namespace != *namespace && entry.content.value_type == ValueType::Json));
         }
     }
-    Ok(false)
+    Ok(None)
+}
+
+fn effective<V: View>(
+    view: &V,
+    (namespace, key): (&Namespace, &Key),
+    ancestors: &[Namespace],
+) -> Result<Option<Entry>, V::Error> {
+    for source in [namespace].into_iter().chain(ancestors) {
+        if let Some(entry) = view.key(source, key)?.and_then(KeyState::live) {
+            return Ok(Some(entry));
+        }
+    }
+    Ok(None)
+}
+
+/// Finds the secrets that the values of one write override.
+struct InheritedSecrets<'a, V> {
+    view: &'a V,
+    /// The secrets of the same write.
+    sealed: BTreeSet<(&'a Namespace, &'a Key)>,
+    /// The stored secrets whose keys are within a key. Each range is read once.
+    within: BTreeMap<(&'a Namespace, &'a Key), Vec<Key>>,
+}
+
+impl<'a, V: View> InheritedSecrets<'a, V> {
+    /// Whether an entry is new, and takes the place of an inherited secret or of a member of one.
+    fn is_overridden_by(&mut self, new: Assignment<'a>, ancestors: &'a [Namespace]) -> Result<bool, V::Error> {
+        let (view, (namespace, key, _)) = (self.view, new);
+        if ancestors.is_empty() || stored(view, namespace, key)?.is_some() {
+            return Ok(false);
+        }
+        if self.is_member_of(new, ancestors)? {
+            return Ok(true);
+        }
+        for ancestor in ancestors {
+            if self.sealed.contains(&(ancestor, key)) {
+                return Ok(true);
+            }
+            if let Some(inherited) = stored(view, ancestor, key)? {
+                return Ok(inherited.is_sealed);
+            }
+        }
+        Ok(enclosing(view, (namespace, key), ancestors)?.is_some_and(|outer| outer.content.is_sealed))
+    }
+
+    /// Whether a `json` value has a member with the key of an inherited secret. A null has nothing to hide.
+    fn is_member_of(&mut self, new: Assignment<'a>, ancestors: &'a [Namespace]) -> Result<bool, V::Error> {
+        let (view, (namespace, key, content)) = (self.view, new);
+        if content.value_type != ValueType::Json {
+            return Ok(false);
+        }
+        let document = LazyCell::new(|| serde_json::from_str::<Value>(&content.value).unwrap_or_default());
+        for ancestor in ancestors {
+            let secrets = match self.within.entry((ancestor, key)) {
+                btree_map::Entry::Occupied(known) => known.into_mut(),
+                btree_map::Entry::Vacant(unknown) => unknown.insert(secrets_within(view, ancestor, key)?),
+            };
+            for secret in secrets.iter() {
+                let member = member_at(&document, &secret.as_str()[key.as_str().len()..]);
+                if member.is_some_and(|member| !member.is_null())
+                    && effective(view, (namespace, secret), ancestors)?.is_some_and(|seen| seen.namespace == *ancestor)
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// The keys of the secrets of a namespace that `outer` encloses.
+fn secrets_within<V: View>(view: &V, namespace: &Namespace, outer: &Key) -> Result<Vec<Key>, V::Error> {
+    let mut secrets = Vec::new();
+    for separator in MEMBER_SEPARATORS {
+        let (prefix, mut after) = (format!("{}{separator}", outer.as_str()), None);
+        while let Some(state) = view.next_key(namespace, &prefix, after.as_ref())? {
+            after = Some(match state {
+                KeyState::Deleted(tombstone) => tombstone.key,
+                KeyState::Live(entry) => {
+                    secrets.extend(entry.content.is_sealed.then(|| entry.key.clone()));
+                    entry.key
+                }
+            });
+        }
+    }
+    Ok(secrets)
 }
 
 /// The entries for which a writer has said `"secret":false`: in this write, or in the draft that it publishes. An edit

@@ -1,4 +1,5 @@
-//! A value without a type keeps the type that its entry has or inherits. Any other new entry is a string.
+//! A value without a type keeps the type that its entry has or inherits, also as a member of a plain `json` entry. Any
+//! other new entry is a string.
 //!
 //! Such a value arrives as a string, and its fingerprint is that of a string. The leader gives it the type, and parses
 //! it, which needs the key of a secret. Apply only checks that the leader has seen the current type.
@@ -6,9 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
-use super::overrides::{Assignment, ancestors, stored};
-use super::{Key, Namespace, ValueType, View, Write};
+use super::overrides::{Assignment, ancestors, enclosing, stored};
+use super::{Key, Namespace, ValueType, View, Write, member_at, member_type};
 
 /// The values of a write that were sent without a type.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,8 +53,30 @@ pub fn kept_types<V: View>(view: &V, write: &Write) -> Result<BTreeMap<usize, Va
     }
     let assignments: Vec<Assignment<'_>> = new.iter().map(|(_, assignment)| *assignment).collect();
     let ancestors = ancestors(view, &assignments)?;
+    let mut by_outer = BTreeMap::new();
     for (position, (namespace, key, _)) in new {
-        kept.insert(position, inherited_type(view, key, &ancestors[namespace], &typed)?);
+        let inherited = inherited_type(view, key, &ancestors[namespace], &typed)?;
+        kept.insert(position, inherited.unwrap_or(ValueType::String));
+        if inherited.is_none()
+            && let Some(outer) = enclosing(view, (namespace, key), &ancestors[namespace])?
+            && !outer.content.is_sealed
+        {
+            let path = &key.as_str()[outer.key.as_str().len()..];
+            by_outer
+                .entry((outer.namespace, outer.key))
+                .or_insert((outer.content, Vec::new()))
+                .1
+                .push((position, path));
+        }
+    }
+    // Each document is parsed once. A null takes any value.
+    for (outer, paths) in by_outer.into_values() {
+        let document = serde_json::from_str::<Value>(&outer.value).unwrap_or_default();
+        for (position, path) in paths {
+            if let Some(member) = member_at(&document, path).filter(|member| !member.is_null()) {
+                kept.insert(position, member_type(member));
+            }
+        }
     }
     Ok(kept)
 }
@@ -63,16 +87,16 @@ fn inherited_type<V: View>(
     key: &Key,
     ancestors: &[Namespace],
     typed: &BTreeMap<(&Namespace, &Key), ValueType>,
-) -> Result<ValueType, V::Error> {
+) -> Result<Option<ValueType>, V::Error> {
     for ancestor in ancestors {
         if let Some(value_type) = typed.get(&(ancestor, key)) {
-            return Ok(*value_type);
+            return Ok(Some(*value_type));
         }
         if let Some(inherited) = stored(view, ancestor, key)? {
-            return Ok(inherited.value_type);
+            return Ok(Some(inherited.value_type));
         }
     }
-    Ok(ValueType::String)
+    Ok(None)
 }
 
 impl Write {

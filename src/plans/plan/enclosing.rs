@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::state::State;
 use super::types::Overridden;
 use super::{Plan, Step, kind};
-use crate::model::{MEMBER_SEPARATORS, enclosing_keys};
+use crate::model::{enclosing_keys, member_at, member_type};
 use crate::wire::{Entry, NewValue, PlanNote, ValueType};
 
 /// The place of a new key in the inherited entry that encloses it.
@@ -26,19 +26,16 @@ pub(super) fn document(entry: &Entry) -> Option<Value> {
 
 impl<'a> Enclosed<'a> {
     /// `outer` has one of the [`enclosing_keys`] of `key`, and `value` is its [`document`].
-    pub fn new(key: &str, outer: &'a Entry, mut value: Option<&Value>) -> Enclosed<'a> {
+    pub fn new(key: &str, outer: &'a Entry, value: Option<&Value>) -> Enclosed<'a> {
         let path = &key[outer.key.len()..];
-        let mut replaces_list = outer.secret && path.starts_with("[0]");
-        for name in path.split(MEMBER_SEPARATORS).skip(1) {
-            let index = name.strip_suffix(']').and_then(|digits| digits.parse::<usize>().ok());
-            replaces_list |= index == Some(0) && value.and_then(|list| list.get(0_usize)).is_some();
-            value = match index {
-                Some(index) => value.and_then(|list| list.get(index)),
-                None => value.and_then(|object| object.get(name)),
-            };
-        }
-        let member =
-            value.map(|value| Overridden { value_type: type_of(value), is_null: value.is_null(), is_inherited: true });
+        let at = |path: &str| member_at(value?, path);
+        let has_first_item = |(start, item): (usize, &str)| at(&path[..start + item.len()]).is_some();
+        let replaces_list = (outer.secret && path.starts_with("[0]")) || path.match_indices("[0]").any(has_first_item);
+        let member = at(path).map(|value| Overridden {
+            value_type: type_of(value),
+            is_null: value.is_null(),
+            is_inherited: true,
+        });
         Enclosed { outer, member, replaces_list }
     }
 
@@ -115,10 +112,5 @@ impl Plan {
 }
 
 fn type_of(value: &Value) -> ValueType {
-    match value {
-        Value::Bool(_) => ValueType::Boolean,
-        Value::Number(_) => ValueType::Number,
-        Value::String(_) => ValueType::String,
-        Value::Null | Value::Array(_) | Value::Object(_) => ValueType::Json,
-    }
+    member_type(value).into()
 }

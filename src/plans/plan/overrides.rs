@@ -8,15 +8,20 @@ use super::{Plan, Step, Wanted, kind, wishes};
 
 /// Gives each value without a type that of its entry. A value that does not fit is a problem.
 pub(super) fn with_kept_types(state: &State, mut wanted: Wanted) -> Wanted {
+    let untyped = wanted.steps.iter().filter(|step| step.new.as_ref().is_some_and(|new| new.keeps_type));
+    let enclosed = state.enclosed(untyped.map(|step| (step.namespace.as_str(), step.key.as_str())));
+    let mut members = (0..).map(|n| enclosed.get(&n)?.member.filter(|member| !member.is_null));
     wanted.steps.retain_mut(|step| {
         let Some(new) = step.new.as_mut().filter(|new| new.keeps_type) else { return true };
         new.keeps_type = false;
-        let Some(old) = state.effective(&step.namespace, &step.key) else { return true };
-        new.value_type = old.value_type;
+        let of_member = members.next().flatten().map(|member| member.value_type);
+        let of_entry = state.effective(&step.namespace, &step.key).map(|entry| entry.value_type);
+        let Some(kept) = of_entry.or(of_member) else { return true };
+        new.value_type = kept;
         if wishes::check_new(new).is_ok() {
             return true;
         }
-        let name = old.value_type.as_str();
+        let name = kept.as_str();
         let why =
             format!("the entry has the type {name}, and the value is not valid {name}. To change the type, name it");
         wanted.notes.problems.push(step.note(kind::INVALID, why));

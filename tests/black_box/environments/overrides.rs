@@ -28,11 +28,20 @@ fn a_new_override_of_a_secret_is_a_secret_by_every_way_in() {
         admin.put_secret(&format!("base/{key}"), "of the base");
     }
     put(&admin, "base/login", json!({ "value": "{}", "type": "json", "secret": true }));
+    for key in ["db.dsn", "mail.dsn", "queue.dsn"] {
+        admin.put_secret(&format!("base/{key}"), "of the base");
+    }
     admin.put("app/old", "before the parent");
     admin.inherit("app", &["base"]).expect(200);
 
     admin.put("app/put", MISTAKE);
     admin.put("app/login.user", MISTAKE);
+    for (key, document) in
+        [("db", json!({ "dsn": MISTAKE })), ("mail", json!({ "host": "a" })), ("queue", json!({ "dsn": null }))]
+    {
+        let stored = put(&admin, &format!("app/{key}"), json!({ "value": document.to_string(), "type": "json" }));
+        assert_eq!(stored["secret"] == true, key == "db", "{key}");
+    }
     let in_base = json!({ "set": { "namespace": "base", "key": "both", "value": "new", "secret": true } });
     let ops = [set("app", "txn", MISTAKE), set("app", "both", MISTAKE), in_base];
     admin.send("POST txn", json!({ "ops": ops })).expect(200);
@@ -82,6 +91,7 @@ fn a_value_without_a_type_keeps_the_own_or_inherited_one() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
     put(&admin, "base/on", json!({ "value": "true", "type": "boolean" }));
+    put(&admin, "base/db", json!({ "value": r#"{"tls":true,"ports":[1],"host":null}"#, "type": "json" }));
     put(&admin, "base/pin", json!({ "value": "1234", "type": "number", "secret": true }));
     admin.inherit("app", &["base"]).expect(201);
     let type_of = |path: &str| text(&admin.get(&format!("config/{path}"))["type"]).to_owned();
@@ -92,6 +102,7 @@ fn a_value_without_a_type_keeps_the_own_or_inherited_one() {
     for (request, body) in [
         ("PUT config/app/on", json!({ "value": "False" })),
         ("PUT config/base/on", json!({ "value": "False", "type": null })),
+        ("PUT config/app/db.tls", json!({ "value": "False" })),
         ("PUT config/app/pin", json!({ "value": MISTAKE })),
         ("PUT config/base/pin", json!({ "value": MISTAKE, "secret": true })),
         ("POST txn", json!({ "ops": [set("app", "new", "x"), set("app", "on", "False")] })),
@@ -101,6 +112,15 @@ fn a_value_without_a_type_keeps_the_own_or_inherited_one() {
         assert!(text(&problem["detail"]).contains(r#""type":"string""#) && !problem.to_string().contains(MISTAKE));
     }
     admin.send_with("PUT config/base/on", &[("If-None-Match", "*")], json!({ "value": "False" })).expect(412);
+
+    for (key, value, kept) in
+        [("db.tls", "false", "boolean"), ("db.ports[0]", "2", "number"), ("db.host", "a", "string")]
+    {
+        let edits = json!({ "namespace": "app", "edits": [{ "key": key, "set": { "value": value } }] });
+        assert_eq!(admin.send("POST plans", edits).json()["steps"][0]["after"]["type"], kept);
+        admin.send("POST txn", json!({ "ops": [set("app", key, value)] })).expect(200);
+        assert_eq!(type_of(&format!("app/{}", key.replace('[', "%5B").replace(']', "%5D"))), kept);
+    }
 
     let once = || admin.send_with("PUT config/app/on", &[("Idempotency-Key", "off")], json!({ "value": "false" }));
     let first = once().expect(201).json();

@@ -15,6 +15,7 @@ use crate::model::parse::content;
 use crate::model::request::{Content, Moment, Ops};
 use crate::model::reviews::changes::name;
 use crate::model::state::text;
+use crate::model::types::member_type;
 use crate::model::versions;
 use crate::model::writes::content_of;
 use crate::model::writes::nesting::{named_label, with_label};
@@ -201,8 +202,9 @@ impl Wish {
                 None => Decision::Nothing,
                 Some(None) => Decision::Delete,
                 Some(Some(new)) => {
-                    let kept =
-                        effective.filter(|_| new.keeps_type).map_or(&*new.value_type, |entry| text(&entry["type"]));
+                    let of_member = || member_type(key, state.enclosing?);
+                    let kept = effective.map(|entry| text(&entry["type"])).or_else(of_member);
+                    let kept = kept.filter(|_| new.keeps_type).unwrap_or(&new.value_type);
                     let new = Content { value_type: kept.to_owned(), keeps_type: false, ..new.clone() };
                     if new.has_its_type() && !new.has_duplicate_keys() {
                         Decision::Set(new)

@@ -155,10 +155,15 @@ proptest! {
         if let Some(stopped) = states.get(stop) {
             let rest = stopped.plan(choice.wish(&model));
             let resumed = stopped.run(&rest, &rest.direct(apart).writes).pop().unwrap_or(stopped.clone());
-            // A new entry is a secret if it overrides one when it is planned. That can hold for a part of the way only.
+            // A new entry may be a secret because of one that it overrides for a part of the way only.
+            let overrides_at_end = |entry: &Entry| {
+                let stored = |source: &&str| end.entries.get(&((*source).to_owned(), entry.key.clone()));
+                plan.family.lineage(&entry.namespace)[1..].iter().find_map(stored).is_some_and(|inherited| inherited.secret)
+            };
             let may_override = |entry: &Entry| {
                 let mut secrets = model.entries.values().chain(end.entries.values()).filter(|other| other.secret);
                 !model.entries.contains_key(&(entry.namespace.clone(), entry.key.clone()))
+                    && !overrides_at_end(entry)
                     && secrets.any(|other| other.key == entry.key && other.namespace != entry.namespace)
             };
             let content = |entry: &Entry| {

@@ -253,6 +253,17 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "new overrides",
+        &[Files, Parents, Secrets],
+        &[
+            "inherit delete ^set+type set+untyped|txn+untyped get",
+            "inherit ^set+nestedKey+document ^set+nestedKey+document ^delete+nestedKey ^delete+nestedKey \
+             set+nestedKey+untyped set+nestedKey+untyped delete+nestedKey delete+nestedKey delete+nestedKey",
+            "inherit ^set+nestedKey+sealed ^delete+nestedKey set+nestedKey+document set+nestedKey+document \
+             delete+nestedKey delete+nestedKey delete+nestedKey",
+        ],
+    ),
+    quick(
         "layers",
         &[Files, Parents],
         &[

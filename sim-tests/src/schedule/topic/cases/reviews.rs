@@ -54,6 +54,20 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "keys of a team's admin",
+        &[Reviews],
+        &[
+            "revokeKey createAdmin requireApprovals createReviewer+ownKey rotateReviewer+ownKey propose+small+ownKey \
+             approve approve change publish reject",
+            "requireApprovals propose+small approve+ownKey approve change publish reject",
+        ],
+    ),
+    quick(
+        "strangers",
+        &[Rollouts],
+        &["revokeKey createKey+spanning propose+small+rollout poll poll+ownKey publish change abort reject"],
+    ),
+    quick(
         "edited drafts",
         &[Reviews, Secrets],
         &[
