@@ -57,8 +57,11 @@ fn an_import_of_an_export_changes_nothing_or_the_export_says_so() {
         assert_eq!(user.import("file", file, &["--format", format, "--prune"], 0).0, "", "{format}");
     }
     for format in ["env", "dotenv"] {
-        assert!(user.run(&["export", "app", "--format", format], 0).1.contains("--prune deletes: limits, limits.a"));
+        let (file, notes) = user.run(&["export", "app", "--format", format], 0);
+        assert!(notes.contains("has the names of the variables for: limits, limits.a"), "{format}: {notes}");
+        assert_eq!(user.import(".env", file, &["--prune"], 0).0, "", "{format}");
     }
+    assert_eq!(user.import(".env", "TEXT=other\n", &[], 0).0, "updated\tapp\ttext\n");
     // A changed member changes the one entry.
     assert_eq!(user.import("a.yaml", "limits:\n  per day: 5\n", &[], 0).0, "updated\tapp\tlimits\n");
     assert_eq!(user.get("limits"), r#"{"per day":5}"#);

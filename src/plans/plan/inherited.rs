@@ -13,7 +13,7 @@ use crate::formats::spelling::Spelling;
 use crate::formats::{Line, Source, existing};
 use crate::model::enclosing_keys;
 use crate::wire::nesting::names;
-use crate::wire::{Entry, ValueType, Variables};
+use crate::wire::{Entry, ValueType};
 
 /// What the namespaces of one file inherit.
 pub(super) struct Inherited<'a> {
@@ -22,26 +22,14 @@ pub(super) struct Inherited<'a> {
     separator: String,
     /// Whether the file says how its keys are nested.
     tells_nesting: bool,
-    /// For a `.env` file: the inherited entries by their variables.
-    variables: BTreeMap<String, &'a Entry>,
     /// The inherited `json` entries that have been parsed.
     documents: BTreeMap<(&'a str, &'a str), Option<Value>>,
 }
 
 impl<'a> Inherited<'a> {
     pub fn new(state: &'a State, options: &FileOptions, source: Source, tells_nesting: bool) -> Inherited<'a> {
-        let mut variables = BTreeMap::new();
-        if let Some(namespace) = options.namespace.as_deref().filter(|_| source == Source::Env) {
-            for ancestor in state.family.lineage(namespace).into_iter().skip(1) {
-                for entry in state.entries(ancestor).filter(|entry| state.own(namespace, &entry.key).is_none()) {
-                    if let Ok(name) = Variables::name_of(&entry.key, Variables::keeps_name(entry.labels.as_ref())) {
-                        variables.entry(name).or_insert(entry);
-                    }
-                }
-            }
-        }
         let separator = options.separator().to_owned();
-        Inherited { state, source, separator, tells_nesting, variables, documents: BTreeMap::new() }
+        Inherited { state, source, separator, tells_nesting, documents: BTreeMap::new() }
     }
 
     /// The inherited entry that an item stands for.
@@ -49,7 +37,7 @@ impl<'a> Inherited<'a> {
         if self.state.own(&line.namespace, &line.key).is_some() {
             return None;
         }
-        self.state.effective(&line.namespace, &line.key).or_else(|| self.variables.get(&line.key).copied())
+        self.state.effective(&line.namespace, &line.key)
     }
 
     /// Whether the namespace inherits the value of an item, as an entry or as a member of one.

@@ -259,7 +259,7 @@ async fn want_files<S: Source>(
     }
     load(source, &mut state, parents).await?;
     let read_again = move |state: &State| {
-        let files = Vec::from_iter(files.into_iter().map(|file| file.fitted(state)));
+        let files = files.into_iter().map(|file| file.fitted(state).with_keys_of_variables(state)).collect::<Vec<_>>();
         (masked(state, files.iter().flat_map(|file| file.secrets_to_set(state))), files)
     };
     let (mut state, (secrets, files)) = with(source, state, read_again).await;

@@ -8,7 +8,7 @@ use crate::cli::output;
 use crate::client::Client;
 use crate::formats::{self, Destination, Line, Source, existing};
 use crate::plan::{is_unchanged, is_within};
-use crate::wire::{Entry, Namespace, Policy, ValueType};
+use crate::wire::{Entry, Namespace, Policy, ValueType, Variables};
 
 /// Maximum number of keys that a note names.
 const KEYS_SHOWN: usize = 10;
@@ -53,13 +53,17 @@ pub(super) fn notes((format, separator): (&str, &str), namespace: &str, text: &s
     };
     let mut lines: BTreeMap<String, Line> = parsed.lines.into_iter().map(|line| (line.key.clone(), line)).collect();
     let (mut missing, mut changed, mut retyped, mut unlabelled) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let mut renamed = Vec::new();
     let splits_objects = matches!(source, Source::Yaml | Source::Json | Source::Toml);
     for entry in entries {
         let key = entry.key.as_str();
-        let Some(mut line) = lines.remove(key) else {
+        let variable = Variables::name_of(key, Variables::keeps_name(entry.labels.as_ref())).ok();
+        let name = variable.as_deref().filter(|_| source == Source::Env).unwrap_or(key);
+        let Some(mut line) = lines.remove(name) else {
             missing.push(key);
             continue;
         };
+        renamed.extend((name != key).then_some(key));
         let is_split =
             splits_objects && entry.value_type == ValueType::Json && objects.binary_search(&entry.key).is_ok();
         retyped.extend((is_split || line.value_type != entry.value_type).then_some(key));
@@ -69,13 +73,10 @@ pub(super) fn notes((format, separator): (&str, &str), namespace: &str, text: &s
         existing::fit(&mut line, entry, source);
         changed.extend((!is_unchanged(entry, &line.into_parts().2)).then_some(key));
     }
-    let of_missing = match source {
-        Source::Env => "an import creates entries with the names of the variables, and --prune deletes",
-        _ => "an import does not restore",
-    };
     let lists = [
-        (of_missing, missing),
+        ("an import does not restore", missing),
         ("an import changes", changed),
+        ("an import into another namespace has the names of the variables for", renamed),
         ("an import into another namespace loses the types of", retyped),
         ("an import into another namespace loses the labels of", unlabelled),
     ];

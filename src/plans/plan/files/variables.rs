@@ -1,6 +1,6 @@
 //! What the variables of a `.env` file need besides their values: their names, and the secrecy of what they copy.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{File, FileOptions, changing_meaning};
 use crate::formats::{Line, Source};
@@ -10,6 +10,42 @@ use crate::plan::{Step, kind};
 use crate::wire::{NewValue, PlanNote, Variables};
 
 impl File {
+    /// Gives a variable the key of the entry that it comes from, like `db.port` for `DB_PORT`.
+    pub(in crate::plan) fn with_keys_of_variables(mut self, state: &State) -> File {
+        let is_env = self.parsed.source == Some(Source::Env) && self.has_way_back();
+        let Some(namespace) = self.options.namespace.as_deref().filter(|_| is_env) else { return self };
+        let names: BTreeSet<&str> = self.parsed.lines.iter().map(|line| line.key.as_str()).collect();
+        let mut keys = BTreeMap::new();
+        for entry in state.family.lineage(namespace).into_iter().flat_map(|source| state.entries(source)) {
+            let Ok(name) = Variables::name_of(&entry.key, Variables::keeps_name(entry.labels.as_ref())) else {
+                continue;
+            };
+            let stays_secret =
+                entry.secret || self.options.makes_secret(&entry.key) || !self.options.makes_secret(&name);
+            if names.contains(name.as_str())
+                && !names.contains(entry.key.as_str())
+                && stays_secret
+                && state.effective(namespace, &name).is_none()
+                && state.effective(namespace, &entry.key) == Some(entry)
+            {
+                keys.entry(name).or_insert(&entry.key);
+            }
+        }
+        let rename = |name: &mut String| {
+            if let Some(key) = keys.get(name) {
+                name.clone_from(key);
+            }
+        };
+        self.parsed.lines.iter_mut().for_each(|line| rename(&mut line.key));
+        for (mut name, mut replaced) in std::mem::take(&mut self.parsed.replaced) {
+            rename(&mut name);
+            replaced.sources =
+                replaced.sources.iter().map(|name| keys.get(name).map_or(name, |key| key).clone()).collect();
+            self.parsed.replaced.insert(name, replaced);
+        }
+        self
+    }
+
     /// Gives back the variables of a value if its entry has them, for a reader that resolves references. Otherwise
     /// returns whether a secret was copied into it.
     pub(super) fn fit_variables(&self, line: &mut Line, state: &State) -> bool {
