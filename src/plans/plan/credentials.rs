@@ -194,7 +194,7 @@ fn has_vague_ending(words: &[String]) -> bool {
 }
 
 /// Whether it is one word in which digits and letters take turns, as in `Xk29fjq0Lm`. In `oauth2-sha256` they do not.
-fn looks_random(value: &str) -> bool {
+pub(super) fn looks_random(value: &str) -> bool {
     let is_turn = |pair: &&[u8]| pair[0].is_ascii_digit() && pair[1].is_ascii_alphabetic();
     value.len() >= 10 && !value.contains([' ', '\n']) && value.as_bytes().windows(2).filter(is_turn).count() >= 2
 }
@@ -217,11 +217,12 @@ fn is_setting(value: &str) -> bool {
     let is_url =
         value.split_once("://").is_some_and(|(scheme, _)| scheme.bytes().all(|byte| byte.is_ascii_lowercase()));
     let is_location = is_path || is_url || LOCATIONS.iter().any(|start| value.starts_with(start));
-    let is_location = is_location || FILE_ENDINGS.iter().any(|end| value.ends_with(end));
+    let is_name = value.contains('/') || !looks_random(value);
+    let is_location = is_location || (is_name && FILE_ENDINGS.iter().any(|end| value.ends_with(end)));
     // The name of a header, a rate, or a parameter of SQL or of `printf`.
     let is_rate =
         ["/s", "/sec", "/min", "/h", "/hour"].iter().any(|unit| value.strip_suffix(unit).is_some_and(is_quantity));
-    let is_syntax = value.starts_with("X-") || value.starts_with("? ") || value == "%s" || is_rate;
+    let is_syntax = (is_name && value.starts_with("X-")) || value.starts_with("? ") || value == "%s" || is_rate;
     let is_label = value.contains(' ') && !value.contains('\n') && value.to_ascii_lowercase().contains("password");
     let is_switch = SWITCHES.iter().any(|word| value.eq_ignore_ascii_case(word));
     !is_content(value)
@@ -354,6 +355,12 @@ mod tests {
             ("REDIS_AUTH", Text, "Xk29fjq0Lm"),
             ("passwords[0]", Text, "Xk29fjq0Lm"),
             ("db.pw", Text, "lantern"),
+            ("db.password", Text, "@Xk29fjq0Lm@"),
+            ("db.password", Text, "%Xk29fjq0Lm%"),
+            ("db.password", Text, "<Xk29fjq0Lm>"),
+            ("db.password", Text, "ref+lantern"),
+            ("db.password", Text, "X-Xk29fjq0Lm"),
+            ("db.password", Text, "Xk29fjq0Lm.key"),
         ] {
             assert!(strong_evidence(key, value_type, value).is_some(), "{key} {value}");
         }

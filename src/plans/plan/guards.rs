@@ -27,8 +27,8 @@ impl Plan {
         found
     }
 
-    /// The secrets that give way to an unusable value of another layer: by a delete, by new parents, or by a write to an
-    /// earlier parent. The value of a stored secret is unknown.
+    /// The secrets that give way to an unusable value of another layer: by a delete, or by a write to an earlier
+    /// parent. The value of a stored secret is unknown.
     pub(super) fn displaced_secrets(&self, affected: &[&str]) -> Vec<PlanNote> {
         let secrets_of = |source: &str| self.state.entries(source).filter(|entry| entry.secret).collect();
         let mut secrets = BTreeMap::<&str, Vec<&Entry>>::new();

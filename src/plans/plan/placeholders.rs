@@ -1,6 +1,6 @@
 //! Recognises what stands in the place of a password: a placeholder, a reference or ciphertext.
 
-use super::credentials::{is_credential_name, letters};
+use super::credentials::{is_credential_name, letters, looks_random};
 
 /// What people write until they have the real value, in lower case and without separators.
 #[rustfmt::skip]
@@ -24,21 +24,13 @@ const CIPHERTEXTS: &[&str] = &[
 pub(super) fn is_reference(value: &str) -> bool {
     let is_variable =
         |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-    let brackets = [
-        ("${", "}"),
-        ("$(", ")"),
-        ("{{", "}}"),
-        ("#{", "}"),
-        ("<", ">"),
-        ("%", "%"),
-        ("%(", ")s"),
-        ("__", "__"),
-        ("#{", "}#"),
-        ("@", "@"),
-        ("op://", ""),
-        ("ref+", ""),
-    ];
-    let is_enclosed = brackets.iter().any(|(start, end)| value.starts_with(start) && value.ends_with(end));
+    let has = |(start, end): &(&str, &str)| value.starts_with(start) && value.ends_with(end);
+    let brackets = [("${", "}"), ("$(", ")"), ("{{", "}}"), ("#{", "}"), ("%(", ")s"), ("#{", "}#"), ("op://", "")];
+    // A generated password can begin and end with these too.
+    let marks = [("<", ">"), ("%", "%"), ("__", "__"), ("@", "@")];
+    let is_enclosed = brackets.iter().any(has)
+        || (marks.iter().any(has) && !looks_random(value))
+        || (value.starts_with("ref+") && value.contains("://"));
     let is_document = value.contains('\n') || value.rfind("</").is_some_and(|at| at > 0);
     (is_enclosed && !is_document) || value.strip_prefix('$').is_some_and(is_variable)
 }
