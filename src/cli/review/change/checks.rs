@@ -6,9 +6,8 @@ use crate::client::Client;
 use crate::plan::{self, Pace, Revert, Secrets, Wish, kind};
 use crate::wire::{ChangeRequest, ChangeState, PlanNote};
 
-/// Reads a change. If its node could not check all of a draft, the command reads the entries and checks them itself.
-pub(super) async fn fetch_checked(client: &Client, id: &str) -> Result<ChangeRequest, Failure> {
-    let mut change = fetch(client, id).await?;
+/// If the node could not check all of a draft, the command reads the entries and checks them itself.
+pub(super) async fn checked(client: &Client, mut change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     if change.warnings.iter().any(|warning| warning.kind == kind::UNCHECKED) {
         let ops = change.diff.iter().map(plan::operation_of).collect();
         let own = Box::pin(plan::read_and_check(client, ops, Secrets::Masked)).await?;

@@ -29,9 +29,10 @@ pub(super) fn publish(
 ) -> Result<(), Failure> {
     let (Decision { id, options, .. }, format) = (decision, decision.options.format()?);
     let (old, forecast) = options.run(async |client| {
-        let old = match checks::fetch_checked(&client, id).await {
+        let old = match fetch(&client, id).await {
+            Ok(change) => Ok(checks::checked(&client, change).await?),
             Err(failure) if failure.exit_code == UNAVAILABLE => return Err(failure),
-            old => old,
+            Err(failure) => Err(failure),
         };
         let draft = old.as_ref().ok().filter(|it| it.state == ChangeState::Draft && !no_rollout);
         let Some(draft) = draft else { return Ok((old, Vec::new())) };
