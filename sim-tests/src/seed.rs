@@ -7,9 +7,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The random stream for a seed and a label. The same arguments always return the same stream.
 pub fn stream(seed: u64, label: &str) -> StdRng {
     let mut key = [0u8; 32];
-    for (i, part) in key.chunks_exact_mut(8).enumerate() {
+    for (i, part) in key.as_chunks_mut().0.iter_mut().enumerate() {
         let hash = xxh3_64_with_seed(label.as_bytes(), seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ i as u64);
-        part.copy_from_slice(&hash.to_le_bytes());
+        *part = hash.to_le_bytes();
     }
     StdRng::from_seed(key)
 }

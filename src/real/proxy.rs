@@ -81,7 +81,10 @@ mod tests {
     /// The request that a proxy gets, and the result if it sends this response.
     async fn exchange(response: &str) -> (String, Result<(), String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let proxies = Matcher::builder().all(format!("http://user:pass@{}", listener.local_addr().unwrap())).build();
+        let proxies = Matcher::builder()
+            .all(format!("http://user:pass@{}", listener.local_addr().unwrap()))
+            .build_strict()
+            .unwrap();
         let proxy = proxies.intercept(&Uri::from_static("https://a.test")).unwrap();
         let url = HttpUrl::parse("https://a.test").unwrap();
         let serve = async {

@@ -165,9 +165,10 @@ fn check_hash(event: &Value) -> Result<(), String> {
     let members =
         BTreeMap::from_iter(HASHED.into_iter().filter_map(|member| Some((member, event.get(member)?.as_str()?))));
     let digits = text(&event["previousHash"]);
-    let previous = (0..digits.len() / 2).filter_map(|n| u8::from_str_radix(digits.get(2 * n..2 * n + 2)?, 16).ok());
-    let hash = Sha256::new_with_prefix(Vec::from_iter(previous)).chain_update(json!(members).to_string()).finalize();
-    if event["hash"] == format!("{hash:x}") { Ok(()) } else { Err(format!("the hash of {event} must be {hash:x}")) }
+    let previous = hex::decode(digits).unwrap_or_default();
+    let hash = Sha256::new_with_prefix(previous).chain_update(json!(members).to_string()).finalize();
+    let hash = hex::encode(hash);
+    if event["hash"] == hash { Ok(()) } else { Err(format!("the hash of {event} must be {hash}")) }
 }
 
 fn passes(event: &Value, (name, wanted): &(&str, String)) -> bool {
@@ -207,7 +208,7 @@ impl Reading<'_> {
         // A search reads in several steps, and has the version of the first.
         let is_search = !filters.is_empty() || heir.is_some();
         let own_floor = if is_search { logs.floor_by(GroupId::MAIN, ended) } else { 0 };
-        let audit = Audit { state, logs, version: Some(version).filter(|_| !logs.has_groups()), own_floor, applied };
+        let audit = Audit { state, logs, version: (!logs.has_groups()).then_some(version), own_floor, applied };
         let cut = position.cut.clone();
         let inheritance = inheritance(&cut);
         let is_shown = |number: usize| {

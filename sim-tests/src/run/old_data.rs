@@ -168,7 +168,7 @@ async fn strike(cluster: &Cluster, rng: &mut StdRng) {
 /// Sends reads and writes to the members until it is aborted, and checks that an old level refuses them.
 async fn ask(cluster: Cluster, laws: Laws) {
     let mut rng = stream(cluster.world().seed, "client/old-data");
-    for number in 0.. {
+    for number in 0..=u64::MAX {
         sleep(Duration::from_millis(rng.random_range(10..100))).await;
         let node = rng.random_range(1..=cluster.schedule().nodes);
         let plain = match rng.random_range(0..4) {

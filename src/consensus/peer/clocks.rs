@@ -123,14 +123,14 @@ impl MajorityClock {
     }
 
     /// The known times of the voters, the latest first.
-    fn times(&self, readings: &Readings) -> SmallVec<[WallTime; 8]> {
+    fn times(&self, readings: &Readings) -> SmallVec<WallTime, 8> {
         let own = self.machine.wall();
         let now = self.machine.now();
         let time_of = |voter: &NodeId| match readings.last.get(voter) {
             Some(reading) => Some(reading.time(own, now)),
             None => (*voter == self.node).then_some(own),
         };
-        let mut times: SmallVec<[WallTime; 8]> = readings.voters.iter().filter_map(time_of).collect();
+        let mut times: SmallVec<WallTime, 8> = readings.voters.iter().filter_map(time_of).collect();
         times.sort_unstable_by(|one, other| other.cmp(one));
         times
     }

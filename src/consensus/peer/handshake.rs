@@ -25,7 +25,7 @@
 //! A message that is identical to the previous one is ignored, because networks can repeat messages.
 
 use bytes::{BufMut, Bytes, BytesMut};
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
@@ -179,7 +179,7 @@ fn encode(message: &Message<'_>) -> Bytes {
 
 fn encode_with(message: &Message<'_>, extension: &impl Serialize) -> Bytes {
     // These types contain no map and no sequence of unknown length, so postcard cannot fail.
-    let body = postcard::to_stdvec(&(message, extension)).expect("a handshake message is plain data");
+    let body = postcard::to_vec(&(message, extension)).expect("a handshake message is plain data");
     let mut out = BytesMut::with_capacity(6 + body.len());
     out.put_u8(FRAME_FORMAT);
     out.put_u8(KIND_HANDSHAKE);
@@ -567,7 +567,7 @@ mod pinned {
                 observed.fact("frame", &hex::encode(encode(&message)));
             });
             pins.check_with("Claims", &mut |(members_at, addresses), observed| {
-                observed.fact("sent as", &hex::encode(postcard::to_stdvec(&Claims { members_at, addresses }).unwrap()));
+                observed.fact("sent as", &hex::encode(postcard::to_vec(&Claims { members_at, addresses }).unwrap()));
             });
             for byte in 0..=u8::MAX {
                 let code = RefusalCode::from_wire(byte);

@@ -49,7 +49,7 @@ pub fn answer_probe(own: &Member, wal: &Wal, members: &BTreeMap<NodeId, Addresse
     let Member { peer, url, storage } = own.clone();
     let empty = wal.last().is_none();
     let response = ProbeResponse { format: FORMAT, storage, empty, peer, url, members: members.clone() };
-    Bytes::from(postcard::to_stdvec(&response).expect("derived serializers do not fail"))
+    Bytes::from(postcard::to_vec(&response).expect("derived serializers do not fail"))
 }
 
 /// Probes the node that is expected at `address`.

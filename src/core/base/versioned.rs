@@ -4,12 +4,8 @@ use serde::Serialize;
 /// Encodes a byte with the version, and then a value with postcard.
 pub fn encode_versioned(version: u8, value: &impl Serialize) -> Bytes {
     // With the exact size, the bytes need one allocation.
-    let encode = || {
-        let both = (version, value);
-        let size = postcard::serialize_with_flavor(&both, postcard::ser_flavors::Size::default())?;
-        let mut bytes = vec![0; size];
-        postcard::to_slice(&both, &mut bytes)?;
-        postcard::Result::Ok(bytes)
-    };
-    encode().expect("postcard fails only if a serializer does, and ours do not").into()
+    let both = (version, value);
+    let mut bytes = vec![0; postcard::serialized_size(&both).expect("our serializers do not fail")];
+    postcard::to_slice(&both, &mut bytes).expect("the size is exact");
+    bytes.into()
 }

@@ -176,7 +176,7 @@ mod tests {
         }
         for bad in ["", "-a", ".", "a/b", "a b", "ä", "n".repeat(65).as_str()] {
             assert!(ApiKeyName::parse(bad).is_err(), "{bad}");
-            assert!(postcard::from_bytes::<ApiKeyName>(&postcard::to_stdvec(bad).unwrap()).is_err(), "{bad}");
+            assert!(postcard::from_bytes::<ApiKeyName>(&postcard::to_vec(bad).unwrap()).is_err(), "{bad}");
         }
     }
 

@@ -530,7 +530,7 @@ impl<'a, V: View> Transition<'a, V> {
     fn trim(&mut self, floor: LogId) -> Result<Outcome, V::Error> {
         // The floor never goes back, and never beyond what is applied, because the proposer had applied it.
         let is_applied = floor.index < self.at.index;
-        if let Some(floor) = self.view.floor().max(Some(floor).filter(|_| is_applied)) {
+        if let Some(floor) = self.view.floor().max(is_applied.then_some(floor)) {
             self.effects.changes.push(Change::Trim { floor });
             self.remove_closed_changes(floor)?;
         }

@@ -336,7 +336,7 @@ impl ChangeRequest {
     pub(super) fn digest_of(draft: &Draft, base: &[Option<Entry>], edits: u64, plan: Option<&RolloutPlan>) -> Digest {
         let revisions = Vec::from_iter(base.iter().map(|entry| entry.as_ref().map(|entry| entry.revision)));
         let covered = (&draft.txn, revisions, draft.publish_at, draft.confirm_within, edits);
-        let bytes = plan.map_or_else(|| postcard::to_stdvec(&covered), |plan| postcard::to_stdvec(&(&covered, plan)));
+        let bytes = plan.map_or_else(|| postcard::to_vec(&covered), |plan| postcard::to_vec(&(&covered, plan)));
         Digest::of("change", &bytes.expect("plain data into memory always encodes"))
     }
 

@@ -228,7 +228,7 @@ mod tests {
             (None, Some(token), "08000002".to_owned() + "01010001"),
         ] {
             let write = Write { once, credential, ..Op::Tick.into() };
-            let encoded = postcard::to_stdvec(&write).unwrap();
+            let encoded = postcard::to_vec(&write).unwrap();
             assert_eq!(hex::encode(&encoded), bytes);
             assert_eq!(write.level() > Level::FIRST, write.credential.is_some());
             assert_eq!(postcard::from_bytes::<Write>(&encoded), Ok(write));

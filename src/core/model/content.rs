@@ -263,10 +263,10 @@ mod tests {
     proptest! {
         #[test]
         fn content_reads_back_and_is_unchanged_without_labels(content in content()) {
-            let bytes = postcard::to_stdvec(&content).unwrap();
+            let bytes = postcard::to_vec(&content).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Content>(&bytes), Ok(content.clone()));
             if content.labels.is_none() {
-                prop_assert_eq!(bytes, postcard::to_stdvec(&(&content.value, content.value_type)).unwrap());
+                prop_assert_eq!(bytes, postcard::to_vec(&(&content.value, content.value_type)).unwrap());
             }
         }
     }

@@ -343,7 +343,7 @@ mod tests {
         let many = vec![Grant { prefix: None, role: Role::Reader }; GRANTS_MAX + 1];
         assert_eq!(Grants::try_from(many), Err(InvalidGrants(GRANTS_MAX + 1)));
         let decode = |count| {
-            let bytes = postcard::to_stdvec(&vec![Grant { prefix: None, role: Role::Reader }; count]).unwrap();
+            let bytes = postcard::to_vec(&vec![Grant { prefix: None, role: Role::Reader }; count]).unwrap();
             postcard::from_bytes::<Grants>(&bytes).is_ok()
         };
         assert_eq!([0, TOKEN_GRANTS_MAX, TOKEN_GRANTS_MAX + 1].map(decode), [true, true, false]);
@@ -413,7 +413,7 @@ mod tests {
             let grants = Grants::try_from(given).unwrap();
             prop_assert_eq!(grants.allow(role, &name), want);
             prop_assert!(grants.iter().all(|one| grants.iter().filter(|other| other.includes(one)).count() == 1));
-            let bytes = postcard::to_stdvec(&grants).unwrap();
+            let bytes = postcard::to_vec(&grants).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Grants>(&bytes), Ok(grants));
         }
     }

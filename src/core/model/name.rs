@@ -215,9 +215,9 @@ mod tests {
     /// Names from another node, from a log or from a row are checked like names from a client.
     #[test]
     fn decoding_an_invalid_name_fails() {
-        let encoded = |text: &str| postcard::to_stdvec(text).expect("text");
+        let encoded = |text: &str| postcard::to_vec(text).expect("text");
         let (namespace, key) = (Namespace::parse("a/b").expect("a namespace"), Key::parse("k").expect("a key"));
-        assert_eq!(postcard::to_stdvec(&namespace), Ok(encoded("a/b")));
+        assert_eq!(postcard::to_vec(&namespace), Ok(encoded("a/b")));
         assert_eq!(postcard::from_bytes(&encoded("a/b")), Ok(namespace));
         assert_eq!(postcard::from_bytes(&encoded("k")), Ok(key));
         for bad in ["", "a\0b", "/", "a "] {

@@ -60,7 +60,7 @@ pub struct Fingerprint(pub [u8; 32]);
 
 impl Fingerprint {
     pub fn of_request(op: &Op, condition: &Condition) -> Fingerprint {
-        let request = postcard::to_stdvec(&(op, condition)).expect("a request always becomes postcard");
+        let request = postcard::to_vec(&(op, condition)).expect("a request always becomes postcard");
         Fingerprint(sha256(&[&request]))
     }
 
@@ -352,7 +352,7 @@ mod tests {
         assert!(IdempotencyKey::parse(&"x".repeat(255)).is_ok());
         for bad in ["", "a b", "\u{e4}", "a\n", &"x".repeat(256)] {
             assert_eq!(IdempotencyKey::parse(bad), Err(InvalidIdempotencyKey), "{bad:?}");
-            assert!(postcard::from_bytes::<IdempotencyKey>(&postcard::to_stdvec(bad).unwrap()).is_err(), "{bad:?}");
+            assert!(postcard::from_bytes::<IdempotencyKey>(&postcard::to_vec(bad).unwrap()).is_err(), "{bad:?}");
         }
     }
 }

@@ -26,7 +26,7 @@ fn commands() {
             observed.fact("fingerprint", &hex::encode(Fingerprint::of_request(&op, &Condition::default()).0));
         });
         pins.check_with("ExtraOp", &mut |op: ExtraOp, observed| {
-            observed.fact("as an Op", &hex::encode(postcard::to_stdvec(&op.into_op()).unwrap()));
+            observed.fact("as an Op", &hex::encode(postcard::to_vec(&op.into_op()).unwrap()));
         });
         pins.check_with("Command", &mut |Command { write, .. }, observed| {
             let fingerprint = Fingerprint::of_request(&write.op, &write.condition);

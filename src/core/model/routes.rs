@@ -67,7 +67,7 @@ pub struct Routes {
 
 impl Routes {
     pub fn group_of(&self, namespace: &Namespace) -> GroupId {
-        let mut path = Some(namespace.as_str()).filter(|_| !self.prefixes.is_empty());
+        let mut path = (!self.prefixes.is_empty()).then_some(namespace.as_str());
         while let Some(prefix) = path {
             if let Some(group) = self.prefixes.get(prefix) {
                 return *group;

@@ -183,9 +183,9 @@ mod tests {
         assert_eq!(changed.to_string(), "n/-/a is changed twice: name each key in one operation");
 
         let good = Txn::new(vec![compare("a")], vec![delete("a")]).unwrap();
-        let bytes = postcard::to_stdvec(&good).unwrap();
+        let bytes = postcard::to_vec(&good).unwrap();
         assert_eq!(postcard::from_bytes::<Txn>(&bytes), Ok(good));
-        let bad = postcard::to_stdvec(&(Vec::<Compare>::new(), ops)).unwrap();
+        let bad = postcard::to_vec(&(Vec::<Compare>::new(), ops)).unwrap();
         assert!(postcard::from_bytes::<Txn>(&bad).is_err());
     }
 }

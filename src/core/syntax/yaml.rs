@@ -70,6 +70,7 @@ fn first_error(given: &str, parsed: &str) -> Result<Option<ScanError>, String> {
 fn invalid(given: &str, parsed: &str, at: Marker, what: String) -> InvalidValue {
     let line = at.line().max(1);
     let length = |text: &str| text.split('\n').nth(line - 1).map_or(0, str::len);
+    let what = if what == "recursion limit exceeded" { "more than 255 levels deep".to_owned() } else { what };
     let indented_by = length(parsed).saturating_sub(length(given));
     // The parser counts columns from 0.
     InvalidValue { line, column: at.col().saturating_sub(indented_by) + 1, what }

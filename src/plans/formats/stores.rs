@@ -144,7 +144,7 @@ fn azure_leaf(pair: &Pair<'_>, label: Option<String>) -> Leaf {
         .doubted(members.get("locked").filter(|it| it.get() == "true").map(|_| "its lock is left out"));
     leaf.origin = Some(label.as_ref().map_or("no label".to_owned(), |label| format!("label {:?}", clipped(label))));
     let is_implied = content_type.is_empty() || (is_json && content_type == "application/json");
-    let own = [(AZURE_LABEL, label), (AZURE_CONTENT_TYPE, Some(content_type).filter(|_| !is_implied))];
+    let own = [(AZURE_LABEL, label), (AZURE_CONTENT_TYPE, (!is_implied).then_some(content_type))];
     let own = own.into_iter().filter_map(|(name, value)| Some((name.to_owned(), Some(value?))));
     let tags = members.get("tags").and_then(|tags| serde_json::from_str::<Members<'_>>(tags.get()).ok());
     let tags = tags.into_iter().flat_map(|tags| tags.0).map(|(name, it)| (name, serde_json::from_str(it.get()).ok()));

@@ -103,13 +103,13 @@ pub fn visit(value: &Value, pointer_bytes: usize) -> At<'_, Value> {
 impl Json for Metered {
     type Node<'a> = At<'a, Value>;
     type PreparedKey = String;
-    type StringBuffer = Value;
+    type StringBuffer = ();
 
     fn prepare_key(key: &str) -> String {
         key.to_owned()
     }
 
-    fn with_string_node<T>(buffer: &mut Value, string: &str, f: impl FnOnce(At<'_, Value>) -> T) -> T {
+    fn with_string_node<T>(buffer: &mut (), string: &str, f: impl FnOnce(At<'_, Value>) -> T) -> T {
         charge_text(string, 0);
         SerdeJson::with_string_node(buffer, string, |value| f(visit(value, 0)))
     }

@@ -41,7 +41,7 @@ impl Reservation {
     pub fn grow(&mut self, bytes: usize) -> bool {
         let shared = &self.budget.0;
         let grown = |reserved: usize| reserved.checked_add(bytes).filter(|reserved| *reserved <= shared.bytes_max);
-        let granted = shared.reserved.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok();
+        let granted = shared.reserved.try_update(Ordering::Relaxed, Ordering::Relaxed, grown).is_ok();
         if granted {
             self.bytes += bytes;
         }

@@ -71,7 +71,7 @@ impl DataKeys {
     }
 
     pub fn wrap(&self, master: &MasterKey, rng: &mut Rng) -> Keyring {
-        let plain = postcard::to_stdvec(self).expect("plain data into memory always encodes");
+        let plain = postcard::to_vec(self).expect("plain data into memory always encodes");
         let wrapped = cipher::encrypt(master.secret(), rng.random(), KEYRING, &plain);
         Keyring { master_key: master.id(), data_keys: self.data.len() as u32, wrapped }
     }

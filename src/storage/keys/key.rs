@@ -7,20 +7,20 @@ use crate::host::KeyRange;
 use crate::model::{Key, Namespace};
 
 /// Builds a key field by field. Most keys fit on the stack, and so need one allocation at the end.
-pub(super) struct KeyWriter(SmallVec<[u8; 96]>);
+pub(super) struct KeyWriter(SmallVec<u8, 96>);
 
 impl KeyWriter {
     pub fn new(space: Space, group: GroupId) -> KeyWriter {
         let mut bytes = SmallVec::new();
         bytes.push(space as u8);
-        bytes.extend_from_slice(&group.0.to_be_bytes());
+        bytes.extend_from_slice_copy(&group.0.to_be_bytes());
         KeyWriter(bytes)
     }
 
     /// Adds a complete name.
     pub fn name(mut self, name: &str) -> KeyWriter {
         debug_assert!(!name.as_bytes().contains(&0), "a name contains no zero byte");
-        self.0.extend_from_slice(name.as_bytes());
+        self.0.extend_from_slice_copy(name.as_bytes());
         self.0.push(0);
         self
     }
@@ -35,18 +35,18 @@ impl KeyWriter {
     /// The position right after `name`, before any longer or greater name, because every byte of a name is greater than
     /// 1.
     pub fn after_name(mut self, name: &str) -> KeyWriter {
-        self.0.extend_from_slice(name.as_bytes());
+        self.0.extend_from_slice_copy(name.as_bytes());
         self.0.push(1);
         self
     }
 
     pub fn u64(mut self, number: u64) -> KeyWriter {
-        self.0.extend_from_slice(&number.to_be_bytes());
+        self.0.extend_from_slice_copy(&number.to_be_bytes());
         self
     }
 
     pub fn u32(mut self, number: u32) -> KeyWriter {
-        self.0.extend_from_slice(&number.to_be_bytes());
+        self.0.extend_from_slice_copy(&number.to_be_bytes());
         self
     }
 

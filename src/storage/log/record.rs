@@ -270,8 +270,8 @@ impl Header {
 /// The number of file sectors that lie completely within `bytes` and are all zeros.
 fn zero_sectors_within(bytes: &[u8], position: u64) -> u32 {
     let skip = (position.next_multiple_of(SECTOR) - position) as usize;
-    let whole = bytes.get(skip..).unwrap_or_default().chunks_exact(SECTOR as usize);
-    whole.filter(|sector| is_zero(sector)).count() as u32
+    let (whole, _) = bytes.get(skip..).unwrap_or_default().as_chunks::<{ SECTOR as usize }>();
+    whole.iter().filter(|sector| is_zero(*sector)).count() as u32
 }
 
 pub fn is_zero(bytes: &[u8]) -> bool {

@@ -82,7 +82,7 @@ pub fn running_groups(files: &dyn DurableFiles) -> Vec<GroupId> {
         files.read(path, &mut |content| is_running = content.get(0..2).is_some_and(|it| *it == [1, 1]));
         is_running
     };
-    let group = |path: &str| Some(GroupId(path.strip_prefix("groups/")?.parse().ok()?)).filter(|_| is_running(path));
+    let group = |path: &str| path.strip_prefix("groups/")?.parse().ok().map(GroupId).filter(|_| is_running(path));
     files.paths().into_iter().filter_map(group).collect()
 }
 

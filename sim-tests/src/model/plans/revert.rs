@@ -100,7 +100,7 @@ impl Reading<'_> {
         let is_unpaired = (has("skipped", "secret") || has("skipped", "erased")) && !items(&plan["steps"]).is_empty();
         let stops = warnings_of(plan, "unpaired-secret").any(|warning| warning["stops"] == true);
         let facts = [
-            ("it leaves a secret behind", stops, is_unpaired),
+            ("it would pair old entries with a new secret", stops, is_unpaired),
             ("a part is unreadable", has("problems", "forbidden"), is_forbidden),
             ("a part is outside of the namespace", has("skipped", "outside"), is_partial && !within.is_empty()),
             ("it wrote no entry", has("problems", "irreversible") || has("problems", "settings"), wrote_no_entry),

@@ -25,7 +25,7 @@ pub fn replaced(before: &Value, change: &Value) -> Value {
         let now = operation(change, name);
         // Each encryption of a value is another text.
         let differs = *was != now || now["was"] == "set" && now["proposed"].is_null();
-        was["proposed"] = Some(was["proposed"].take()).filter(|_| now["proposed"].is_object()).into();
+        was["proposed"] = now["proposed"].is_object().then(|| was["proposed"].take()).into();
         differs && namespaces(change).contains(&*name.0)
     });
     all.into_values().collect()

@@ -22,6 +22,7 @@ fn values_are_written_as_they_are_stored() {
 fn operators_and_filters_work() {
     for (expression, expected) in [
         ("values.v[0] * 2", "5.0"),
+        ("[values.v[0]|round, 7 % -2, ['a', 'B']|max]", "[3.0, 1, \"a\"]"),
         ("([{'a': 2}, {'a': 1}]|groupby('a')|sort|first).grouper", "1"),
         ("2 < values.v[0] < 3 and 1.1 in values.v and values.v[0] is number", "true"),
         ("values.v|sort(reverse=true)", "[10, 2.50, 1.10]"),

@@ -119,7 +119,7 @@ impl Pins {
         self.check_codec(name, &mut |bytes, observed| {
             let mut tracer = Tracer::new(bytes);
             let value = T::deserialize(&mut tracer).map_err(|error| format!("{error}, after {}", tracer.text))?;
-            let encoded = postcard::to_stdvec(&value).expect("a decoded value can be encoded");
+            let encoded = postcard::to_vec(&value).expect("a decoded value can be encoded");
             observed.form(tracer);
             observe(value, observed);
             Ok(encoded)

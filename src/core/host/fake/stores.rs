@@ -145,7 +145,7 @@ impl Store for FakeStore {
     }
 
     fn commit(&self, batch: Batch) -> Result<(), StoreError> {
-        if self.failing.fetch_update(Ordering::AcqRel, Ordering::Acquire, |left| left.checked_sub(1)).is_ok() {
+        if self.failing.try_update(Ordering::AcqRel, Ordering::Acquire, |left| left.checked_sub(1)).is_ok() {
             return Err(StoreError::new("fake", "injected: the commit failed"));
         }
         self.state.lock().expect("no panic under this lock").commit(batch);

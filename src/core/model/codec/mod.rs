@@ -58,7 +58,7 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// Encodes a value at the end of `bytes`.
 pub(super) fn append(value: &impl Serialize, bytes: &mut Vec<u8>) {
-    *bytes = postcard::to_extend(value, std::mem::take(bytes)).expect("plain data into memory always encodes");
+    postcard::to_extend(value, bytes).expect("plain data into memory always encodes");
 }
 
 /// Decodes a value from the start of `bytes`, and leaves the rest there.
@@ -69,5 +69,5 @@ pub(super) fn take<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
 }
 
 pub(super) fn encoded_bytes(value: &impl Serialize) -> usize {
-    postcard::serialize_with_flavor(value, postcard::ser_flavors::Size::default()).expect("plain data always encodes")
+    postcard::serialized_size(value).expect("plain data always encodes")
 }

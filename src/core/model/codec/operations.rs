@@ -32,7 +32,7 @@ pub(crate) enum ExtraOp {
 impl Sentinel for Op {
     fn to_sentinel(&self) -> Option<Op> {
         let extra = ExtraOp::of(self)?;
-        let body = postcard::to_stdvec(&extra).expect("plain data into memory always encodes");
+        let body = postcard::to_vec(&extra).expect("plain data into memory always encodes");
         Some(Op::Resource(Box::new(ResourceOp { id: extra.id(), set: Some((BTreeSet::new(), body.into())) })))
     }
 

@@ -132,7 +132,7 @@ pub(crate) async fn serve(mut rest: RestApi, replica: ApiHandle, request: Bytes)
 }
 
 fn encode(message: &impl Serialize) -> Bytes {
-    postcard::to_stdvec(message).expect("plain data into memory always encodes").into()
+    postcard::to_vec(message).expect("plain data into memory always encodes").into()
 }
 
 fn failed(reason: impl ToString) -> ReadError {

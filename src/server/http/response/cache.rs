@@ -155,7 +155,9 @@ impl Cache {
 
 /// Encodes a version.
 pub(crate) fn name(parts: &impl Serialize) -> Bytes {
-    postcard::to_extend(parts, Vec::with_capacity(128)).expect("plain data into memory always encodes").into()
+    let mut encoded = Vec::with_capacity(128);
+    postcard::to_extend(parts, &mut encoded).expect("plain data into memory always encodes");
+    encoded.into()
 }
 
 impl Slots {
@@ -244,7 +246,7 @@ mod tests {
             let first = cache.find(Key(name(&key)), b"").await.err().unwrap();
             let mut second = pin!(cache.find(Key(name(&key)), b""));
             assert!(poll!(&mut second).is_pending());
-            Some(first).filter(|_| is_filled).map(|first| first.fill(vec![1], 0));
+            is_filled.then_some(first).map(|first| first.fill(vec![1], 0));
             assert_eq!(poll!(second).map(|found| found.is_ok()), is_filled.into());
         }
         let _stuck = cache.find(Key(name(&3)), b"").await;

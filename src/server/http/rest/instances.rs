@@ -200,7 +200,7 @@ pub(super) fn wanted_page(query: &Query) -> Result<(Option<InstanceKey>, usize),
 
 pub(super) fn respond(version: Option<LogId>, page: InstancePage, limit: usize) -> Response {
     let InstancePage { items, unreachable, reporting, next } = page;
-    let cursor = next.map(|last| hex::encode(postcard::to_stdvec(&last).expect("plain data always encodes")));
+    let cursor = next.map(|last| hex::encode(postcard::to_vec(&last).expect("plain data always encodes")));
     shape::json(
         StatusCode::OK,
         version,

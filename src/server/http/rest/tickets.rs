@@ -55,8 +55,7 @@ fn holder(caller: &Caller) -> Bytes {
             sha256.iter().copied().chain(caller.until.into_iter().flat_map(|until| until.0.to_be_bytes())).collect()
         }
         Proof::Token(session) => {
-            let encoded =
-                postcard::to_extend(&(session, session.person()), vec![0; 32]).expect("a session can be encoded");
+            let encoded = postcard::to_vec(&([0_u8; 32], session, session.person())).expect("a session can be encoded");
             encoded.into()
         }
     }

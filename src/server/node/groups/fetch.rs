@@ -42,7 +42,7 @@ pub(super) fn sender(storage: &GroupStorage, reserve_bytes: u64) -> OpenState {
             let bytes = current.map_or(0, |file| file.bytes()) + log_bytes;
             let (SnapshotMeta { last, membership }, snapshot) = backup::open(apply, snapshots, reserve_bytes).await?;
             let head = Head { last, membership, vote: wal.vote().expect("a replica is created with a vote"), bytes };
-            let head = postcard::to_stdvec(&head).expect("plain data into memory always encodes").into();
+            let head = postcard::to_vec(&head).expect("plain data into memory always encodes").into();
             Ok(SentState { head, snapshot })
         })
     })

@@ -25,7 +25,7 @@ limits! {
 pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle) {
     let Context { host, services, .. } = &*context;
     let (mut failing_since, mut alarm) = (None, None);
-    for round in 0.. {
+    for round in 0..=usize::MAX {
         let next =
             || next_step(group, &services.groups.registry(), &services.main().members().members, &raft.status(), round);
         let pause = context.next_check();

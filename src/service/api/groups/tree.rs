@@ -175,7 +175,7 @@ impl Trees {
         seen: &mut Arc<Tree>,
         is_linearizable: bool,
     ) -> watch::Receiver<Option<Ending>> {
-        let key = postcard::to_stdvec(&(scope, &seen.version, is_linearizable)).expect("plain data always encodes");
+        let key = postcard::to_vec(&(scope, &seen.version, is_linearizable)).expect("plain data always encodes");
         let mut waits = self.waits();
         if let Some((shared, wait)) = waits.get(&key) {
             *seen = shared.clone();

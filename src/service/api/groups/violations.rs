@@ -103,7 +103,7 @@ impl Violations {
         schemas: &SchemaSet,
     ) -> Result<(Vec<Violation>, bool), ReadError> {
         let check = Check { prefix: prefix.clone(), schemas: schemas.clone(), ancestor: None, skips_secrets: false };
-        self.run_checks(Vec::from_iter(Some(check).filter(|_| !schemas.texts.is_empty()))).await
+        self.run_checks(if schemas.texts.is_empty() { Vec::new() } else { vec![check] }).await
     }
 
     /// The same for what these namespaces inherit from others, overridden or not.

@@ -54,7 +54,7 @@ impl<T: Weighted> Memo<T> {
         now: Monotonic,
         make: impl FnOnce() -> F,
     ) -> Result<Arc<T>, E> {
-        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
+        let key = postcard::to_vec(key).expect("plain data into memory always encodes");
         let new = || Slot { result: Arc::default(), since: now, used_at: now, bytes: 0 };
         let result = self.slots().by_key.entry(key.clone()).or_insert_with(new).result.clone();
         let fill = || async {
@@ -74,13 +74,13 @@ impl<T: Weighted> Memo<T> {
 
     /// The result for a key, if it is still there.
     pub fn find(&self, key: &impl Serialize) -> Option<Arc<T>> {
-        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
+        let key = postcard::to_vec(key).expect("plain data into memory always encodes");
         self.slots().by_key.get(&key)?.result.get().cloned()
     }
 
     /// Like [`Memo::find`], and records that the result is in use.
     pub fn touch(&self, key: &impl Serialize, now: Monotonic) -> Option<Arc<T>> {
-        let key = postcard::to_stdvec(key).expect("plain data into memory always encodes");
+        let key = postcard::to_vec(key).expect("plain data into memory always encodes");
         let mut slots = self.slots();
         let slot = slots.by_key.get_mut(&key)?;
         slot.used_at = now;

@@ -108,8 +108,9 @@ impl Followed {
     pub(super) fn version(&self, stamp: &Stamp, rollout: Option<LogId>, cluster_key: Option<[u8; 32]>) -> String {
         let changed = if self.is_effective || self.resolves { stamp.effective } else { stamp.own };
         let parts = (self, stamp.exists, changed, rollout, cluster_key);
-        let encoded = postcard::to_extend(&parts, Vec::with_capacity(128));
-        hex::encode(&sha256(&[&encoded.expect("plain data into memory always encodes")])[..8])
+        let mut encoded = Vec::with_capacity(128);
+        postcard::to_extend(&parts, &mut encoded).expect("plain data into memory always encodes");
+        hex::encode(&sha256(&[&encoded])[..8])
     }
 }
 

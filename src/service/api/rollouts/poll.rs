@@ -212,6 +212,6 @@ impl Rollouts {
 
 /// The part of a tag that depends on the rights of its reader.
 fn tag_suffix(rights: &Grants) -> String {
-    let encoded = postcard::to_stdvec(rights).expect("plain data into memory always encodes");
+    let encoded = postcard::to_vec(rights).expect("plain data into memory always encodes");
     hex::encode(&sha256(&[&encoded])[..4])
 }

@@ -134,7 +134,7 @@ async fn the_stored_bytes_of_a_split_stay_as_they_are() {
         0f07030104
         0f0801000003010203050102030405
     "#]]
-    .assert_eq(&ops.map(|op| hex(&postcard::to_stdvec(&Op::from(op)).unwrap())).concat());
+    .assert_eq(&ops.map(|op| hex(&postcard::to_vec(&Op::from(op)).unwrap())).concat());
 
     let host = fake::host();
     let apply = applied(&host, "bootstrap", 1).await;
@@ -144,7 +144,7 @@ async fn the_stored_bytes_of_a_split_stay_as_they_are() {
     for op in [set("a", "1"), switch().into()] {
         next(&apply, op).await;
         let ApplyPayload::Command(command) = feed.recv().await.unwrap().remove(0).payload else { panic!("no command") };
-        inherited += &hex(&postcard::to_stdvec(&command.write.op).unwrap());
+        inherited += &hex(&postcard::to_vec(&command.write.op).unwrap());
     }
     expect![[r#"
         10020100016e0003616e6e0301030100000000016e0161013100010103030303616e6e0000

@@ -295,8 +295,8 @@ impl Writing {
             return;
         }
         let first = (start + RECORD_HEADER).next_multiple_of(SECTOR) - (start + RECORD_HEADER);
-        let sectors = body.get(first..).unwrap_or_default().chunks_exact(SECTOR);
-        let zeros = sectors.filter(|sector| sector.iter().all(|byte| *byte == 0)).count() as u32;
+        let (sectors, _) = body.get(first..).unwrap_or_default().as_chunks::<SECTOR>();
+        let zeros = sectors.iter().filter(|sector| sector.iter().all(|byte| *byte == 0)).count() as u32;
         let mut header = vec![0xC1, 1, kind];
         header.extend_from_slice(&(body.len() as u32).to_le_bytes());
         header.extend_from_slice(&link.to_le_bytes());

@@ -68,7 +68,7 @@ fn of_frames() -> Vec<Vec<u8>> {
     for op in ops {
         // The first variant of a forwarded operation, in the current format.
         let request = (0u32, Write::from(op), "admin@test", RequestId::from_random(1), 1000u64);
-        let body = postcard::to_extend(&request, vec![4]).expect("plain data");
+        let body = postcard::to_vec(&(4_u8, request)).expect("plain data");
         seeds.push(with_mode(4, &body));
     }
     seeds

@@ -228,7 +228,7 @@ mod tests {
             log_entries_kept: 1,
         };
         let to = |node, time| Health { slow_links: [(NodeId(node), ms(time))].into(), ..Health::default() };
-        assert_eq!(postcard::to_stdvec(&to(3, 2_000)).unwrap(), [1, 3, 2, 0, 0, 0, 0, 0]);
+        assert_eq!(postcard::to_vec(&to(3, 2_000)).unwrap(), [1, 3, 2, 0, 0, 0, 0, 0]);
         assert_eq!(slow_link(&config, &[(NodeId(1), Health::default())].into()), None);
         let health = [(NodeId(1), to(3, 301)), (NodeId(2), to(3, 420)), (NodeId(3), to(1, 302))].into();
         let Warning { nodes, detail, .. } = slow_link(&config, &health).unwrap();

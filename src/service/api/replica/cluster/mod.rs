@@ -383,7 +383,7 @@ impl ApiHandle {
         }
         let deadline = self.shared.host.clock.now().after(wait);
         // Version 0.6.0 sends its whole report only in response to this body.
-        let question = Bytes::from(postcard::to_stdvec(&(Level::NEWEST, true, true)).expect("numbers always encode"));
+        let question = Bytes::from(postcard::to_vec(&(Level::NEWEST, true, true)).expect("numbers always encode"));
         let (to, group) = (PeerTarget { node, address: member.peer.clone() }, self.shared.identity.group);
         let call = self.shared.backend.peers.call(to, group, FrameKind::Status, question, deadline);
         match self.shared.host.until(deadline, call).await {

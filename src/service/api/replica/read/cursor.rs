@@ -6,7 +6,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hmac::{Hmac, Mac};
+use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
@@ -60,7 +60,7 @@ pub(in crate::api) enum Query<'a> {
 impl Query<'_> {
     /// The bytes that the HMAC covers.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).expect("plain data into memory always encodes")
+        postcard::to_vec(self).expect("plain data into memory always encodes")
     }
 
     /// The same for a query that may include what a namespace inherits.
@@ -124,7 +124,7 @@ impl Cursor {
     }
 
     fn seal(&self, key: &[u8; 32], query: &[u8]) -> String {
-        let mut bytes = postcard::to_extend(self, vec![FORMAT]).expect("plain data into memory always encodes");
+        let mut bytes = postcard::to_vec(&(FORMAT, self)).expect("plain data into memory always encodes");
         let mac = mac(key, query, &bytes).finalize().into_bytes();
         bytes.extend_from_slice(&mac[..MAC_BYTES]);
         URL_SAFE_NO_PAD.encode(bytes)
@@ -174,8 +174,7 @@ fn decode(body: &[u8]) -> Option<Cursor> {
     if format != FORMAT {
         return None;
     }
-    let (cursor, rest) = postcard::take_from_bytes(encoded).ok()?;
-    rest.is_empty().then_some(cursor)
+    postcard::from_bytes_exact(encoded).ok()
 }
 
 fn mac(key: &[u8; 32], query: &[u8], body: &[u8]) -> Hmac<Sha256> {

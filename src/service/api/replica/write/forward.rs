@@ -57,7 +57,7 @@ pub(in crate::api) enum ForwardReply {
 
 /// Encodes a message.
 pub(in crate::api) fn encode(message: &impl Serialize) -> Bytes {
-    let encoded = postcard::to_extend(message, vec![FORMAT]).expect("plain data into memory always encodes");
+    let encoded = postcard::to_vec(&(FORMAT, message)).expect("plain data into memory always encodes");
     Bytes::from(encoded)
 }
 
