@@ -35,7 +35,7 @@ function mergeMapping(given: Part[], depth: number, outerList = ""): Part[] {
   const parts = withOverriddenItems(given, depth);
   const names = parts.map((part) => part.names[depth] ?? "");
   const lists = new Set(names.filter((name) => name.includes("[0]")).map((name) => name.split("[0]")[0]));
-  const members = grouped(parts, (part) => {
+  const members = Map.groupBy(parts, (part) => {
     const name = part.names[depth] ?? "";
     const starts = [...name.matchAll(INDEX)].map(({ index }) => name.slice(0, index));
     return starts.find((start) => lists.has(start) && start.length > outerList.length) ?? name;
@@ -49,7 +49,7 @@ function withOverriddenItems(parts: Part[], depth: number): Part[] {
     const name = names[depth] ?? "";
     return [...name.matchAll(INDEX)].map((it) => ({ list: name.slice(0, it.index), index: Number(it[1]), layer }));
   });
-  const keyed = grouped(indexes, ({ list }) => list);
+  const keyed = Map.groupBy(indexes, ({ list }) => list);
   return parts.flatMap((part) => {
     if (part.names.length > depth + 1 || !isJson(part, "[")) return part;
     const name = part.names[depth] ?? "";
@@ -65,7 +65,7 @@ function withOverriddenItems(parts: Part[], depth: number): Part[] {
 
 /** Merges what all layers have at one name, with the items of a list that is stored as `name[0]`. */
 function mergeMember(name: string, parts: Part[], depth: number): Part[] {
-  const kinds = grouped(parts, (part) => {
+  const kinds = Map.groupBy(parts, (part) => {
     if (part.names[depth] !== name) return "item";
     return part.names.length > depth + 1 || isJson(part, "{") ? "mapping" : "whole";
   });
@@ -123,7 +123,7 @@ function stepsOf(names: string[]): Step[] {
 /** Returns JSON if the entries are one value, the members of a mapping, or all items of a list. */
 function assembled(all: { entry: Entry; steps: Step[] }[], depth: number): string | undefined {
   if (all.length === 1 && all[0]?.steps.length === depth) return jsonText(typed(all[0].entry));
-  const groups = grouped(all, ({ steps }) => steps[depth]);
+  const groups = Map.groupBy(all, ({ steps }) => steps[depth]);
   const steps = [...groups.keys()];
   const isMapping = steps.every((step) => typeof step === "string");
   const texts = [];
@@ -150,16 +150,4 @@ function strongest(parts: Part[]): number {
 
 function upTo(layer: number, parts: Part[]): Part[] {
   return parts.filter((part) => part.layer <= layer);
-}
-
-/** Node 20 lacks `Map.groupBy`. */
-function grouped<T, K>(all: T[], keyOf: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
-  for (const item of all) {
-    const key = keyOf(item);
-    const group = groups.get(key) ?? [];
-    group.push(item);
-    groups.set(key, group);
-  }
-  return groups;
 }

@@ -1,13 +1,10 @@
 /** Parses JSON without rounding a number. */
 
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-
 /** Large integers become bigints. Throws if another number would lose digits. */
 export function parseExactly(json: string): unknown {
-  // Node 20 does not give a reviver the text of a number. So each one is replaced by its index in this list.
-  const numbers: (number | bigint)[] = [];
-  const indexed = json.replace(STRING_OR_NUMBER, (it) => (it.startsWith('"') ? it : `${numbers.push(exact(it)) - 1}`));
-  return JSON.parse(indexed, (_, value: unknown) => (typeof value === "number" ? numbers[value] : value));
+  return JSON.parse(json, (_, value: unknown, context?: { source: string }) =>
+    typeof value === "number" && context ? exact(context.source) : value,
+  );
 }
 
 function exact(text: string): number | bigint {
