@@ -1,7 +1,5 @@
 """The unoptimised build of the workspace, which `make dev`, `make test` and `make sim` share."""
 
-from __future__ import annotations
-
 import dataclasses
 import json
 import os

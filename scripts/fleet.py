@@ -177,7 +177,7 @@ class FleetProcesses:
         for first in range(0, count, INSTANCES_PER_PROCESS_MAX):
             numbers = range(first, min(count, first + INSTANCES_PER_PROCESS_MAX))
             pipe, theirs = multiprocessing.Pipe()
-            process = multiprocessing.Process(target=play, args=(ports, request, numbers, theirs))
+            process = multiprocessing.get_context("fork").Process(target=play, args=(ports, request, numbers, theirs))
             process.start()
             theirs.close()
             stack.callback(process.join)

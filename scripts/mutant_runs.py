@@ -14,7 +14,6 @@ import signal
 import subprocess
 import sys
 from collections.abc import Callable, Iterable
-from typing import TypeVar
 
 import mutations
 from mutant_build import ROOT, Broken, Build
@@ -22,8 +21,6 @@ from mutant_build import ROOT, Broken, Build
 CORPUS = ROOT / "sim-tests" / "corpus.jsonl"
 # A mutant can loop, or allocate without an end.
 LIMIT_S, LIMIT_BYTES = 300, 4 << 30
-Item = TypeVar("Item")
-Result = TypeVar("Result")
 
 
 @dataclasses.dataclass
@@ -105,7 +102,7 @@ class Runs:
             raise Broken(f"runs fail without a mutant:{''.join(failures)}")
         return clean
 
-    def each(self, noun: str, work: Callable[[Item], Result], items: list[Item]) -> list[Result]:
+    def each[Item, Result](self, noun: str, work: Callable[[Item], Result], items: list[Item]) -> list[Result]:
         """Does the work on all cores, and shows the progress."""
         results = []
         pool = concurrent.futures.ThreadPoolExecutor(self.jobs)

@@ -177,7 +177,7 @@ NIGHT = [
     Part(
         "spring-boot-4",
         "the starter and Spring's clients",
-        f"{WITH_RELEASE} export SPRING_BOOT=4.2.0; scripts/sdk unit; scripts/sdk test --client spring; scripts/clients test",
+        f"{WITH_RELEASE} export SPRING_BOOT=4.2.1; scripts/sdk unit; scripts/sdk test --client spring; scripts/clients test",
         "build-release",
         exit_3=SKIPPED,
     ),

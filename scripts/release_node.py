@@ -79,7 +79,7 @@ class RefusedError(OSError):
 class Node:
     """A cluster of one node, in a folder like that of `confman dev`."""
 
-    process: "subprocess.Popen[bytes]"
+    process: subprocess.Popen[bytes]
 
     def __init__(self, program: Path, level: int, folder: Path, storage: str = "") -> None:
         """Writes the files of the node, and keeps the data that the folder has. `storage` has more settings."""

@@ -1,7 +1,5 @@
 """Runs parts of the tests side by side, and reports the result and the cost of each."""
 
-from __future__ import annotations
-
 import dataclasses
 import enum
 import os

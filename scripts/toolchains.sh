@@ -5,14 +5,14 @@ tools=${CONFMAN_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/confman/tools}
 staticcheck_version=v0.8.2
 staticcheck=$tools/clients/staticcheck-$staticcheck_version/staticcheck
 error_prone=$tools/clients/error-prone
-dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.8.1
+dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
 
 boot=${SPRING_BOOT:-3.5.16}
 case $boot in
-3.5.16) cloud=2025.0.0 ;;
-4.2.0) cloud=2026.0.0 ;;
+3.5.16) cloud=2025.0.3 ;;
+4.2.1) cloud=2026.0.1 ;;
 *)
-    echo "SPRING_BOOT must be 3.5.16 or 4.2.0"
+    echo "SPRING_BOOT must be 3.5.16 or 4.2.1"
     exit 2
     ;;
 esac
@@ -33,14 +33,17 @@ install_staticcheck() {
 lint_go() ( # module
     install_staticcheck
     cd "$1" || exit
-    # Older versions of gofmt exit with 0 after a difference.
-    gofmt -d . | (! grep '')
+    gofmt -d .
     go vet ./...
     "$staticcheck" ./...
 )
 
 has_maven_and_jdk() {
-    hash mvn javac 2>/dev/null && [ "$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')" -ge 17 ]
+    hash mvn javac 2>/dev/null && [ "$(javac -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p')" -ge 25 ]
+}
+
+has_python() {
+    python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null
 }
 
 maven() { # arguments...
@@ -60,7 +63,7 @@ install_error_prone() {
 }
 
 compile_java() { # arguments of javac...
-    javac -J-XX:TieredStopAtLevel=1 -encoding UTF-8 -proc:none "$@"
+    javac -J-XX:TieredStopAtLevel=1 -proc:none "$@"
 }
 
 lint_java() { # arguments of javac...

@@ -18,7 +18,7 @@ class Shape:
     has_tls: bool
 
     @staticmethod
-    def draw(random: Random) -> "Shape":
+    def draw(random: Random) -> Shape:
         voters = random.choice([3, 5])
         learners = [voters + 1] if random.random() < 0.35 else []
         groups = random.choice([1, 2, 2, 3] if voters == 3 else [1, 2, 2, 1])

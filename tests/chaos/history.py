@@ -15,7 +15,7 @@ class Revision(NamedTuple):
     position: int
 
     @staticmethod
-    def parse(text: str) -> "Revision":
+    def parse(text: str) -> Revision:
         return Revision(*map(int, text.split(":")))
 
     def __repr__(self) -> str:

@@ -1,13 +1,10 @@
-"""The system calls that Python 3.11 lacks."""
+"""The system calls that Python lacks."""
 
 import ctypes
 import fcntl
 import os
 import struct
 
-CLONE_NEWNS = 0x00020000
-CLONE_NEWUSER = 0x10000000
-CLONE_NEWNET = 0x40000000
 MS_REMOUNT = 32
 PR_SET_PDEATHSIG = 1
 TUNSETIFF = 0x400454CA

@@ -25,7 +25,7 @@ def master_key(digit: str) -> str:
 
 def prepare(folder: Path) -> Path:
     """Makes all mounts of this process private, and builds the shim. Call it before the first thread."""
-    linux.call("unshare", linux.CLONE_NEWNS)
+    os.unshare(os.CLONE_NEWNS)
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     shim, source = folder / "shim.so", Path(__file__).with_name("shim.c")
     subprocess.run(["cc", "-Wall", "-O", "-shared", "-fPIC", "-o", shim, source], check=True)

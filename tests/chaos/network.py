@@ -21,13 +21,13 @@ def address(host: int) -> str:
 
 def enter_user_namespace() -> None:
     maps = {"setgroups": "deny", "uid_map": f"0 {os.geteuid()} 1", "gid_map": f"0 {os.getegid()} 1"}
-    linux.call("unshare", linux.CLONE_NEWUSER)
+    os.unshare(os.CLONE_NEWUSER)
     for name, text in maps.items():
         Path("/proc/self", name).write_text(text)
 
 
 def enter_new_namespace() -> int:
-    linux.call("unshare", linux.CLONE_NEWNET)
+    os.unshare(os.CLONE_NEWNET)
     return os.open("/proc/self/ns/net", os.O_RDONLY)
 
 
@@ -52,11 +52,11 @@ class Network:
     @contextmanager
     def on(self, host: int) -> Iterator[None]:
         """Sockets and processes that the block creates belong to the host. The block must not await."""
-        linux.call("setns", self.namespaces[host], linux.CLONE_NEWNET)
+        os.setns(self.namespaces[host], os.CLONE_NEWNET)
         try:
             yield
         finally:
-            linux.call("setns", self.home, linux.CLONE_NEWNET)
+            os.setns(self.home, os.CLONE_NEWNET)
 
     def set_links(self, links: Links) -> None:
         self.control.send(links)
