@@ -29,7 +29,7 @@ class Fleet:
         self.reached: set[str] = set()
         """The instances that have run another size than 1."""
 
-    async def start(self, *names: str) -> "Fleet":
+    async def start(self, *names: str) -> Fleet:
         for name in names:
             self._sizes[name] = None
             self._trial.background(self._supervise(name))
@@ -58,7 +58,7 @@ class Gunicorn:
         self._trial, self._host = trial, own_host()
         self.responses: list[Any] = []
 
-    async def start(self, options: str, failure: str = "", workers: int = 2) -> "Gunicorn":
+    async def start(self, options: str, failure: str = "", workers: int = 2) -> Gunicorn:
         t = self._trial
         (t.path / "gunicorn.conf.py").write_text(HOOKS)
         env = {**t.env, "PYTHONPATH": str(Path(t.adapter.command[-1]).parent), "NAMESPACE": t.namespace}

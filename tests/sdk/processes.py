@@ -8,15 +8,13 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
-T = TypeVar("T")
 ROOT = Path(__file__).resolve().parents[2]
 # Only a failing scenario waits this long.
 PATIENCE_S = float(os.environ.get("CONFMAN_PATIENCE_S", "120"))
 
 
-async def until(what: str, look: Callable[[], Awaitable[T]], holds: Callable[[T], object] = bool) -> T:
+async def until[T](what: str, look: Callable[[], Awaitable[T]], holds: Callable[[T], object] = bool) -> T:
     deadline, pause_s = time.monotonic() + PATIENCE_S, 0.02
     while not holds(seen := await look()):
         assert time.monotonic() < deadline, f"waited for {what}, and last saw {seen}"

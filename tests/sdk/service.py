@@ -22,7 +22,7 @@ class Service:
     host: str
 
     @classmethod
-    async def start(cls, t: Trial, name: str = "one", failure: str = "") -> "Service":
+    async def start(cls, t: Trial, name: str = "one", failure: str = "") -> Service:
         """Returns when the service responds, or has ended."""
         host = own_host()
         env = t.env | {

@@ -80,9 +80,8 @@ class Trial:
             try:
                 await scenario(self)
             finally:
-                # In Python 3.11, `wait_for` can swallow a cancellation.
-                while [task for task in self._tasks if task.cancel()]:
-                    await asyncio.sleep(0.1)
+                for task in self._tasks:
+                    task.cancel()
 
     def background(self, work: Coroutine[Any, Any, None]) -> None:
         """Runs it until the scenario ends. Its error fails the scenario."""

@@ -18,7 +18,7 @@ class Worker:
     client: Client
 
     @classmethod
-    async def start(cls, t: Trial, name: str) -> "Worker":
+    async def start(cls, t: Trial, name: str) -> Worker:
         return cls(await t.start(env={"CONFMAN_INSTANCE": name}))
 
     async def serve(self) -> None:

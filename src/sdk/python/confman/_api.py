@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, TypeVar, Unpack, overload
+from typing import Any, Unpack, overload
 
 from ._documents import entries_of, read_file
 from ._fixed import Fixed
@@ -13,12 +13,11 @@ from ._reader import Reader
 from ._values import Snapshot
 from ._view import Live
 
-T = TypeVar("T")
-Parse = Callable[[dict[str, Any]], T]
+type Parse[T] = Callable[[dict[str, Any]], T]
 
 
 @overload
-def live(namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> Live[T]: ...
+def live[T](namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> Live[T]: ...
 @overload
 def live(namespace: str, *, parse: None = None, **options: Unpack[Options]) -> Live[Snapshot]: ...
 def live(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[Options]) -> Live[Any]:
@@ -33,7 +32,7 @@ def live(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[O
 
 
 @overload
-def load(namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> T: ...
+def load[T](namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> T: ...
 @overload
 def load(namespace: str, *, parse: None = None, **options: Unpack[Options]) -> Snapshot: ...
 def load(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[Options]) -> Any:
@@ -44,7 +43,7 @@ def load(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[O
 
 
 @overload
-async def live_async(namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> Live[T]: ...
+async def live_async[T](namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> Live[T]: ...
 @overload
 async def live_async(namespace: str, *, parse: None = None, **options: Unpack[Options]) -> Live[Snapshot]: ...
 async def live_async(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[Options]) -> Live[Any]:
@@ -60,7 +59,7 @@ async def live_async(namespace: str, *, parse: Parse[Any] | None = None, **optio
 
 
 @overload
-async def load_async(namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> T: ...
+async def load_async[T](namespace: str, *, parse: Parse[T], **options: Unpack[Options]) -> T: ...
 @overload
 async def load_async(namespace: str, *, parse: None = None, **options: Unpack[Options]) -> Snapshot: ...
 async def load_async(namespace: str, *, parse: Parse[Any] | None = None, **options: Unpack[Options]) -> Any:
@@ -75,7 +74,7 @@ async def load_async(namespace: str, *, parse: Parse[Any] | None = None, **optio
 
 
 @overload
-def fixed(values: Mapping[str, object], *, parse: Parse[T], flat: bool = False) -> Fixed[T]: ...
+def fixed[T](values: Mapping[str, object], *, parse: Parse[T], flat: bool = False) -> Fixed[T]: ...
 @overload
 def fixed(values: Mapping[str, object], *, parse: None = None, flat: bool = False) -> Fixed[Snapshot]: ...
 def fixed(values: Mapping[str, object], *, parse: Parse[Any] | None = None, flat: bool = False) -> Fixed[Any]:

@@ -6,12 +6,9 @@ import queue
 import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Callbacks(Generic[T]):
+class Callbacks[T]:
     def __init__(self, get: Callable[[], T], fail: Callable[[BaseException], None]) -> None:
         self._get, self._fail = get, fail
         self._all: dict[object, tuple[Callable[[T], object], asyncio.AbstractEventLoop | None]] = {}
@@ -46,7 +43,7 @@ class Callbacks(Generic[T]):
         self._all.clear()
         self._wakeups.put(False)
 
-    def _run(self, wakeups: "queue.SimpleQueue[bool]") -> None:
+    def _run(self, wakeups: queue.SimpleQueue[bool]) -> None:
         while wakeups.get():
             for token, (callback, loop) in self._all.copy().items():
                 if loop and not loop.is_closed():

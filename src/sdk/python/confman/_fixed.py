@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar, overload
+from typing import Any, overload
 
 from ._documents import entries_of
 from ._outcomes import Outcomes
@@ -14,10 +14,8 @@ from ._state import State
 from ._values import build, divide, names_of
 from ._view import Live, Status
 
-T = TypeVar("T")
 
-
-class Fixed(Live[T]):
+class Fixed[T](Live[T]):
     """A view whose value only `set` changes. `confman.fixed` creates it."""
 
     def __init__(

@@ -24,7 +24,7 @@ class Part:
     def is_json(self, bracket: str) -> bool:
         return self.entry["type"] == "json" and self.entry["value"].lstrip().startswith(bracket)
 
-    def moved(self, names: Names, value: object) -> "Part":
+    def moved(self, names: Names, value: object) -> Part:
         return Part({**self.entry, "names": names, "value": json_text(value)}, names, self.layer)
 
 

@@ -60,7 +60,7 @@ class Link:
             why = "incomplete response"
         raise ConfmanError("unavailable", f"{self.address}: {why}")
 
-    def begin(self, work: Callable[["Link"], object], done: Callable[[tuple["Link", object]], None]) -> None:
+    def begin(self, work: Callable[[Link], object], done: Callable[[tuple[Link, object]], None]) -> None:
         """Runs requests in a thread, so that neither DNS nor a trickling response can hold the caller."""
 
         def run() -> None:
@@ -68,7 +68,7 @@ class Link:
                 result = work(self)
             except ConfmanError as error:
                 result = error.with_traceback(None)
-            except (LookupError, TypeError, ValueError, AttributeError):
+            except LookupError, TypeError, ValueError, AttributeError:
                 result = ConfmanError("unavailable", f"{self.address}: the response is not from a Confman node")
             self._is_busy = False
             if self._is_closed:

@@ -5,7 +5,7 @@ import os
 import threading
 import time
 from collections.abc import Callable
-from typing import Self, TypeVar
+from typing import Self
 
 from . import _ending, _process
 from ._callbacks import Callbacks
@@ -18,7 +18,6 @@ from ._reader import Reader
 from ._state import State
 from ._view import Live, Status
 
-T = TypeVar("T")
 # A node holds a poll for the first time, and counts as frozen after the second.
 LONG_POLL_S, FROZEN_S = 5, 7
 # The changes during this pause cause only one more update.
@@ -27,7 +26,7 @@ UPDATE_PAUSE_S = 0.05
 FIRST_WAIT_S = 2
 
 
-class ClusterView(Live[T]):
+class ClusterView[T](Live[T]):
     _value: T
 
     def __init__(self, reader: Reader, identity: dict[str, object]) -> None:

@@ -38,7 +38,7 @@ class Update:
     revision: str = ""
     tag: str = ""
     rollout: str | None = None
-    published: "Update | None" = None
+    published: Update | None = None
     """Of an overlay: the same without it, if that is complete."""
     problem: ConfmanError | None = None
     source: Source = "cluster"

@@ -3,7 +3,6 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 
 from ._errors import ConfmanError
 from ._layers import merged
@@ -11,20 +10,19 @@ from ._protocol import Entry, Update
 from ._restart import RestartKeys
 from ._values import JOINED, Names
 
-T = TypeVar("T")
 Content = frozenset[tuple[str, str, str, bool, Names | str | None]]
 ERROR_CHARS_MAX = 512
 RESTART_KEYS_MAX = 20
 
 
 @dataclass(repr=False)
-class Fitted(Generic[T]):
+class Fitted[T]:
     update: Update
     content: Content
     value: T
 
 
-class State(Generic[T]):
+class State[T]:
     def __init__(self, build: Callable[[list[Entry]], T], is_flat: bool, restart_keys: RestartKeys) -> None:
         self._build = build
         self._is_flat = is_flat

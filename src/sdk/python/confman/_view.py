@@ -4,13 +4,11 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from . import _ending
 from ._errors import ConfmanError
 from ._protocol import Source
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -25,7 +23,7 @@ class Status:
     """What keeps the value from being current."""
 
 
-class Live(ABC, Generic[T]):
+class Live[T](ABC):
     """The last good value of a namespace. Any thread may use it. `confman.live` creates it."""
 
     @abstractmethod
