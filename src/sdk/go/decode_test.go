@@ -22,7 +22,7 @@ const secret = "hunter2"
 // A leading "^" marks an entry of the parent, and "!" a secret.
 func entriesOf(lines string) []entry {
 	var entries []entry
-	for _, line := range strings.Fields(lines) {
+	for line := range strings.FieldsSeq(lines) {
 		key, value, _ := strings.Cut(line, "=")
 		e := entry{Key: strings.Trim(key, "^!:"), Value: value, Type: "string", Secret: line[0] == '!'}
 		if strings.HasSuffix(key, ":") {

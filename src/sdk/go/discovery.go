@@ -51,7 +51,7 @@ func findCluster(o *options) (cluster, error) {
 
 func clusterAt(list string) (cluster, error) {
 	var addresses []string
-	for _, text := range strings.Split(list, ",") {
+	for text := range strings.SplitSeq(list, ",") {
 		address, ok := baseURL(strings.TrimSpace(text))
 		if !ok {
 			if at := strings.LastIndex(text, "@"); at >= 0 {

@@ -56,8 +56,7 @@ func (e *Error) withKey(key string) *Error {
 
 // details returns the *Error behind an error of this package.
 func details(err error) *Error {
-	var known *Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*Error](err); ok {
 		return known
 	}
 	return errorf(ErrUnavailable, "%w", err)

@@ -59,8 +59,7 @@ func ExampleError() {
 	_, err := confman.Fixed[Settings](nil)
 	fmt.Println(errors.Is(err, confman.ErrMisfit))
 
-	var details *confman.Error
-	if errors.As(err, &details) {
+	if details, ok := errors.AsType[*confman.Error](err); ok {
 		fmt.Println(details.Key)
 	}
 	// Output:

@@ -1,3 +1,3 @@
 module confman.invalid/confman
 
-go 1.22
+go 1.27

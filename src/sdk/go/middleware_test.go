@@ -36,7 +36,7 @@ func TestMiddlewareCounts(t *testing.T) {
 			defer cancel()
 			var thrown any
 			handler := func(w http.ResponseWriter, _ *http.Request) {
-				for _, step := range strings.Fields(steps) {
+				for step := range strings.FieldsSeq(steps) {
 					switch step {
 					case "write":
 						must(w.Write([]byte("a")))

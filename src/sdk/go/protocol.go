@@ -56,7 +56,7 @@ type problem struct {
 
 // check refuses the namespaces that would lead to another route.
 func (s selection) check() error {
-	for _, name := range strings.Split(s.Namespace, "/") {
+	for name := range strings.SplitSeq(s.Namespace, "/") {
 		switch name {
 		case "", "-", ".", "..":
 			return errorf(ErrInvalid, "invalid namespace %q: expected one like shop/prod", s.Namespace)

@@ -110,9 +110,9 @@ func (c *compiler) schemaOf(t reflect.Type) (*schema, error) {
 		err = fmt.Errorf("%v has no exported field", t)
 	case kind == reflect.Struct:
 		s.form = formStruct
-		for i := range t.NumField() {
-			if err := c.addField(s, t.Field(i)); err != nil {
-				return nil, fmt.Errorf("field %s: %w", t.Field(i).Name, err)
+		for field := range t.Fields() {
+			if err := c.addField(s, field); err != nil {
+				return nil, fmt.Errorf("field %s: %w", field.Name, err)
 			}
 		}
 	default:

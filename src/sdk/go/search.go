@@ -60,11 +60,9 @@ func (s search) run(ctx context.Context) (*update, *link, error) {
 		address := untried[0]
 		untried = untried[1:]
 		hedge = time.After(min(hedgeDelay, s.timeout/time.Duration(2*len(s.addresses))))
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			s.ask(ctx, address, attempts)
-		}()
+		})
 	}
 
 	results := map[string]attempt{}

@@ -39,7 +39,7 @@ func isRegular(path string) bool {
 // splitList splits at commas, and drops surrounding space and empty items.
 func splitList(text string) []string {
 	var items []string
-	for _, item := range strings.Split(text, ",") {
+	for item := range strings.SplitSeq(text, ",") {
 		if item = strings.TrimSpace(item); item != "" {
 			items = append(items, item)
 		}

@@ -303,14 +303,12 @@ func TestAViewIsSafeForConcurrentUse(t *testing.T) {
 	view := must(Fixed[shop](map[string]any{"pool.size": 1}))
 	var users sync.WaitGroup
 	for size := range 50 {
-		users.Add(1)
-		go func() {
-			defer users.Done()
+		users.Go(func() {
 			stop := view.OnChange(func(value *shop) { view.Reject(value, "no") })
 			defer stop()
 			equal(t, view.Set("pool.size", size+1), nil)
 			view.Record(view.Status().Source == SourceFixed)
-		}()
+		})
 	}
 	users.Wait()
 	equal(t, view.Outcomes(), Outcomes{OK: 50})

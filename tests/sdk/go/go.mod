@@ -1,6 +1,6 @@
 module confman.invalid/contract
 
-go 1.22
+go 1.27
 
 require confman.invalid/confman v0.7.0
 
