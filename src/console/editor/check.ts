@@ -1,6 +1,6 @@
 // Finds the errors of a value, each with its place in the text.
 
-import { format, type Schema, Validator } from "@cfworker/json-schema";
+import { type SchemaObject, Validator } from "@cfworker/json-schema";
 import { jsonLanguage } from "@codemirror/lang-json";
 import { type Document, isNode, isScalar, parseAllDocuments, visit } from "yaml";
 import type { Content } from "../save/edit";
@@ -12,9 +12,6 @@ export interface Finding {
   to: number;
   message: string;
 }
-
-// For the cluster, `format` is an annotation.
-for (const name of Object.keys(format)) delete format[name];
 
 export function check(text: string, language: Language, schemas: unknown[]): Finding[] {
   if (language === "text")
@@ -75,7 +72,7 @@ function duplicates(document: Document): Finding[] {
 const SUMMARIES = ["properties", "patternProperties", "items", "prefixItems", "$ref", "allOf", "if", "false"];
 
 /** Draft 6 is a part of draft 7. */
-function draftOf({ $schema = "" }: Schema): "4" | "7" | "2019-09" | "2020-12" {
+function draftOf($schema: string): "4" | "7" | "2019-09" | "2020-12" {
   if ($schema.includes("draft-04")) return "4";
   if (/draft-0[67]/.test($schema)) return "7";
   return $schema.includes("2019-09") ? "2019-09" : "2020-12";
@@ -84,7 +81,11 @@ function draftOf({ $schema = "" }: Schema): "4" | "7" | "2019-09" | "2020-12" {
 function violations(value: unknown, schemas: unknown[]): { path: string[]; message: string }[] {
   return schemas.flatMap((schema) => {
     try {
-      const { errors } = new Validator(schema as Schema, draftOf(schema as Schema), false).validate(value);
+      // The validator refuses a schema that declares draft 6.
+      const { $schema = "", ...rules } = schema as SchemaObject;
+      // For the cluster, `format` is an annotation.
+      const options = { defaultDraft: draftOf($schema), shortCircuit: false, formatAssertions: false };
+      const { errors } = new Validator(typeof schema === "boolean" ? schema : rules, options).validate(value);
       const causes = errors.filter(({ keyword }) => !SUMMARIES.includes(keyword));
       return (causes.length > 0 ? causes : errors.slice(0, 1)).map(({ instanceLocation, error }) => {
         const parts = instanceLocation.split("/").slice(1).map(decodeURIComponent);
