@@ -9,7 +9,7 @@ dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
 
 boot=${SPRING_BOOT:-3.5.16}
 case $boot in
-3.5.16) cloud=2025.0.3 ;;
+3.5.16) cloud=2025.0.0 ;;
 4.2.1) cloud=2026.0.1 ;;
 *)
     echo "SPRING_BOOT must be 3.5.16 or 4.2.1"

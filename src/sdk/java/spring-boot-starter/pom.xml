@@ -11,7 +11,7 @@
   <description>A namespace of Confman as a validated, live property source for Spring Boot 3.5 and 4</description>
 
   <properties>
-    <!-- The jar is built against the oldest version. Test the newest with 4.2.0 and 2026.0.0. -->
+    <!-- The jar is built against the oldest version. Test the newest with 4.2.1 and 2026.0.1. -->
     <boot.version>3.5.16</boot.version>
     <cloud.version>2025.0.0</cloud.version>
   </properties>
@@ -86,7 +86,7 @@
     <dependency>
       <groupId>com.github.ulisesbocchio</groupId>
       <artifactId>jasypt-spring-boot</artifactId>
-      <version>3.0.5</version>
+      <version>4.0.4</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -36,7 +36,7 @@ record Address(boolean isTls, String authority, String host, int port) {
         return new ConfmanException(kind, this + ": " + why);
     }
 
-    /** In Java 17, the generated method would keep the class loader from being unloaded. */
+    /** The generated method would keep the class loader from being unloaded. */
     @Override
     public boolean equals(Object other) {
         return other instanceof Address address && isTls == address.isTls && authority.equals(address.authority);

@@ -41,6 +41,7 @@ final class Callbacks<T> {
     }
 
     /** Calls each callback that has not seen the current value. */
+    @SuppressWarnings("ReferenceEquality")
     void run(Consumer<Throwable> onFailure) {
         // The copy comes first, so that no registration knows a newer value than this round.
         List<Registration> round = List.copyOf(registrations);

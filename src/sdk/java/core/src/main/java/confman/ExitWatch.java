@@ -203,7 +203,8 @@ final class ExitWatch {
 
     /** The main thread can be renamed, but it is the oldest. After its end, the oldest is a daemon of the JVM. */
     private static Thread findMainThread() {
-        Thread oldest = Collections.min(Thread.getAllStackTraces().keySet(), Comparator.comparingLong(Thread::getId));
+        Thread oldest =
+                Collections.min(Thread.getAllStackTraces().keySet(), Comparator.comparingLong(Thread::threadId));
         return oldest.isDaemon() ? null : oldest;
     }
 }

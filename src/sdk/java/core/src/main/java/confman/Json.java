@@ -160,6 +160,8 @@ final class Json {
         return text.toString();
     }
 
+    // A switch on types is linked at run time, which would slow down the start.
+    @SuppressWarnings("IfChainToSwitch")
     private static void write(JsonWriter writer, Object value) throws IOException {
         if (value == null) {
             writer.nullValue();

@@ -31,11 +31,9 @@ import javax.net.ssl.SSLSocket;
  *
  * <ul>
  *   <li>It refuses a host like {@code confman_1}, which Docker assigns and the commands accept. See {@code
- *       HttpRequestBuilderImpl.checkURI}, also in Java 25.
+ *       HttpRequestBuilderImpl.checkURI}.
  *   <li>It dials only the first address of a name, so one dead node hides the others of that name. See {@code
  *       HttpRequestImpl.getAddress}.
- *   <li>Before Java 21, it cannot be closed. Renewed connections or certificates need a new client, and the thread of
- *       the old one stays until a garbage collection, also after {@link Live#close}.
  * </ul>
  *
  * <p>{@code HttpURLConnection} cannot be cancelled at every stage, and shares its connections with the application.

@@ -159,6 +159,7 @@ final class State<T> {
     }
 
     /** Rejects the value if it is still the current one. Returns whether that is news. */
+    @SuppressWarnings("ReferenceEquality")
     synchronized boolean reject(String reason, T value, String key) {
         if (value != held.value() || complaint != null) {
             return false;

@@ -60,6 +60,7 @@ final class ContextLifecycle implements ApplicationListener<ApplicationEvent>, O
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     public void onApplicationEvent(ApplicationEvent event) {
         if (event instanceof ApplicationStartedEvent started && started.getApplicationContext() == context) {
             // Before the runners, because a worker never returns from its runner.

@@ -90,6 +90,7 @@ final class Copier {
         return isOpen ? copyFields(value) : value;
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private Object copyFields(Object original) {
         Object copy = OBJENESIS.getInstantiatorOf(original.getClass()).newInstance();
         copies.put(original, copy);

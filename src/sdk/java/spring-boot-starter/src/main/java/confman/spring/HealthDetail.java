@@ -46,6 +46,7 @@ final class HealthDetail implements FactoryBean<Object>, InvocationHandler {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     public Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (method.isDefault()) {
             return InvocationHandler.invokeDefault(proxy, method, arguments);

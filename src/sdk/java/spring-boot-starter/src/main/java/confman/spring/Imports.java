@@ -117,6 +117,7 @@ final class Imports {
     }
 
     /** Entries that another view has rejected may fit now. */
+    @SuppressWarnings("ReferenceEquality")
     private void retryOthers(Managed<?> changed) {
         lock.run(() -> views.values().stream().filter(view -> view != changed).forEach(Managed::retry));
     }
@@ -159,7 +160,7 @@ final class Imports {
     }
 
     private Managed<List<Property>> view(String namespace) {
-        return views.computeIfAbsent(namespace, unused -> {
+        return views.computeIfAbsent(namespace, _ -> {
             Confman.Builder builder = settings.builder(namespace);
             builder.onError(warning -> log.warn(namespace + ": " + inOwnWords(warning)));
             cacheOf(namespace).ifPresent(file -> builder.cache(file).cacheSecrets(settings.cachesSecrets()));

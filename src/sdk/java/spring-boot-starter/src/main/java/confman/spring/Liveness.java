@@ -99,6 +99,7 @@ final class Liveness {
                 .anyMatch(made -> keeps(made, properties) || keeps(made, holder));
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private boolean holds(Object holder, Object wanted, int depth) {
         List<Field> fields = new ArrayList<>();
         ReflectionUtils.doWithFields(holder.getClass(), fields::add, field -> !Modifier.isStatic(field.getModifiers()));

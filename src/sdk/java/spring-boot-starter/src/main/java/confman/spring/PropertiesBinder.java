@@ -129,6 +129,7 @@ final class PropertiesBinder {
     }
 
     /** A copy shares the beans that were injected into it. Binding one would give it values that are not checked. */
+    @SuppressWarnings("ReferenceEquality")
     private boolean isRunningBean(Bindable<?> target) {
         Object value;
         try {
@@ -189,7 +190,7 @@ final class PropertiesBinder {
             services.add(0, qualified);
             services.add(ApplicationConversionService.getSharedInstance());
         }
-        return services;
+        return List.copyOf(services);
     }
 
     /** A class of its own, because Bean Validation can be absent. */

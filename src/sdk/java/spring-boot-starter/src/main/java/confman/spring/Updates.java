@@ -173,7 +173,7 @@ final class Updates implements HikariPool.Listener {
             var before = binder.inputs(beans.target(name).orElseThrow(), change.before);
             // The bean gets objects of its own, so that later changes cannot reach the snapshot.
             BeanUpdate update = new BeanUpdate(prefix, change, before, bind(name, change.after));
-            plan.steps().add(() -> update.applyTo(bean, refusals.computeIfAbsent(name, unused -> new HashMap<>())));
+            plan.steps().add(() -> update.applyTo(bean, refusals.computeIfAbsent(name, _ -> new HashMap<>())));
         });
     }
 
