@@ -52,6 +52,9 @@ enum Command {
         /// When the grant expires: a duration like 4h, or a time like '2030-01-02 19:16' [default: never].
         #[arg(long, value_name = "DURATION|TIME", value_parser = times::future)]
         expires: Option<String>,
+        /// Remove an earlier --expires without a question, if you omit it.
+        #[arg(long, short)]
+        yes: bool,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -81,8 +84,13 @@ fn claim(text: &str) -> Result<(String, String), String> {
 
 pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.command {
-        Command::Set { name, claim: (claim, value), grants, secrets, issuer, expires, connection } => {
+        Command::Set { name, claim: (claim, value), grants, secrets, issuer, expires, yes, connection } => {
             let format = connection.format()?;
+            if expires.is_none() && !yes {
+                let old =
+                    connection.run_linearizable(async |client| Ok(client.resource::<ClusterGrant>(&name).await?))?;
+                output::confirm_lost_limits(&[("--expires", old.is_some_and(|old| old.expires_at.is_some()))], yes)?;
+            }
             let request = SetGrantRequest { issuer, claim, value, grants, secrets, expires_at: expires };
             let grant = connection.run_change(async |client| Ok(client.set_grant(&name, &request).await?))?;
             output::print_result(format, &grant, &format!("set grant {name}: revision {}\n", grant.revision))

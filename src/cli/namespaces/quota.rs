@@ -44,6 +44,9 @@ enum Command {
         /// The maximum size of all values together, like 50MiB [default: no maximum].
         #[arg(long, value_name = "SIZE", value_parser = size)]
         bytes: Option<u64>,
+        /// Remove an earlier --entries or --bytes without a question, if you omit it.
+        #[arg(long, short)]
+        yes: bool,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -69,8 +72,16 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             listing.print(connection.run(async |client| Ok(client.quotas().await?))?, row)?;
             listing.end()
         }
-        Command::Set { namespace, entries, bytes, connection } => {
+        Command::Set { namespace, entries, bytes, yes, connection } => {
             let format = connection.format()?;
+            let quotas = connection.run_linearizable(async |client| Ok(client.quotas().await?))?;
+            if let Some(old) = quotas.iter().find(|quota| quota.path == *namespace) {
+                let limits = [
+                    ("--entries", old.max_entries.is_some() && entries.is_none()),
+                    ("--bytes", old.max_bytes.is_some() && bytes.is_none()),
+                ];
+                output::confirm_lost_limits(&limits, *yes)?;
+            }
             let limits = SetQuotaRequest { max_entries: *entries, max_bytes: *bytes };
             let quota = connection.run_change(async |client| Ok(client.set_quota(namespace, &limits).await?))?;
             let text = Screen::stdout().table(HEADING, &[row(quota.clone())]);

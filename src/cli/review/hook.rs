@@ -66,6 +66,9 @@ enum Command {
         /// Also send the events of what the namespace and those below it inherit.
         #[arg(long)]
         effective: bool,
+        /// Remove an earlier --namespace or --action without a question, if you omit it.
+        #[arg(long, short)]
+        yes: bool,
         #[command(flatten)]
         connection: ConnectionOptions,
     },
@@ -115,7 +118,14 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
             let hook = hook.ok_or_else(|| not_found(name))?;
             output::print_result(format, &hook, &describe(&hook))
         }
-        Command::Set { name, url, namespace, actions, format, values, effective, connection } => {
+        Command::Set { name, url, namespace, actions, format, values, effective, yes, connection } => {
+            if let Some(old) = connection.run_linearizable(async |client| Ok(client.resource::<Hook>(name).await?))? {
+                let limits = [
+                    ("--namespace", old.namespace.is_some() && namespace.is_none()),
+                    ("--action", !old.actions.is_empty() && actions.is_empty()),
+                ];
+                output::confirm_lost_limits(&limits, *yes)?;
+            }
             let (url, namespace, actions) = (url.clone(), namespace.clone(), actions.clone());
             let request = SetHookRequest {
                 url,

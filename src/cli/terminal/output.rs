@@ -188,6 +188,21 @@ pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Fail
     }
 }
 
+/// Lets a `set` remove limits that it does not name only if the caller agrees. Each has its option, and says whether it
+/// would be lost.
+pub(in crate::cli) fn confirm_lost_limits(limits: &[(&str, bool)], yes: bool) -> Result<(), Failure> {
+    let lost: Vec<&str> = limits.iter().filter(|(_, is_lost)| *is_lost).map(|(option, _)| *option).collect();
+    let what = format!("the earlier {}", lost.join(" and "));
+    if lost.is_empty() || yes {
+        Ok(())
+    } else if can_ask() {
+        confirm(&format!("Remove {what}?"))
+    } else {
+        Err(Failure::refused(format!("nothing was changed: this would remove {what}"))
+            .advise("Name it again, or add --yes"))
+    }
+}
+
 /// The first names, and the number of the others: `a, b and 3 more`.
 pub(in crate::cli) fn some_of(names: &[String], named_max: usize) -> String {
     match names.split_at_checked(named_max) {

@@ -112,6 +112,11 @@ impl Schemas {
         warnings::find(schemas, checks_formats)
     }
 
+    /// Those of the [warnings](Schemas::warnings) that are about a misspelled rule.
+    pub fn typos(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<String> {
+        warnings::typos(schemas, checks_formats)
+    }
+
     /// A rough upper estimate of its memory, in bytes.
     pub fn weight(&self) -> usize {
         self.weight + self.schemas.iter().map(|it| it.pattern.len()).sum::<usize>()

@@ -32,6 +32,8 @@ const FORMATS: &str = "date date-time time duration email hostname ipv4 ipv6 uri
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Typo,
+    /// That of an annotation.
+    HarmlessTypo,
     OtherDraft,
     Format,
     BesideReference,
@@ -39,6 +41,16 @@ enum Kind {
 }
 
 pub fn find(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<String> {
+    with_kinds(schemas, checks_formats).into_iter().map(|(_, line)| line).collect()
+}
+
+/// The warnings about misspelled rules.
+pub fn typos(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<String> {
+    let all = with_kinds(schemas, checks_formats).into_iter();
+    all.filter(|(kind, _)| *kind == Kind::Typo).map(|(_, line)| line).collect()
+}
+
+fn with_kinds(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<(Kind, String)> {
     let parsed = schemas.iter().filter_map(|(pattern, text)| Some((pattern, serde_json::from_str(text).ok()?)));
     let parsed: Vec<(&String, Value)> = parsed.collect();
     let mut found = Vec::new();
@@ -60,9 +72,9 @@ pub fn find(schemas: &BTreeMap<String, String>, checks_formats: bool) -> Vec<Str
         }
     }
     found.sort_by_key(|(kind, ..)| *kind);
-    let lines = found.into_iter().take(WARNINGS_MAX).map(|(_, message, pattern, root, schema)| {
+    let lines = found.into_iter().take(WARNINGS_MAX).map(|(kind, message, pattern, root, schema)| {
         let place = pointer(root, schema).filter(|it| !it.is_empty()).map_or("its root".to_owned(), |it| quote(&it));
-        format!("the schema for {}, at {place}: {message}", quote(pattern))
+        (kind, format!("the schema for {}, at {place}: {message}", quote(pattern)))
     });
     lines.collect()
 }
@@ -91,12 +103,14 @@ fn judge_keyword(keyword: &str, part: Part<'_>) -> Option<(Kind, String)> {
     if let Some((_, other, _)) = DRAFTS.iter().find(|it| has_keyword(it.0, keyword)) {
         return Some((Kind::OtherDraft, format!("{draft} ignores {quoted}, which is a keyword of {other}")));
     }
-    let similar = match keyword {
+    let rule = match keyword {
         "max" => Some("maximum"),
         "min" => Some("minimum"),
-        _ => nearest(keyword, RULES).or_else(|| nearest(keyword, ANNOTATIONS)),
+        _ => nearest(keyword, RULES),
     };
-    Some(suggest(Kind::Unknown, format!("unknown keyword {quoted} is ignored"), similar))
+    let similar = rule.or_else(|| nearest(keyword, ANNOTATIONS));
+    let (kind, message) = suggest(Kind::Unknown, format!("unknown keyword {quoted} is ignored"), similar);
+    Some((if kind == Kind::Typo && rule.is_none() { Kind::HarmlessTypo } else { kind }, message))
 }
 
 fn judge_format(format: &str, draft: Draft) -> Option<(Kind, String)> {

@@ -12,6 +12,7 @@ use crate::cli::review::stages::RolloutOptions;
 use crate::cli::terminal::input::InputOptions;
 use crate::cli::terminal::output::{self, Screen};
 use crate::formats::json::count_nodes;
+use crate::schema::Schemas;
 use crate::wire::{Policy, Rollout, SetPolicyRequest};
 
 const UPDATE_ADVICE: &str = "`confman policy update` keeps all that you do not name";
@@ -40,7 +41,7 @@ pub(super) struct Set {
     /// No application reads these namespaces with Spring, so allow writes to less protected sources like `application`.
     #[arg(long)]
     no_spring: bool,
-    /// Set the policy even if a schema refuses current values.
+    /// Set the policy even if a schema refuses current values, or seems to have a typo.
     #[arg(long)]
     force: bool,
     /// Weaken the policy without a question. A script needs this for a `set` that omits a rule of the old policy.
@@ -218,6 +219,12 @@ fn write(
     if new.requires_rollout && new.rollout.stages.is_empty() {
         return Err(Failure::invalid("a policy that requires stages must name them")
             .advise("Set them with --rollout STAGES. --no-rollout-required ends the requirement"));
+    }
+    let changed = new.schemas.iter().filter(|(pattern, schema)| before.schemas.get(*pattern) != Some(schema));
+    let texts = changed.map(|(pattern, schema)| (pattern.clone(), schema.to_string())).collect();
+    if !force && let Some(typo) = Schemas::typos(&texts, new.checks_formats).first() {
+        let failure = Failure::refused(format!("nothing was changed: {typo}"));
+        return Err(failure.advise("Correct it, or add --force. Begin keywords of your own with x-"));
     }
     let lost = new.weakened(&before);
     if !lost.is_empty() {
