@@ -10,6 +10,7 @@ mod evidence;
 mod folder;
 mod inheritance;
 mod layers;
+mod losses;
 mod nesting;
 mod new_cluster;
 mod overrides;

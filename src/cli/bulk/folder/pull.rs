@@ -18,7 +18,7 @@ use crate::client::Client;
 use crate::formats::{self, Destination, Parsed, Source, pulled};
 use crate::plan::is_within;
 use crate::real;
-use crate::wire::Settings;
+use crate::wire::{Settings, Slug};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -88,8 +88,15 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
         write().map_err(|error| unwritable(&path, &error))?;
         tell(if old.is_some() { "updated" } else { "created" }, namespace, &path);
     }
+    // The list has only the namespaces that the key may read.
+    let is_gone = |namespace: &str| {
+        arguments.connection.run_linearizable(async |client| match client.namespace(namespace).await {
+            Err(error) if error.slug() == Some(Slug::Forbidden) => Ok(false),
+            found => Ok(found?.is_none()),
+        })
+    };
     for old in found.values().filter(|old| arguments.selects(&old.namespace) && !texts.contains_key(&old.namespace)) {
-        if arguments.prune && read(old).is_some_and(|file| file.settings.is_some()) {
+        if arguments.prune && read(old).is_some_and(|file| file.settings.is_some()) && is_gone(&old.namespace)? {
             fs::remove_file(&old.path).map_err(|error| unwritable(&old.path, &error))?;
             tell("deleted", &old.namespace, &old.path);
         } else {
