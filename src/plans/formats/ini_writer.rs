@@ -1,6 +1,6 @@
 //! Writes an INI file. A value has the quotes of the file that it comes from, or those that PHP requires.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{ini, is_unusual, spelling};
 use crate::wire::{Entry, Labels, ValueType, nesting};
@@ -20,8 +20,11 @@ pub(crate) fn divide<'a>(key: &'a str, separator: &str, labels: Option<&Labels>)
 /// The error names an entry that the format cannot represent.
 pub fn write(entries: &[Entry], separator: &str) -> Result<String, String> {
     let mut sections = BTreeMap::<&str, String>::new();
+    let filled: BTreeSet<&str> =
+        entries.iter().map(|entry| divide(&entry.key, separator, entry.labels.as_ref()).0).collect();
     for entry @ Entry { key, value_type, value, labels, .. } in entries {
-        if *value_type == ValueType::Json && value == EMPTY_SECTION && is_section(key) && !key.contains('"') {
+        let is_empty = *value_type == ValueType::Json && value == EMPTY_SECTION && !filled.contains(key.as_str());
+        if is_empty && is_section(key) && !key.contains('"') {
             sections.entry(key).or_default();
             continue;
         }
