@@ -221,7 +221,7 @@ fn spring_profiles_select_documents() {
 
         l[0]="a"
         l[1]="b"
-        warning 1: no document names the profile "typo"
+        change 1: no document names the profile "typo"
     "#]]
     .assert_eq(&outputs.join("\n"));
 }

@@ -129,6 +129,8 @@ pub struct Parsed {
     pub settings: Option<Settings>,
     /// The keys that a pulled file names as secrets, without the prefix of the destination.
     pub secrets: BTreeSet<String>,
+    /// Whether it is the configuration of a Spring application.
+    pub is_of_spring: bool,
     /// The reasons why the other items cannot be entries.
     pub problems: Problems,
     /// Items that keep their meaning, but that other programs read differently.

@@ -40,6 +40,7 @@ pub(super) fn select(
         || name.starts_with("application")
         || name.starts_with("bootstrap")
         || documents.iter().flatten().any(|leaf| is_in_section(leaf, to));
+    parsed.is_of_spring = is_spring;
     if parsed.source == Some(Source::Yaml) {
         for leaves in &mut documents {
             overrides::within_document(leaves, is_spring, &mut parsed.warnings);
@@ -98,7 +99,7 @@ pub(super) fn select(
     // A file without conditions is the same for all profiles, so a mistyped one does no harm.
     if !named.is_empty() {
         for profile in to.profiles.iter().filter(|it| *it != "default" && !named.contains(*it) && !has_group(it)) {
-            parsed.warnings.add(1, format!("no document names the profile {profile:?}"));
+            parsed.changes.add(1, format!("no document names the profile {profile:?}"));
         }
     }
     let mut leaves = overrides::across_documents(selected, to, parsed);

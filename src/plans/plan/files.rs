@@ -58,6 +58,8 @@ pub struct File {
     encoding: Problems,
     /// The parts that no entry holds, like comments.
     unstored_parts: Vec<&'static str>,
+    /// Whether some variables have got the keys of existing entries. The file is then an export itself.
+    has_other_keys: bool,
     pub parsed: Parsed,
 }
 
@@ -87,7 +89,14 @@ impl File {
         if let Some(key) = &options.whole_key {
             let name = options.name.as_deref();
             let parsed = formats::whole::read(name, key, bytes, options.format, &options.destination(&[]))?;
-            return Ok(File { text: None, options, encoding: Problems::default(), unstored_parts: Vec::new(), parsed });
+            return Ok(File {
+                text: None,
+                options,
+                encoding: Problems::default(),
+                unstored_parts: Vec::new(),
+                has_other_keys: false,
+                parsed,
+            });
         }
         // `confman pull` writes UTF-8, also beside files in another encoding.
         if options.encoding != Encoding::UTF_8
@@ -101,7 +110,8 @@ impl File {
             Err(_) if options.fallback.is_some() => options.parse(&text, options.fallback, &[])?,
             parsed => parsed?,
         };
-        let mut file = File { text: None, options, encoding, unstored_parts: Vec::new(), parsed };
+        let mut file =
+            File { text: None, options, encoding, unstored_parts: Vec::new(), has_other_keys: false, parsed };
         if file.has_way_back() {
             file.unstored_parts = way_back::unstored_parts(&text, &file.parsed);
         }
@@ -122,7 +132,7 @@ impl File {
     }
 
     fn check_of_way_back(&self) -> Option<Check> {
-        if !self.has_way_back() || self.parsed.lines.is_empty() {
+        if !self.has_way_back() || self.has_other_keys || self.parsed.lines.is_empty() {
             return None;
         }
         Some(Check {
@@ -428,6 +438,7 @@ pub(super) fn wanted(state: &State, files: Vec<File>) -> Wanted {
         wanted.notes.with_credentials.extend(options.namespace.clone().filter(|_| file.parsed.has_secrets));
         let has_plain_values = options.is_tracked || file.parsed.settings.is_some();
         wanted.notes.with_plain_values.extend(options.namespace.clone().filter(|_| has_plain_values));
+        wanted.notes.of_spring.extend(options.namespace.clone().filter(|_| file.parsed.is_of_spring));
         wanted.notes.format = file.parsed.source.map(Source::name);
         file.want_settings(state, &mut wanted);
         if options.settings_only {

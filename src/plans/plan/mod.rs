@@ -135,6 +135,8 @@ pub struct Notes {
     pub with_credentials: BTreeSet<String>,
     /// The namespaces whose files list their secrets by name, and so say that all values are plain.
     pub with_plain_values: BTreeSet<String>,
+    /// The namespaces whose files are those of Spring.
+    pub of_spring: BTreeSet<String>,
     /// The first event of each revision that it reverts.
     pub reverted: Vec<AuditEvent>,
     /// The change request to revert. The steps then only show what that does, and must not be written.

@@ -24,7 +24,10 @@ impl Plan {
                 };
                 if let Some(step) = self.step(namespace, own).filter(|_| self.before(namespace, own).is_none()) {
                     let why = format!("in a nested file or an SDK, it hides inherited entries like {inherited}");
-                    found.entry(outer).or_insert_with(|| step.note(kind::REPLACED_KEYS, why));
+                    let is_empty_section = own == outer && is_json(value, "null");
+                    let is_of_spring = is_empty_section && self.notes.of_spring.contains(namespace);
+                    let kind = if is_of_spring { kind::CHANGES_MEANING } else { kind::REPLACED_KEYS };
+                    found.entry(outer).or_insert_with(|| step.note(kind, why));
                 }
             }
         }

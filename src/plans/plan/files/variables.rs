@@ -31,6 +31,7 @@ impl File {
                 keys.entry(name).or_insert(&entry.key);
             }
         }
+        self.has_other_keys = !keys.is_empty();
         let rename = |name: &mut String| {
             if let Some(key) = keys.get(name) {
                 name.clone_from(key);
