@@ -56,7 +56,7 @@ fn node() -> Reader {
     let script = "for (let n = 0; n < process.argv[2]; n++)
         console.log(JSON.stringify(require('util').parseEnv(require('fs').readFileSync(`${n}`, 'utf8'))))";
     let check = vec!["-e".to_owned(), "require('util').parseEnv('')".to_owned()];
-    Reader { name: "Node 20.12", programs: &["node"], check, script_name: "read.cjs", script: script.to_owned() }
+    Reader { name: "Node", programs: &["node"], check, script_name: "read.cjs", script: script.to_owned() }
 }
 
 fn java() -> Reader {

@@ -76,12 +76,14 @@ fn format_names() -> Vec<&'static str> {
     Layout::format_names().into_iter().chain(StoreFormat::ALL.map(|(name, _)| name)).collect()
 }
 
+const REVEAL_ADVICE: &str = "Add --reveal to export them";
+
 /// Takes the masked secrets out, and names them.
-fn without_secrets(namespace: &str, entries: Vec<Entry>) -> Vec<Entry> {
+fn without_secrets(namespace: &str, entries: Vec<Entry>, advice: &str) -> Vec<Entry> {
     let (secrets, others): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.masked);
     if !secrets.is_empty() {
         let keys = Vec::from_iter(secrets.iter().map(|entry| entry.key.as_str())).join(", ");
-        output::note(&format!("left out the secrets of {namespace}: {keys}. Add --reveal to export them"));
+        output::note(&format!("left out the secrets of {namespace}: {keys}. {advice}"));
     }
     others
 }
@@ -134,7 +136,8 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
         if !arguments.no_secrets && !is_config_map {
             require_secrets(namespace, &entries)?;
         }
-        let entries = without_secrets(namespace, entries.into_owned());
+        let advice = if is_config_map { "They belong in a Secret" } else { REVEAL_ADVICE };
+        let entries = without_secrets(namespace, entries.into_owned(), advice);
         if arguments.resolve {
             references::note_left(&entries);
         }
@@ -202,7 +205,7 @@ pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
                     progress.iter_mut().for_each(Progress::hide);
                     references::note_left(&entries);
                 }
-                for line in without_secrets(&name, entries).into_iter().map(Line::from) {
+                for line in without_secrets(&name, entries, REVEAL_ADVICE).into_iter().map(Line::from) {
                     text.push_str(&serde_json::to_string(&line).expect("plain data with string keys"));
                     text.push('\n');
                 }

@@ -262,8 +262,8 @@ pub struct PlanValue {
 #[serde(rename_all = "camelCase")]
 pub struct PlanNote {
     /// Warnings that stop: `empty-secret`, `placeholder`, `sops`, `ciphertext`, `credential`, `overrides-secret`,
-    /// `unpaired-secret`, `broken-reference`, `variable-clash`, `stops-instances`, `changes-meaning`, `no-entries`,
-    /// `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `possible-credential`,
+    /// `unpaired-secret`, `broken-reference`, `variable-clash`, `stops-instances`, `blocks-revert`, `changes-meaning`,
+    /// `no-entries`, `assignment`. Warnings that inform: `file`, `type-change`, `unset-secret`, `possible-credential`,
     /// `unresolved-reference`, `round-trip`,
     /// `unknown-heirs`, `unreadable-heirs`, `new-namespace`, `secret-reference`, `disarms-revert`, `old-values`,
     /// `unknown-parent`, `unknown-instances`, `layout`, `replaced-keys`, `unchecked`.

@@ -17,7 +17,7 @@ impl Plan {
             found.push(step.note(kind, format!("the secret would be replaced with {what}")));
         } else if !is_secret {
             found.extend(self.of_plain_value(step, new));
-        } else if let Some((kind::EMPTY_SECRET | kind::PLACEHOLDER, what)) = unusable(new.value_type, &new.value) {
+        } else if let Some((_, what)) = unusable(new.value_type, &new.value) {
             found.push(step.note(kind::UNSET_SECRET, format!("the new secret gets {what}")));
         }
         if is_secret && self.replaced(step).is_some_and(|old| !old.secret) {

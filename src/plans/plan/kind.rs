@@ -35,6 +35,7 @@ pub const NEW_NAMESPACE: &str = "new-namespace";
 pub const ASSIGNMENT: &str = "assignment";
 pub const SECRET_REFERENCE: &str = "secret-reference";
 pub const DISARMS_REVERT: &str = "disarms-revert";
+pub const BLOCKS_REVERT: &str = "blocks-revert";
 pub const UNCHECKED: &str = "unchecked";
 pub const NO_ENTRIES: &str = "no-entries";
 pub const CHANGED: &str = "changed";
@@ -68,6 +69,7 @@ const WARNINGS: &[(&str, Severity)] = &[
     (BROKEN_REFERENCE, Severity::Stops),
     (VARIABLE_CLASH, Severity::Stops),
     (STOPS_INSTANCES, Severity::Stops),
+    (BLOCKS_REVERT, Severity::Stops),
     (CHANGES_MEANING, Severity::Stops),
     (NO_ENTRIES, Severity::Stops),
     (ASSIGNMENT, Severity::Stops),
@@ -94,6 +96,7 @@ const WARNINGS: &[(&str, Severity)] = &[
 const IMPLIED: &[(&str, &str)] = &[
     (EMPTY_SECRET, UNSET_SECRET),
     (PLACEHOLDER, UNSET_SECRET),
+    (CIPHERTEXT, UNSET_SECRET),
     (CREDENTIAL, POSSIBLE_CREDENTIAL),
     (BROKEN_REFERENCE, UNRESOLVED_REFERENCE),
 ];

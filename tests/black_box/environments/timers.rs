@@ -109,7 +109,11 @@ fn each_write_that_disarms_a_revert_names_its_change() {
     assert!(!warns_publisher(&change));
     assert!(!warns("POST txn", json!({ "ops": [delete("gone"), set("app", "absent", "1"), set("web", "pool", "1")] })));
     assert!(!warns("POST changes", to_confirm(&[set("app", "pool", "3")], "1h")), "it would be refused");
-    admin.says(&format!("rollback app --to {} --dry-run", text(&first["revision"])), 0, &warning);
+    admin.says(
+        &format!("rollback app --to {} --dry-run --allow-warning blocks-revert", text(&first["revision"])),
+        0,
+        &warning,
+    );
 
     for query in ["?dryRun=true", ""] {
         assert!(warns(&format!("PUT config/app/gone{query}"), json!({ "value": "3" })));
@@ -117,9 +121,13 @@ fn each_write_that_disarms_a_revert_names_its_change() {
         assert!(warns(&format!("DELETE config/app/pool{query}"), Value::Null));
     }
     assert!(warns("POST config/app/pool/rollback", json!({ "revision": first["revision"] })));
-    admin.says("set app pool 4", 0, &warning);
-    let other = admin.propose(draft(&[set("app", "pool", "5")]));
-    assert_eq!(admin.show(&other)["warnings"][0]["kind"], "disarms-revert");
+    admin.says("set app pool 4", 3, "--allow-warning blocks-revert");
+    admin.says("set app pool 4 --allow-warning blocks-revert", 0, &warning);
+    let whole = json!({ "ops": [set("app", "pool", "5"), set("app", "gone", "5")] });
+    assert_eq!(admin.run("txn -", &whole.to_string()).0, 0, "nothing of the change is left");
+    let other = admin.propose(draft(&[set("app", "pool", "7")]));
+    let shown = admin.show(&other);
+    assert_eq!([0, 1].map(|n| text(&shown["warnings"][n]["kind"])), ["blocks-revert", "disarms-revert"]);
     assert!(warns_publisher(&other));
 
     admin.step("confirm", &change).expect(200);

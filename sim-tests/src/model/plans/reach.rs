@@ -25,9 +25,13 @@ const ROLES: [(request::Role, Role); 3] = [
     (request::Role::Secrets, Role::Secrets),
 ];
 
-/// Whether a warning is about instances, or about a descendant that the caller may not read.
+/// Whether a warning is about instances, a revert, or a descendant that the caller may not read.
 pub(super) fn is_of_node(note: &Value) -> bool {
-    text(&note["kind"]).ends_with("-instances") || text(&note["message"]).ends_with(IN_HIDDEN_DESCENDANT)
+    text(&note["kind"]).ends_with("-instances") || note["kind"] == "blocks-revert" || is_of_hidden(note)
+}
+
+fn is_of_hidden(note: &Value) -> bool {
+    !text(&note["kind"]).ends_with("-instances") && text(&note["message"]).ends_with(IN_HIDDEN_DESCENDANT)
 }
 
 impl Model {
@@ -42,24 +46,7 @@ impl Model {
         let caller = self.secrets.caller(&exchange.request.credential)?;
         let (written, cuts) = self.written_and_cuts(exchange, told)?;
         let written: BTreeSet<&str> = written.iter().map(String::as_str).collect();
-        let of_ops = |ops: &Ops, kinds: &[Secrets]| {
-            let mut outlines = Vec::new();
-            for (cut, secrets) in cuts.iter().flat_map(|cut| kinds.iter().map(move |secrets| (cut, *secrets))) {
-                let family = family_of(&self.state, &|path| caller.reads(path), &written, cut);
-                let (_, outline) = plan::check_with_outline(operations(ops), family, secrets);
-                if !outlines.contains(&outline) {
-                    outlines.push(outline);
-                }
-            }
-            outlines
-        };
-        let outlines = match &exchange.request.op {
-            Op::Read(Read::Plan(wish)) => match &wish.goal {
-                Goal::Check(ops) => of_ops(ops, &[Secrets::Given, Secrets::GivenBeforeUpgrade]),
-                _ => vec![outline_of_steps(items(&body["steps"]))],
-            },
-            _ => of_ops(&changes::ops(body), &[Secrets::Masked]),
-        };
+        let outlines = self.outlines(exchange, told, caller, (&written, &cuts));
         let grants = self.grants_of(caller, &written.iter().copied().collect::<Vec<_>>());
         let mut reaches = Vec::new();
         for (outline, cut) in outlines.iter().flat_map(|outline| cuts.iter().map(move |cut| (outline, cut))) {
@@ -67,6 +54,35 @@ impl Model {
             reaches.push(Reach::of_excerpt(outline.clone(), family, &grants));
         }
         Some(reaches)
+    }
+
+    /// The outlines that a plan, a check or a draft can have in these states.
+    fn outlines(
+        &self,
+        exchange: &Exchange,
+        told: &Answered,
+        caller: &Caller,
+        (written, cuts): (&BTreeSet<&str>, &[Cut]),
+    ) -> Vec<Vec<PlanOutline>> {
+        let body = &told.body;
+        let of_ops = |ops: &Ops, kinds: &[Secrets]| {
+            let mut outlines = Vec::new();
+            for (cut, secrets) in cuts.iter().flat_map(|cut| kinds.iter().map(move |secrets| (cut, *secrets))) {
+                let family = family_of(&self.state, &|path| caller.reads(path), written, cut);
+                let (_, outline) = plan::check_with_outline(operations(ops), family, secrets);
+                if !outlines.contains(&outline) {
+                    outlines.push(outline);
+                }
+            }
+            outlines
+        };
+        match &exchange.request.op {
+            Op::Read(Read::Plan(wish)) => match &wish.goal {
+                Goal::Check(ops) => of_ops(ops, &[Secrets::Given, Secrets::GivenBeforeUpgrade]),
+                _ => vec![outline_of_steps(items(&body["steps"]))],
+            },
+            _ => of_ops(&changes::ops(body), &[Secrets::Masked]),
+        }
     }
 
     /// The namespaces that a plan, a check or a draft writes, and their states during the request.
@@ -108,12 +124,16 @@ impl Model {
         told: &Answered,
         reaches: &[Reach],
     ) -> Result<(), String> {
-        let of_node = items(&told.body["warnings"]).iter().filter(|note| is_of_node(note));
-        let found: Value = of_node.filter(|note| !text(&note["kind"]).ends_with("-instances")).cloned().collect();
+        let found: Value = items(&told.body["warnings"]).iter().filter(|note| is_of_hidden(note)).cloned().collect();
         let caller = self.secrets.caller(&exchange.request.credential).ok_or("it must be refused")?;
         let mut named = items(&told.body["warnings"]).iter().filter(|note| is_of_node(note));
         if let Some(note) = named.find(|note| note["namespace"].as_str().is_some_and(|path| !caller.reads(path))) {
             return Err(format!("it must not name the namespace of {note}"));
+        }
+        if let Some((written, cuts)) = self.written_and_cuts(exchange, told) {
+            let outlines =
+                self.outlines(exchange, told, caller, (&written.iter().map(String::as_str).collect(), &cuts));
+            self.check_blocked_reverts(&told.body, &outlines, &cuts)?;
         }
         let expected: Vec<Value> = reaches.iter().map(|reach| json!(reach.warnings_of_hidden())).collect();
         if expected.contains(&found) {

@@ -1,8 +1,9 @@
 //! The warnings for a write or a draft on the entries of an unconfirmed change request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::base::LogId;
+use confman_core::wire::PlanOutline;
 use serde_json::Value;
 
 use super::reads::rows_of;
@@ -33,7 +34,8 @@ fn named(warnings: &str) -> BTreeSet<String> {
 /// The warnings of a draft must fit one of these states.
 pub(super) fn check_draft(state: &State, draft: &Value, cuts: &[Cut]) -> Result<(), String> {
     let notes = items(&draft["warnings"]);
-    let found = BTreeSet::from_iter(notes.iter().flat_map(|note| named(text(&note["message"]))));
+    let of_kind = notes.iter().filter(|note| note["kind"] == "disarms-revert");
+    let found: BTreeSet<String> = of_kind.flat_map(|note| named(text(&note["message"]))).collect();
     // A draft with a time to confirm is refused instead.
     let ops = if draft["confirmWithin"].is_string() { Ops::new() } else { changes::ops(draft) };
     let is_disarmed = |change: &Value| ops.iter().any(|(name, new)| disarms(change, name, new.is_some()));
@@ -45,6 +47,40 @@ pub(super) fn check_draft(state: &State, draft: &Value, cuts: &[Cut]) -> Result<
 }
 
 impl Model {
+    /// A write stops if it disarms a revert, and leaves an entry of that change request as it is.
+    pub(in crate::model) fn check_blocked_reverts(
+        &self,
+        body: &Value,
+        outlines: &[Vec<PlanOutline>],
+        cuts: &[Cut],
+    ) -> Result<(), String> {
+        let notes =
+            items(&body["warnings"]).iter().filter(|note| note["kind"] == "blocks-revert" && note["stops"] == true);
+        let id_in = |note: &Value| {
+            text(&note["message"]).split("unconfirmed change ").nth(1)?.split([' ', ':']).next().map(str::to_owned)
+        };
+        let found: BTreeSet<String> = notes.filter_map(id_in).collect();
+        for (outline, cut) in outlines.iter().flat_map(|outline| cuts.iter().map(move |cut| (outline, cut))) {
+            let mut written = BTreeMap::new();
+            for part in outline {
+                written.extend(
+                    part.keys().map(|key| ((part.namespace.clone(), key.clone()), !part.deleted_keys.contains(key))),
+                );
+            }
+            let is_disarmed = |change: &Value| written.iter().any(|(name, is_set)| disarms(change, name, *is_set));
+            let has_rest = |change: &Value| {
+                changes::ops(change).iter().any(|(name, _)| disarms(change, name, true) && !written.contains_key(name))
+            };
+            // A node without a replica of the group cannot tell what is left.
+            if unconfirmed(&self.state, cut, |change| is_disarmed(change) && has_rest(change)) == found
+                || (self.logs.has_groups() && unconfirmed(&self.state, cut, is_disarmed) == found)
+            {
+                return Ok(());
+            }
+        }
+        Err(format!("it stops for the reverts of {found:?}, which fits no state"))
+    }
+
     /// Checks these warnings of the write at `at`, which has set or deleted each of the entries.
     pub(super) fn check_disarming(
         &self,

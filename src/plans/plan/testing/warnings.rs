@@ -82,15 +82,19 @@ fn warning(kind: &str, key: &str) -> (String, String) {
 }
 
 fn expected(before: &Model, after: &Model, is_transaction: bool) -> Warnings {
-    let mut warnings = Warnings::new();
+    let mut by_source = BTreeSet::new();
     for namespace in NAMESPACES {
         let [before, after] = [before, after].map(|model| model.effective(namespace));
         for key in KEYS {
-            warnings
-                .extend(kinds(namespace, key, &before, &after, is_transaction).into_iter().map(|it| warning(it, key)));
+            let kinds = kinds(namespace, key, &before, &after, is_transaction).into_iter();
+            by_source.extend(kinds.map(|kind| (kind, after[key].namespace.clone(), key)));
         }
     }
-    warnings
+    // An entry that breaks a descendant gets only the warning that stops.
+    let is_superseded = |(kind, source, key): &(&str, String, &'static str)| {
+        *kind == kind::UNRESOLVED_REFERENCE && by_source.contains(&(kind::BROKEN_REFERENCE, source.clone(), *key))
+    };
+    by_source.iter().filter(|found| !is_superseded(found)).map(|(kind, _, key)| warning(kind, key)).collect()
 }
 
 /// Placeholders depend only on a text, and have tests of their own.

@@ -12,6 +12,7 @@ use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
 use crate::model::{Grants, Key, Namespace, Role};
+use crate::plan::kind::BLOCKS_REVERT;
 use crate::plan::{self, Follower, Reach};
 use crate::wire::{PlanNote, PlanOutline, Slug};
 
@@ -36,21 +37,45 @@ pub(super) async fn warnings(
     let written = outlines.iter().map(|outline| plans::namespace_of(&outline.namespace));
     let written = written.collect::<Result<BTreeSet<_>, _>>()?;
     written.iter().try_for_each(|namespace| reader.require(namespace))?;
+    let mut warnings = blocked_reverts(state, reader, &outlines).await?;
     let checks_instances =
         state.main().level() >= Level::FOLLOWERS && outlines.iter().any(PlanOutline::may_expose_secrets);
     if !checks_instances && !has_hidden_descendants(reader, &written).await? {
-        return Ok(Vec::new());
+        return Ok(warnings);
     }
     let (reach, is_complete) = read(state, reader, written, outlines, extent).await?;
     reader.confirm_after_read()?;
-    let mut warnings = Vec::new();
     if let Some(reach) = reach {
-        warnings = find(state, reader, Arc::new(reach), checks_instances).await?;
+        warnings.extend(find(state, reader, Arc::new(reach), checks_instances).await?);
     }
     if !is_complete {
         warnings.push(plan::unchecked("not all related entries could be read"));
     }
     Ok(warnings)
+}
+
+async fn blocked_reverts(
+    state: &HttpState,
+    reader: &Reader<'_>,
+    outlines: &[PlanOutline],
+) -> Result<Vec<PlanNote>, Problem> {
+    let mut writes = Vec::new();
+    for outline in outlines {
+        let namespace = plans::namespace_of(&outline.namespace)?;
+        let deleted: BTreeSet<&String> = outline.deleted_keys.iter().collect();
+        for key in outline.keys() {
+            writes.push((namespace.clone(), parse_key(key)?, deleted.contains(key)));
+        }
+    }
+    let Ok(found) = state.services().warnings.blocked_reverts(writes, reader.grants()).await else {
+        return Ok(vec![plan::unchecked("the node cannot read the unconfirmed changes")]);
+    };
+    let note = |message| PlanNote { kind: BLOCKS_REVERT.to_owned(), message, stops: true, ..PlanNote::default() };
+    Ok(found.into_iter().map(note).collect())
+}
+
+fn parse_key(key: &str) -> Result<Key, Problem> {
+    Key::parse(key).map_err(|error| Problem::invalid(error.to_string()))
 }
 
 async fn has_hidden_descendants(reader: &Reader<'_>, written: &BTreeSet<Namespace>) -> Result<bool, Problem> {
@@ -87,18 +112,17 @@ async fn read(
 }
 
 fn excerpt_keys(outlines: &[PlanOutline]) -> Result<ExcerptKeys, Problem> {
-    let parse = |key: &str| Key::parse(key).map_err(|error| Problem::invalid(error.to_string()));
     let mut keys = ExcerptKeys::default();
     for outline in outlines {
         // The entries that refer to a new secret are needed, like those that refer to a deleted entry.
         for key in outline.deleted_keys.iter().chain(&outline.secret_keys) {
-            keys.delete(parse(key)?);
+            keys.delete(parse_key(key)?);
         }
         for (key, text) in &outline.texts {
-            keys.set(parse(key)?, text);
+            keys.set(parse_key(key)?, text);
         }
         for key in &outline.plain_keys {
-            keys.set(parse(key)?, "plain");
+            keys.set(parse_key(key)?, "plain");
         }
     }
     Ok(keys)

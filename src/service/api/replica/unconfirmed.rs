@@ -2,7 +2,7 @@
 //!
 //! Each write asks, so the entries are kept in memory. They are read again only after a step of a change request.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 
 use serde::{Deserialize, Serialize};
@@ -106,6 +106,28 @@ impl UnconfirmedIndex {
         }
         by_id.into_values().collect()
     }
+
+    /// Like [`Self::warnings`], without the change requests of which the writes replace all entries.
+    fn blocked(&self, writes: &[EntryWrite]) -> Vec<String> {
+        let mut disarmed = BTreeMap::new();
+        for write in writes {
+            let changes = self.by_namespace.get(&write.namespace).into_iter().flatten();
+            disarmed.extend(changes.filter(|change| change.is_disarmed_by(write)).map(|change| (&change.id, change)));
+        }
+        if disarmed.is_empty() {
+            return Vec::new();
+        }
+        let written: BTreeSet<_> = writes.iter().map(|write| (&write.namespace, &write.key)).collect();
+        disarmed.retain(|_, change| {
+            change.entries.iter().any(|(namespace, keys)| keys.keys().any(|key| !written.contains(&(namespace, key))))
+        });
+        let warning = |id| {
+            format!(
+                "the other entries of the unconfirmed change {id} would never be reverted. Revert or confirm it first"
+            )
+        };
+        disarmed.into_keys().map(warning).collect()
+    }
 }
 
 /// It fits a dry run and the write itself. The name of the entry comes last, because a long warning is cut off.
@@ -123,6 +145,15 @@ impl ApiHandle {
         writes: &[EntryWrite],
         written_at: Option<LogIndex>,
     ) -> Result<Vec<String>, ReadError> {
+        Ok(self.current_unconfirmed_index().await?.warnings(writes, written_at))
+    }
+
+    /// A warning for each change request of which a part would stay after these writes, and could not be reverted.
+    pub(in crate::api) async fn blocked_reverts(&self, writes: &[EntryWrite]) -> Result<Vec<String>, ReadError> {
+        Ok(self.current_unconfirmed_index().await?.blocked(writes))
+    }
+
+    async fn current_unconfirmed_index(&self) -> Result<Arc<UnconfirmedIndex>, ReadError> {
         // A node that is stopping serves no reads, and still completes its writes.
         let view = self.shared.backend.state.view();
         let mut index = self.unconfirmed_index().clone();
@@ -130,7 +161,7 @@ impl ApiHandle {
             index = Arc::new(self.look(&view, move |view| Ok(index.updated(view)?)).await?);
             *self.unconfirmed_index() = index.clone();
         }
-        Ok(index.warnings(writes, written_at))
+        Ok(index)
     }
 
     fn unconfirmed_index(&self) -> MutexGuard<'_, Arc<UnconfirmedIndex>> {

@@ -225,6 +225,31 @@ impl Warnings {
         self.ask(self.groups.group_of(namespace), query)
     }
 
+    /// The warnings of the reverts that writes would block. Each write says whether it deletes its entry.
+    pub async fn blocked_reverts(
+        &self,
+        writes: Vec<(Namespace, Key, bool)>,
+        rights: &Arc<Grants>,
+    ) -> Result<Vec<String>, ReadError> {
+        let mut by_group = BTreeMap::<GroupId, Vec<EntryWrite>>::new();
+        for (namespace, key, is_delete) in writes {
+            by_group.entry(self.groups.group_of(&namespace)).or_default().push(EntryWrite {
+                namespace,
+                key,
+                is_delete,
+            });
+        }
+        let mut warnings = Vec::new();
+        for (group, entries) in by_group {
+            warnings.extend(match self.groups.local(group) {
+                Some(replica) => replica.blocked_reverts(&entries).await?,
+                // Another node also names the change requests that are replaced as a whole.
+                None => self.ask(group, WarningsQuery { entries, written_at: None, rights: rights.clone() }).await?,
+            });
+        }
+        Ok(warnings)
+    }
+
     async fn ask(&self, group: GroupId, query: WarningsQuery) -> Result<Vec<String>, ReadError> {
         if let Some(replica) = self.groups.local(group) {
             return query.run(&self.groups, &replica).await;

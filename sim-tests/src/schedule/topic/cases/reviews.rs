@@ -33,6 +33,11 @@ pub(super) const CASES: &[Topic] = &[
         ],
     ),
     quick(
+        "blocked reverts",
+        &[Reviews, Plans],
+        &["propose+small+timer|propose+timer+spanning publish propose+small change askPlan askPlan reject confirm"],
+    ),
+    quick(
         "early advances",
         &[Rollouts],
         &[
