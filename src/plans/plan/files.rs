@@ -58,8 +58,8 @@ pub struct File {
     encoding: Problems,
     /// The parts that no entry holds, like comments.
     unstored_parts: Vec<&'static str>,
-    /// Whether some variables have got the keys of existing entries. The file is then an export itself.
-    has_other_keys: bool,
+    /// The variables that have got the keys of existing entries.
+    renamed: Vec<String>,
     pub parsed: Parsed,
 }
 
@@ -94,7 +94,7 @@ impl File {
                 options,
                 encoding: Problems::default(),
                 unstored_parts: Vec::new(),
-                has_other_keys: false,
+                renamed: Vec::new(),
                 parsed,
             });
         }
@@ -110,8 +110,7 @@ impl File {
             Err(_) if options.fallback.is_some() => options.parse(&text, options.fallback, &[])?,
             parsed => parsed?,
         };
-        let mut file =
-            File { text: None, options, encoding, unstored_parts: Vec::new(), has_other_keys: false, parsed };
+        let mut file = File { text: None, options, encoding, unstored_parts: Vec::new(), renamed: Vec::new(), parsed };
         if file.has_way_back() {
             file.unstored_parts = way_back::unstored_parts(&text, &file.parsed);
         }
@@ -132,7 +131,7 @@ impl File {
     }
 
     fn check_of_way_back(&self) -> Option<Check> {
-        if !self.has_way_back() || self.has_other_keys || self.parsed.lines.is_empty() {
+        if !self.has_way_back() || !self.renamed.is_empty() || self.parsed.lines.is_empty() {
             return None;
         }
         Some(Check {
@@ -184,7 +183,9 @@ impl File {
         all.extend(self.notes(&self.parsed.changes, "changes of meaning").into_iter().map(changing_meaning));
         all.sort_by_key(|note| note.line);
         all.extend(self.parsed.is_partial.then(|| changing_meaning(self.partial())));
-        let is_unused = |pattern: &&String| !self.parsed.lines.iter().any(|line| key_matches(pattern, &line.key));
+        let is_unused = |pattern: &&String| {
+            !self.parsed.lines.iter().map(|line| &line.key).chain(&self.renamed).any(|key| key_matches(pattern, key))
+        };
         let unused = self.options.secret_keys.iter().filter(|pattern| *pattern != "*").filter(is_unused);
         all.extend(unused.map(|pattern| self.note(None, &format!("no key matches {pattern:?}, which names secrets"))));
         all

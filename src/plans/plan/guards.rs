@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{Plan, Step, credentials, kind, note, placeholders};
+use crate::model::mentions::mentioned_keys;
 use crate::wire::{Entry, NewValue, PlanNote, ValueType};
+
+/// A shorter secret can be in a value by chance.
+const COPIED_BYTES_MIN: usize = 6;
 
 impl Plan {
     /// The entry decides, also an inherited one. It does not matter whether the write asks for a secret.
@@ -63,6 +67,10 @@ impl Plan {
     }
 
     fn of_plain_value(&self, step: &Step, new: &NewValue) -> Option<PlanNote> {
+        if let Some(secret) = self.resolved_secret(step, new) {
+            let message = format!("it would have the value of the secret {secret} in place of its reference");
+            return Some(step.note(kind::CREDENTIAL, message));
+        }
         let Some(why) = credentials::strong_evidence(&step.key, new.value_type, &new.value) else {
             let why = credentials::evidence(&step.key, new.value_type, &new.value)?;
             let message = format!("it may be a credential ({why}), and is not a secret");
@@ -72,6 +80,16 @@ impl Plan {
         let is_known = step.restores_entry() || self.replaced(step).is_some_and(|old| old.value == new.value);
         let kind = if is_known { kind::POSSIBLE_CREDENTIAL } else { kind::CREDENTIAL };
         Some(step.note(kind, format!("it looks like a credential ({why}), and is not a secret")))
+    }
+
+    /// A secret that the entry refers to, and whose text the new value has. The plan must have decrypted it.
+    fn resolved_secret(&self, Step { namespace, key, .. }: &Step, new: &NewValue) -> Option<&str> {
+        let old = self.state.effective(namespace, key).filter(|old| old.value_type == ValueType::String)?;
+        let mut secrets = mentioned_keys(&old.value).filter_map(|name| self.state.effective(namespace, name));
+        let is_copied = |entry: &&Entry| {
+            entry.secret && !entry.masked && entry.value.len() >= COPIED_BYTES_MIN && new.value.contains(&entry.value)
+        };
+        Some(&secrets.find(is_copied)?.key)
     }
 }
 

@@ -64,3 +64,23 @@ fn an_empty_section_of_spring_does_not_hide_inherited_keys() {
     assert_eq!(import("spring:\n  application:\n    name: shop\nserver:\n"), 3);
     assert_eq!(import("server:\n"), 0);
 }
+
+#[test]
+fn a_file_of_variables_keeps_the_keys_and_the_secrets_that_it_comes_from() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/db.host", "h");
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("app.env"), "DB_HOST=h\n").unwrap();
+    admin.says(&format!("apply {} --prune --yes", folder.path().display()), 0, "nothing to change");
+
+    let import =
+        |options: &str, file: &str| admin.run(&format!("import - --namespace app --format env{options}"), file).0;
+    assert_eq!(import(" --secret-keys *HOST --prune --deny-warnings", "DB_HOST=h\n"), 0);
+    assert_eq!(admin.get("config/app/db.host")["secret"], true);
+
+    admin.put_secret("app/licence.code", "abcd1234");
+    admin.put("app/link", "https://x/?c=${licence.code}");
+    assert_eq!(import("", "LICENCE_CODE=abcd1234\nLINK=https://x/?c=abcd1234\n"), 3);
+    assert_eq!(import("", "LICENCE_CODE=abcd1234\nLINK=https://x/\n"), 0);
+}

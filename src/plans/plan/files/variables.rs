@@ -12,7 +12,9 @@ use crate::wire::{NewValue, PlanNote, Variables};
 impl File {
     /// Gives a variable the key of the entry that it comes from, like `db.port` for `DB_PORT`.
     pub(in crate::plan) fn with_keys_of_variables(mut self, state: &State) -> File {
-        let is_env = self.parsed.source == Some(Source::Env) && self.has_way_back();
+        let is_env = self.parsed.source == Some(Source::Env)
+            && self.options.prefix.is_empty()
+            && self.options.whole_key.is_none();
         let Some(namespace) = self.options.namespace.as_deref().filter(|_| is_env) else { return self };
         let names: BTreeSet<&str> = self.parsed.lines.iter().map(|line| line.key.as_str()).collect();
         let mut keys = BTreeMap::new();
@@ -20,18 +22,18 @@ impl File {
             let Ok(name) = Variables::name_of(&entry.key, Variables::keeps_name(entry.labels.as_ref())) else {
                 continue;
             };
-            let stays_secret =
-                entry.secret || self.options.makes_secret(&entry.key) || !self.options.makes_secret(&name);
             if names.contains(name.as_str())
                 && !names.contains(entry.key.as_str())
-                && stays_secret
                 && state.effective(namespace, &name).is_none()
                 && state.effective(namespace, &entry.key) == Some(entry)
             {
                 keys.entry(name).or_insert(&entry.key);
             }
         }
-        self.has_other_keys = !keys.is_empty();
+        self.renamed = keys.keys().cloned().collect();
+        let secrets = keys.iter().filter(|(name, _)| self.options.makes_secret(name));
+        let secrets: Vec<String> = secrets.map(|(_, key)| (*key).clone()).collect();
+        self.options.secret_keys.extend(secrets);
         let rename = |name: &mut String| {
             if let Some(key) = keys.get(name) {
                 name.clone_from(key);
