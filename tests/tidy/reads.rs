@@ -9,8 +9,8 @@ use crate::source::{Finding, Line, Source, after_each, is_word, once_each};
 
 /// The methods of the handles that return no entry, and no part of one.
 const WITHOUT_ENTRIES: &str = "
-    age api_key api_keys between_splits catch_up change_members cluster cluster_and_health describe fresh give_ticket
-    group_of groups groups_of has_applied_level has_expired head heads hook_metrics hook_sealer
+    age api_key api_keys between_splits blocked_reverts catch_up change_members cluster cluster_and_health describe fresh
+    give_ticket group_of groups groups_of has_applied_level has_expired head heads hook_metrics hook_sealer
     identity is_initialized is_stalled key_status keyring_after_loss lag_in_all_groups leader_elsewhere learn level
     listed_groups local main measure_quotas members namespaces_changed note_name open_hook outdated_level preview publish_key_set ready receivers
     origins_of_token record registry restored rights_of rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade vault

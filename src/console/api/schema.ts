@@ -1565,6 +1565,8 @@ export interface components {
             parents?: string[];
             /** @description The keys that get another plain value. */
             plainKeys?: string[];
+            /** @description The keys that are written, and stay a secret or keep their value. */
+            rewrittenKeys?: string[];
             /** @description The keys that get a secret. */
             secretKeys?: string[];
             /** @description The keys that get a plain value which is blank or has references, with that value. */

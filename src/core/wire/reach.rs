@@ -31,10 +31,14 @@ pub struct PlanOutline {
     #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deleted_keys: Vec<String>,
+    /// The keys that are written, and stay a secret or keep their value.
+    #[cfg_attr(feature = "node", schemars(extend("examples" = [])))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rewritten_keys: Vec<String>,
 }
 
 impl PlanOutline {
-    /// The keys that it sets or deletes.
+    /// The keys that it sets or deletes, without the rewritten ones.
     pub fn keys(&self) -> impl Iterator<Item = &String> {
         self.secret_keys.iter().chain(self.texts.keys()).chain(&self.plain_keys).chain(&self.deleted_keys)
     }

@@ -76,6 +76,8 @@ fn check_in(mut state: State, ops: Vec<TxnOp>, secrets: Secrets) -> (Vec<PlanNot
         let step = Step::new(&namespace, &key, new);
         steps.insert((namespace, key), step);
     }
+    let mut unchanged: Vec<_> =
+        steps.iter().filter(|(_, step)| step.new.is_some()).map(|(name, _)| name.clone()).collect();
     let wanted = Wanted { steps: steps.into_values().collect(), ..Wanted::default() };
     let plan = Plan::new(state, wanted, Pace::Atomic);
     // The plain values of a draft are stored already.
@@ -100,7 +102,8 @@ fn check_in(mut state: State, ops: Vec<TxnOp>, secrets: Secrets) -> (Vec<PlanNot
     if plan.state.limited_to.is_some() {
         warnings.push(unchecked("not all related entries could be read"));
     }
-    (warnings, plan.outline())
+    unchanged.retain(|(namespace, key)| plan.step(namespace, key).is_none());
+    (warnings, plan.outline(unchanged))
 }
 
 /// The warnings of a plan with these steps. The simulator computes them from a state of its own.

@@ -133,7 +133,7 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
     }
     let (mut plan, outline) = source
         .compute(move || {
-            let outline = plan.outline();
+            let outline = plan.outline(Vec::new());
             (plan.with_warnings(), outline)
         })
         .await;

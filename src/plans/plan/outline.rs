@@ -40,17 +40,25 @@ impl Outlines {
     }
 }
 
-/// A new value of a secret changes neither a key nor the rights that it needs, so an outline omits it.
+/// A new value of a secret changes neither a key nor the rights that it needs.
 fn keeps_secret(old: Option<&Entry>, new: Option<&NewValue>) -> bool {
     new.is_some() && old.is_some_and(|old| old.secret)
 }
 
 impl Plan {
     /// Has the namespaces whose entries or parents change.
-    pub(super) fn outline(&self) -> Vec<PlanOutline> {
+    /// `unchanged` has the entries that are written although they have no step.
+    pub(super) fn outline(&self, unchanged: Vec<(String, String)>) -> Vec<PlanOutline> {
         let mut outlines = Outlines::default();
-        for step in self.steps.iter().filter(|step| !keeps_secret(self.replaced(step), step.new.as_ref())) {
-            outlines.add(&step.namespace, &step.key, step.new.as_ref());
+        for step in &self.steps {
+            if keeps_secret(self.replaced(step), step.new.as_ref()) {
+                outlines.of(&step.namespace).rewritten_keys.push(step.key.clone());
+            } else {
+                outlines.add(&step.namespace, &step.key, step.new.as_ref());
+            }
+        }
+        for (namespace, key) in unchanged {
+            outlines.of(&namespace).rewritten_keys.push(key);
         }
         for namespace in self.heirs.keys().filter(|namespace| self.changes_parents(namespace)) {
             outlines.of(namespace).parents = Some(self.family.parents(namespace).to_vec());
@@ -66,7 +74,7 @@ impl Plan {
     pub(super) fn of_outline(mut state: State, outlines: Vec<PlanOutline>) -> Plan {
         let mut steps = BTreeMap::new();
         let mut settings = BTreeMap::new();
-        for PlanOutline { namespace, parents, secret_keys, texts, plain_keys, deleted_keys } in outlines {
+        for PlanOutline { namespace, parents, secret_keys, texts, plain_keys, deleted_keys, .. } in outlines {
             let value = |value, is_secret| {
                 Some(NewValue { secret: Some(is_secret), ..NewValue::new(value, ValueType::String) })
             };

@@ -121,7 +121,9 @@ fn each_write_that_disarms_a_revert_names_its_change() {
         assert!(warns(&format!("DELETE config/app/pool{query}"), Value::Null));
     }
     assert!(warns("POST config/app/pool/rollback", json!({ "revision": first["revision"] })));
-    admin.says("set app pool 4", 3, "--allow-warning blocks-revert");
+    for same_or_other in [1, 4] {
+        admin.says(&format!("set app pool {same_or_other}"), 3, "--allow-warning blocks-revert");
+    }
     admin.says("set app pool 4 --allow-warning blocks-revert", 0, &warning);
     let whole = json!({ "ops": [set("app", "pool", "5"), set("app", "gone", "5")] });
     assert_eq!(admin.run("txn -", &whole.to_string()).0, 0, "nothing of the change is left");

@@ -148,15 +148,14 @@ fn outline_of_steps(steps: &[Value]) -> Vec<PlanOutline> {
     let mut outlines = BTreeMap::new();
     for step in steps {
         let (before, after) = (&step["before"], &step["after"]);
-        if step["deletes"] != true && before["secret"] == true && before["from"].is_null() {
-            continue;
-        }
         let namespace = text(&step["namespace"]);
         let empty = || PlanOutline { namespace: namespace.to_owned(), ..PlanOutline::default() };
         let outline = outlines.entry(namespace).or_insert_with(empty);
         let key = text(&step["key"]).to_owned();
         if step["deletes"] == true {
             outline.deleted_keys.push(key);
+        } else if before["secret"] == true && before["from"].is_null() {
+            outline.rewritten_keys.push(key);
         } else if after["secret"] == true {
             outline.secret_keys.push(key);
         } else if as_text(after).trim().is_empty() {

@@ -64,7 +64,9 @@ impl Model {
             let mut written = BTreeMap::new();
             for part in outline {
                 written.extend(
-                    part.keys().map(|key| ((part.namespace.clone(), key.clone()), !part.deleted_keys.contains(key))),
+                    part.keys()
+                        .chain(&part.rewritten_keys)
+                        .map(|key| ((part.namespace.clone(), key.clone()), !part.deleted_keys.contains(key))),
                 );
             }
             let is_disarmed = |change: &Value| written.iter().any(|(name, is_set)| disarms(change, name, *is_set));

@@ -31,13 +31,13 @@ pub(super) enum Extent {
 pub(super) async fn warnings(
     state: &HttpState,
     reader: &Reader<'_>,
-    outlines: Vec<PlanOutline>,
+    mut outlines: Vec<PlanOutline>,
     extent: Extent,
 ) -> Result<Vec<PlanNote>, Problem> {
-    let written = outlines.iter().map(|outline| plans::namespace_of(&outline.namespace));
-    let written = written.collect::<Result<BTreeSet<_>, _>>()?;
-    written.iter().try_for_each(|namespace| reader.require(namespace))?;
+    namespaces_of(&outlines)?.iter().try_for_each(|namespace| reader.require(namespace))?;
     let mut warnings = blocked_reverts(state, reader, &outlines).await?;
+    outlines.retain(|outline| outline.parents.is_some() || outline.keys().next().is_some());
+    let written = namespaces_of(&outlines)?;
     let checks_instances =
         state.main().level() >= Level::FOLLOWERS && outlines.iter().any(PlanOutline::may_expose_secrets);
     if !checks_instances && !has_hidden_descendants(reader, &written).await? {
@@ -54,6 +54,10 @@ pub(super) async fn warnings(
     Ok(warnings)
 }
 
+fn namespaces_of(outlines: &[PlanOutline]) -> Result<BTreeSet<Namespace>, Problem> {
+    outlines.iter().map(|outline| plans::namespace_of(&outline.namespace)).collect()
+}
+
 async fn blocked_reverts(
     state: &HttpState,
     reader: &Reader<'_>,
@@ -63,7 +67,7 @@ async fn blocked_reverts(
     for outline in outlines {
         let namespace = plans::namespace_of(&outline.namespace)?;
         let deleted: BTreeSet<&String> = outline.deleted_keys.iter().collect();
-        for key in outline.keys() {
+        for key in outline.keys().chain(&outline.rewritten_keys) {
             writes.push((namespace.clone(), parse_key(key)?, deleted.contains(key)));
         }
     }
