@@ -45,9 +45,11 @@ def rust(folder: Path) -> Adapter:
     output = subprocess.check_output([*build.split(), "--message-format=json-render-diagnostics"], cwd=ROOT)
     command = ["clippy-driver", "--edition=2024", "-Dwarnings", "tests/sdk/adapter.rs", "-o", f"{folder}/adapter"]
     for built in map(json.loads, output.splitlines()):
-        if (name := built.get("target", {}).get("name")) in ("confman", "serde", "serde_json", "tokio"):
-            library = Path(built["filenames"][0])
-            command += [f"--extern={name}={library}", f"-Ldependency={library.parent}"]
+        # Each library has a folder of its own, and its metadata in a file of its own.
+        for file in map(Path, built.get("filenames", [])):
+            command.append(f"-Ldependency={file.parent}")
+            if (name := built["target"]["name"]) in ("confman", "serde", "serde_json", "tokio"):
+                command.append(f"--extern={name}={file}")
     folder.mkdir()
     subprocess.run(command, cwd=ROOT, check=True)
     return Adapter("rust", [f"{folder}/adapter"])
