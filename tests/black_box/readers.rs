@@ -123,7 +123,7 @@ impl Reader {
         let exports = FileFormat::parse(format).map_or(Vec::new(), exports);
         let all: Vec<Vec<u8>> = files.iter().cloned().chain(exports.iter().map(|(file, _)| file.clone())).collect();
         let Some(read) = self.read(&all) else { return };
-        let mut compared = 0;
+        let (mut compared, mut differences) = (0, Vec::new());
         for (file, theirs) in files.iter().zip(&read) {
             // All readers take the last value of a key.
             let is_harmless = |(_, why): &(usize, String)| why.contains("replaces the value");
@@ -134,9 +134,12 @@ impl Reader {
             // An import may accept more than the reader.
             let Some(theirs) = theirs else { continue };
             let ours: Settings = ours.entries.into_iter().map(|(key, of, value)| (key, typed(of, &value))).collect();
-            assert_eq!(&ours, theirs, "{}: {:?}", self.name, String::from_utf8_lossy(file));
+            if ours != *theirs {
+                differences.push(format!("{:?}: {ours:?}, and not {theirs:?}", String::from_utf8_lossy(file)));
+            }
             compared += 1;
         }
+        assert!(differences.is_empty(), "{} reads these differently:\n{}", self.name, differences.join("\n"));
         assert!(compared > files.len() / 5, "only {compared} files were compared with {}", self.name);
         for ((file, expected), theirs) in exports.iter().zip(&read[files.len()..]) {
             assert_eq!(theirs.as_ref(), Some(expected), "{}: {:?}", self.name, String::from_utf8_lossy(file));

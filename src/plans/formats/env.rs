@@ -16,6 +16,7 @@ const REPLACED: &str = "its variables are replaced with their values, and will n
 const BACKSLASH: &str = "Node, python-dotenv and shells read this backslash differently: check the value";
 const JOINED: &str = "the text after the closing quote is imported, but only shells read it";
 const TAB: &str = "the tab around the value is not imported, but some versions of Node keep it";
+const BLANK: &str = "the value is empty, and Node misreads this line: write \"\" after the =";
 const VARIABLE: &str = "${...} is imported as text, but some programs replace it";
 const CARRIAGE_RETURN: &str = "the carriage return is imported, but Node and python-dotenv read a line break";
 
@@ -46,6 +47,10 @@ pub(super) fn leaves(from: &str, parsed: &mut Parsed) -> Result<Vec<Leaf>, Unrea
                 let exported = name.strip_prefix("export").filter(|name| name.starts_with([' ', '\t']));
                 let name = exported.unwrap_or(name).trim_start();
                 let text = rest[before.len() + 1..].trim_start_matches([' ', '\t']);
+                // Node takes the next line for the value, or `export` for a part of the name.
+                if on_line.trim().is_empty() && (!on_line.is_empty() || exported.is_some()) {
+                    parsed.warnings.add(number, BLANK);
+                }
                 let mut syntax = Syntax::default();
                 let has_quotes = text.starts_with(['\'', '"']);
                 let value = if has_quotes {
