@@ -292,9 +292,17 @@ impl Routing {
         }
         let (Routing { host, backend, .. }, mut is_asked) = (self, false);
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
-        // A large write waits for the others once, and keeps its place if it must be prepared again.
-        let bytes = write.op.value_bytes();
-        let mut place = if bytes >= LARGE_WRITE_BYTES.get() {
+        // A large write waits for the others once, and keeps its place if it must be prepared again. A repeat and a
+        // dry run add nothing to the log, so they do not wait.
+        let bytes = match &write.op {
+            // Their `value_bytes` is that of the worst case, and most are small.
+            op @ (Op::Review(_) | Op::Rollback { .. }) => {
+                op.assignments().iter().map(|(.., new)| new.value.len()).sum()
+            }
+            op => op.value_bytes(),
+        };
+        let is_large = bytes >= LARGE_WRITE_BYTES.get() && !write.is_dry_run();
+        let mut place = if is_large && Box::pin(self.receipt(&request.actor, write)).await.is_none() {
             let place = self.large.acquire_many((bytes.min(LARGE_WRITES_BYTES.get()) >> 10) as u32);
             match host.until(deadline, place).await {
                 Some(place) => Some(place.expect("it is never closed")),
