@@ -181,7 +181,9 @@ impl Submissions {
         let bytes = if submission.is_once() || has_secrets { submission.op.value_bytes() } else { 0 };
         let uses_default_stages = submission.uses_default_stages;
         let vault = self.groups.main().vault().clone();
-        let level = self.groups.main().level();
+        let depends_on_level = uses_default_stages || !submission.intent.untyped.is_empty();
+        let main = self.groups.main();
+        let level = if depends_on_level { main.known_level().await? } else { main.level() };
         let prepare = move || {
             let LeaderRequest { operation, actor, request_id, on_follower, trace } = request;
             Ok(LeaderRequest {

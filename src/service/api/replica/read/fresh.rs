@@ -19,6 +19,9 @@ limits! {
     /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely
     /// lags by more than this.
     BEHIND_BRIEFLY: Duration = Duration::from_millis(20);
+    /// How long a write waits for a starting node to learn the format level, and how often it looks.
+    LEVEL_WAIT: Duration = Duration::from_millis(1500);
+    LEVEL_PAUSE: Duration = Duration::from_millis(20);
 }
 
 /// The requirements of a read on the state. The read waits until all of them are met.
@@ -150,6 +153,23 @@ impl ApiHandle {
     /// The format level of the cluster, by the state of this replica.
     pub fn level(&self) -> Level {
         self.shared.backend.state.view().level()
+    }
+
+    /// Like [`Self::level`], but waits while this node starts. A new member has level 1 until it gets the state.
+    pub(in crate::api) async fn known_level(&self) -> Result<Level, WriteError> {
+        let host = &self.shared.host;
+        let deadline = host.clock.now().after(LEVEL_WAIT.get());
+        loop {
+            let has_started = self.shared.backend.status.borrow().caught_up && self.is_initialized();
+            let level = self.level();
+            if has_started || level >= self.formats().newest {
+                return Ok(level);
+            }
+            if host.clock.now() >= deadline {
+                return Err(WriteError::NoLeader);
+            }
+            host.sleep(LEVEL_PAUSE.get()).await;
+        }
     }
 
     /// Whether the group has reached a format level, even if this replica lags.
