@@ -206,7 +206,7 @@ async fn check_unseen(
 }
 
 /// Reads what a write depends on: at once if the write is small and all is in memory, and otherwise on another thread.
-pub(super) async fn read_for<T: Send + 'static>(
+pub(in crate::api::replica) async fn read_for<T: Send + 'static>(
     host: &Host,
     view: StateView,
     write: &Arc<Write>,

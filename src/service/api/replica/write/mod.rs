@@ -19,7 +19,7 @@ use self::trace::Tracer;
 use super::actor::Identity;
 use super::backend::Backend;
 use super::prepare::quotas::{Erasures, count_ahead};
-use super::prepare::schemas::SchemaChecks;
+use super::prepare::schemas::{SchemaChecks, read_for};
 use super::prepare::sealing::Unsealed;
 use super::prepare::typing::keep_types;
 use super::vault::Vault;
@@ -28,7 +28,8 @@ use crate::apply::model_view;
 use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use crate::host::{Host, Work};
-use crate::model::{self, Applied, Checked, Command, Denial, Op, Outcome, Requester, Step, Write};
+use crate::keys::StateView;
+use crate::model::{self, Applied, Checked, Command, Denial, NewValues, Op, Outcome, Requester, Step, Write};
 use crate::peer::{FrameKind, PeerTarget};
 use crate::raft::{ChangeError, ChangeRequest, Changed, Forceable, Member, ProposeError, RaftStatus};
 
@@ -294,13 +295,7 @@ impl Routing {
         let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
         // A large write waits for the others once, and keeps its place if it must be prepared again. A repeat and a
         // dry run add nothing to the log, so they do not wait.
-        let bytes = match &write.op {
-            // Their `value_bytes` is that of the worst case, and most are small.
-            op @ (Op::Review(_) | Op::Rollback { .. }) => {
-                op.assignments().iter().map(|(.., new)| new.value.len()).sum()
-            }
-            op => op.value_bytes(),
-        };
+        let bytes = Box::pin(self.written_bytes(write)).await;
         let is_large = bytes >= LARGE_WRITE_BYTES.get() && !write.is_dry_run();
         let mut place = if is_large && Box::pin(self.receipt(&request.actor, write)).await.is_none() {
             let place = self.large.acquire_many((bytes.min(LARGE_WRITES_BYTES.get()) >> 10) as u32);
@@ -363,6 +358,19 @@ impl Routing {
                 return Attempt::Ended(Err(WriteError::Overloaded));
             }
         }
+    }
+
+    /// The size of the values that a write stores. For those from the state, [`Op::value_bytes`] has the worst case.
+    async fn written_bytes(&self, write: &Arc<Write>) -> usize {
+        if !matches!(write.op, Op::Review(_) | Op::Rollback { .. }) {
+            return write.op.value_bytes();
+        }
+        let read = |view: &StateView, write: &Write| {
+            let new = NewValues::of(&model_view(view), &write.op)?;
+            Ok(new.values.iter().map(|(.., content)| content.value.len()).sum())
+        };
+        // If the store cannot be read, Apply reports that.
+        read_for(&self.host, self.backend.state.view(), write, read).await.unwrap_or(0)
     }
 
     /// Whether a write fires a timer that fails whatever its values are. It then needs no encryption and no schemas.
