@@ -16,7 +16,7 @@ use self::normal::Names;
 use self::story::{Part, Sent, Told, parse};
 use crate::environments::{KEY_FILE, give_keys, master_key};
 use crate::support::raw::{Raw, RawAnswer};
-use crate::support::{ADMIN, Cluster, READER};
+use crate::support::{ADMIN, Cluster, READER, SuchThat, wait_for};
 
 /// Problems that no normal client causes in a healthy cluster, and where they are tested instead.
 const PROVOKED_ELSEWHERE: &[(&str, &str)] = &[
@@ -47,6 +47,8 @@ const OF_EVERY_ANSWER: &[(&str, Option<&str>)] = &[
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/black_box/golden")
 }
+
+const ERASURE_ENDED: &str = "no longer have the erased values";
 
 /// A node that a story adds.
 const NEWCOMER: u64 = 4;
@@ -141,6 +143,13 @@ impl Teller {
         if answer.header("connection") == Some("close") {
             assert!(connection.is_closed(), "it is said that the connection closes");
             self.connections.remove(&node);
+        }
+        // While a node removes erased values from its files, it may add an entry to the log.
+        if path.ends_with("/erase") && answer.status == 200 {
+            for id in 1..=3 {
+                let has_ended = || self.cluster.node(id).log_text().such_that(|log| log.contains(ERASURE_ENDED));
+                wait_for("the end of the erasure", has_ended);
+            }
         }
         if let Some(etag) = answer.header("etag") {
             self.last.insert("etag", etag.to_owned());
