@@ -64,6 +64,20 @@ fn a_rejected_file_never_replaces_the_old_one() {
 }
 
 #[test]
+fn a_check_without_an_argument_tests_the_new_file_in_its_place() {
+    let (cluster, app) = with_entry();
+    let render = |code| {
+        let output = app.command("render -n app --format env --out out --check").arg("grep -q good out").output();
+        assert_eq!(output.expect("it runs").status.code(), Some(code));
+    };
+    render(0);
+    cluster.set("app", "a", "bad");
+    render(1);
+    assert_eq!(app.read("out"), "A=good\n");
+    assert_eq!(fs::read_dir(&app.folder).expect("a folder").count(), 1, "no hidden file");
+}
+
+#[test]
 fn a_dash_is_a_standard_stream_and_a_link_gets_advice() {
     let (_cluster, app) = with_entry();
     assert_eq!(with_input(&app, "render -n app --template - --out -", "{{ entries.a }}"), "good");

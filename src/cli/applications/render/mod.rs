@@ -30,7 +30,7 @@ use super::health::{Health, HealthOptions};
 use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
 use crate::cli::input::InputOptions;
-use crate::cli::{Failure, detached, output, signals};
+use crate::cli::{Failure, detached, signals};
 use crate::formats::layout::Layout;
 
 #[derive(clap::Args)]
@@ -124,9 +124,6 @@ impl Arguments {
             file::check_regular(&self.out)?;
         } else if self.watch || self.check.is_some() || self.exec.is_some() || self.access.is_given() {
             return Err(Failure::invalid("--watch, --check, --exec, --mode and --owner require a file for --out"));
-        }
-        if self.check.as_ref().is_some_and(|script| !script.contains('$')) {
-            output::note("the command of --check does not use \"$1\", the path of the new file");
         }
         let out = (!self.is_stdout()).then_some(&self.out);
         let mut files = Vec::new();
