@@ -22,6 +22,7 @@ use crate::wire::{Settings, Slug};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
+const NAMED_FILES_MAX: usize = 10;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -34,7 +35,7 @@ pub(in crate::cli) struct Pull {
     /// Delete pulled files whose namespace does not exist.
     #[arg(long)]
     prune: bool,
-    /// Also replace files that were written by hand, or that have errors.
+    /// Also replace files that were written by hand, or that have comments or errors.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -74,9 +75,14 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
             Format::Text => format!("{done}\t{}\n", path.display()),
         });
     };
+    let mut commented = Vec::new();
     for (namespace, text) in &texts {
         let old = found.get(namespace);
         if old.is_some_and(|old| !needs_writing(old, text, arguments.force)) {
+            continue;
+        }
+        if let Some(old) = old.filter(|old| !arguments.force && has_comments(old)) {
+            commented.push(old.path.display().to_string());
             continue;
         }
         let path = folder.join(layout::path_of(namespace)?);
@@ -108,7 +114,26 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
     }
     let (all, changed) = (count(texts.len(), "namespace", "namespaces"), count(changed, "file", "files"));
     output::note(&format!("pulled {all}, {changed} changed"));
-    lines.finish()
+    lines.finish()?;
+    if !commented.is_empty() {
+        let files = output::some_of(&commented, NAMED_FILES_MAX);
+        let failure =
+            Failure::refused(format!("these files differ from the cluster, and would lose their comments: {files}"));
+        return Err(failure.advise("They were kept. Edit them as `confman apply --check` shows, or add --force"));
+    }
+    Ok(())
+}
+
+/// Whether a pulled file has a `#` that is not a part of its content.
+fn has_comments(old: &Found) -> bool {
+    let (Ok(text), Some(file)) = (fs::read_to_string(&old.path), read(old)) else { return false };
+    let mut content: Vec<&String> =
+        file.secrets.iter().chain(file.settings.iter().map(|own| &own.description)).collect();
+    for line in &file.lines {
+        content.extend([&line.key, &line.value]);
+        content.extend(line.labels.iter().flatten().map(|(_, value)| value));
+    }
+    text.matches('#').count() > content.iter().map(|part| part.matches('#').count()).sum()
 }
 
 /// The text of each namespace.
