@@ -1,5 +1,6 @@
 //! `confman policy`.
 
+mod reverts;
 mod write;
 
 use clap::Subcommand;

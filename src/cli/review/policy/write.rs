@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{HEADING, not_found, row, warn};
+use super::{HEADING, not_found, reverts, row, warn};
 use crate::base::limits::JSON_NODES_MAX;
 use crate::cli::Failure;
 use crate::cli::connection::ConnectionOptions;
@@ -41,7 +41,7 @@ pub(super) struct Set {
     /// No application reads these namespaces with Spring, so allow writes to less protected sources like `application`.
     #[arg(long)]
     no_spring: bool,
-    /// Set the policy even if a schema refuses current values, or seems to have a typo.
+    /// Set the policy even if a schema refuses current values, blocks a revert, or seems to have a typo.
     #[arg(long)]
     force: bool,
     /// Weaken the policy without a question. A script needs this for a `set` that omits a rule of the old policy.
@@ -221,10 +221,15 @@ fn write(
             .advise("Set them with --rollout STAGES. --no-rollout-required ends the requirement"));
     }
     let changed = new.schemas.iter().filter(|(pattern, schema)| before.schemas.get(*pattern) != Some(schema));
-    let texts = changed.map(|(pattern, schema)| (pattern.clone(), schema.to_string())).collect();
+    let texts: BTreeMap<String, String> =
+        changed.map(|(pattern, schema)| (pattern.clone(), schema.to_string())).collect();
     if !force && let Some(typo) = Schemas::typos(&texts, new.checks_formats).first() {
         let failure = Failure::refused(format!("nothing was changed: {typo}"));
         return Err(failure.advise("Correct it, or add --force. Begin keywords of your own with x-"));
+    }
+    if !force && !texts.is_empty() {
+        connection
+            .run_linearizable(async |client| reverts::check(&client, prefix, &texts, new.checks_formats).await)?;
     }
     let lost = new.weakened(&before);
     if !lost.is_empty() {
