@@ -146,7 +146,7 @@ fn is_declared(change: &Value, name: &Name) -> bool {
     change["plain"].as_array().is_some_and(|names| names.contains(&json!(name)))
 }
 
-/// The member of a JSON text at a path like `.hosts[0]`. Null if there is none.
+/// Returns the member of a JSON text at a path like `.hosts[0]`, or null if it does not exist.
 pub(super) fn member(document: &str, path: &str) -> Value {
     let pointer = path.replace('/', "~1").replace(['.', ':', '['], "/").replace(']', "");
     let document = serde_json::from_str::<Value>(document).unwrap_or_default();

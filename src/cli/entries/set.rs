@@ -149,7 +149,11 @@ async fn prepare(client: &Client, arguments: &Set, input: &Input) -> Result<(New
     let value_type = match arguments.value_type {
         Some(value_type) => value_type,
         None => {
-            let old = overridden(client, arguments, effective.as_ref()).await?;
+            let replaced = replaced(client, arguments, effective.as_ref()).await?;
+            if let Some(outer) = &replaced {
+                require_known_type(arguments, input, outer)?;
+            }
+            let old = replaced.and_then(|entry| Overridden::by(key, &entry));
             let typing = Typing::over(old, is_secret, |old| input.text_as(old, is_secret));
             typing.lost.map_or(Ok(typing.value_type), |lost| Err(misfit(arguments, lost)))?
         }
@@ -243,18 +247,29 @@ fn operation(arguments: &Set, new: &NewValue) -> TxnOp {
     TxnOp::set(arguments.namespace.clone(), arguments.key.clone(), new.clone())
 }
 
-/// What the value takes the place of. `effective` is the entry with its key.
-async fn overridden(client: &Client, arguments: &Set, effective: Option<&Entry>) -> Result<Option<Overridden>, Error> {
+/// The entry of which the value replaces all or a member. `effective` is the one with its key.
+async fn replaced(client: &Client, arguments: &Set, effective: Option<&Entry>) -> Result<Option<Entry>, Error> {
     let Set { namespace, key, .. } = arguments;
-    if let Some(entry) = effective {
-        return Ok(Overridden::by(key, entry));
+    if effective.is_some() {
+        return Ok(effective.cloned());
     }
     for outer in enclosing_keys(key) {
         if let Some(entry) = client.effective().masked().get(namespace, outer).await? {
-            return Ok(Overridden::by(key, &entry));
+            return Ok(Some(entry));
         }
     }
     Ok(None)
+}
+
+/// The types of the members of a secret are hidden, and programs take the string `false` for true.
+fn require_known_type(Set { key, .. }: &Set, input: &Input, outer: &Entry) -> Result<(), Failure> {
+    let is_member = outer.key != *key && outer.from.is_some() && outer.value_type == ValueType::Json;
+    let is_switch = ["true", "false"].iter().any(|word| input.text.trim().eq_ignore_ascii_case(word));
+    if is_member && outer.secret && is_switch {
+        let why = format!("{key} overrides a member of the secret {}, whose type is not known", outer.key);
+        return Err(Failure::refused(why).advise("Nothing was written. Add --type boolean or --type string"));
+    }
+    Ok(())
 }
 
 fn parse_label(text: &str) -> Result<(String, String), Failure> {

@@ -131,7 +131,7 @@ impl<'a, V: View> InheritedSecrets<'a, V> {
         if ancestors.is_empty() || stored(view, namespace, key)?.is_some() {
             return Ok(false);
         }
-        if self.is_member_of(new, ancestors)? {
+        if self.has_secret_member(new, ancestors)? {
             return Ok(true);
         }
         for ancestor in ancestors {
@@ -146,7 +146,7 @@ impl<'a, V: View> InheritedSecrets<'a, V> {
     }
 
     /// Whether a `json` value has a member with the key of an inherited secret. A null has nothing to hide.
-    fn is_member_of(&mut self, new: Assignment<'a>, ancestors: &'a [Namespace]) -> Result<bool, V::Error> {
+    fn has_secret_member(&mut self, new: Assignment<'a>, ancestors: &'a [Namespace]) -> Result<bool, V::Error> {
         let (view, (namespace, key, content)) = (self.view, new);
         if content.value_type != ValueType::Json {
             return Ok(false);

@@ -146,7 +146,10 @@ fn split_plain(key: &str) -> Option<(Step<'_>, &str)> {
 /// The first step of a key, and the rest. A name in brackets keeps them, and may have dots.
 fn split_spring(key: &str) -> Option<(Step<'_>, &str)> {
     let end = if key.starts_with('[') { key.find(']')? + 1 } else { key.find(['.', '[']).unwrap_or(key.len()) };
-    let (first, after) = (end > 0).then(|| key.split_at(end))?;
+    if end == 0 {
+        return None;
+    }
+    let (first, after) = key.split_at(end);
     let rest = match after.strip_prefix('.') {
         Some(rest) => Some(rest).filter(|rest| !rest.is_empty() && !rest.starts_with('['))?,
         None => Some(after).filter(|after| after.is_empty() || after.starts_with('['))?,

@@ -14,13 +14,17 @@ impl Plan {
     pub(super) fn of_value(&self, step: &Step) -> Vec<PlanNote> {
         let Some(new) = step.new.as_ref().filter(|_| !step.is_unread) else { return Vec::new() };
         let is_secret = new.secret == Some(true);
-        let mut found = Vec::new();
+        let mut found = self.of_covered_secrets(step);
+        let replaces_secret = || self.replaces_secret(step) || self.is_within_secret(step);
         if placeholders::is_sops(&new.value) {
             found.push(step.note(kind::SOPS, "the value is still encrypted with sops. Decrypt the file first"));
-        } else if let Some((kind, what)) = unusable(new.value_type, &new.value).filter(|_| self.replaces_secret(step)) {
+        } else if let Some((kind, what)) = unusable(new.value_type, &new.value).filter(|_| replaces_secret()) {
             found.push(step.note(kind, format!("the secret would be replaced with {what}")));
         } else if !is_secret {
-            found.extend(self.of_plain_value(step, new));
+            // One warning says enough.
+            if found.is_empty() {
+                found.extend(self.of_plain_value(step, new));
+            }
         } else if let Some((_, what)) = unusable(new.value_type, &new.value) {
             found.push(step.note(kind::UNSET_SECRET, format!("the new secret gets {what}")));
         }
@@ -94,7 +98,7 @@ impl Plan {
 }
 
 /// The kind of warning and a description, if no program can log in with a value.
-fn unusable(value_type: ValueType, value: &str) -> Option<(&'static str, &'static str)> {
+pub(super) fn unusable(value_type: ValueType, value: &str) -> Option<(&'static str, &'static str)> {
     if matches!(value_type.as_text(value).trim(), "" | "{}" | "[]") {
         Some((kind::EMPTY_SECRET, "an empty value"))
     } else if placeholders::is_ciphertext(value) {

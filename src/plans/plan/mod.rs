@@ -28,6 +28,7 @@
 
 #[cfg(feature = "node")]
 mod check;
+mod covered;
 mod credentials;
 mod drafts;
 mod effects;

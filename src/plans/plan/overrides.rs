@@ -44,7 +44,9 @@ impl Plan {
             let families = [&self.state.family, &meanwhile, &self.family];
             if is_undecided
                 && self.replaced(step).is_none()
-                && (families.iter().any(|family| self.inherits_secret(step, family)) || self.is_within_secret(step))
+                && (families.iter().any(|family| self.inherits_secret(step, family))
+                    || self.is_within_secret(step)
+                    || !self.covered_secrets(step).is_empty())
                 && let Some(new) = &mut self.steps[n].new
             {
                 new.secret = Some(!is_plain);
@@ -64,7 +66,7 @@ impl Plan {
             && family.lineage(namespace).into_iter().skip(1).find_map(is_secret_in) == Some(true)
     }
 
-    fn is_within_secret(&self, step: &Step) -> bool {
+    pub(super) fn is_within_secret(&self, step: &Step) -> bool {
         self.state.enclosing(&step.namespace, &step.key).is_some_and(|outer| outer.secret)
     }
 }

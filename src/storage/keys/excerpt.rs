@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::view::entry_bytes;
-use super::{Lineage, ReferrerIndex, StateView};
+use super::{Lineage, ReferrerIndex, StateView, config};
 use crate::base::limits::limits;
-use crate::host::StoreError;
+use crate::host::{Direction, StoreError};
 use crate::model::mentions::mentioned_keys;
-use crate::model::{Entry, Key, Namespace, NamespaceState, ValueType};
+use crate::model::{Entry, Key, MEMBER_SEPARATORS, Namespace, NamespaceState, ValueType};
 
 limits! {
     /// The keys, the size and the point reads of one excerpt.
@@ -132,9 +132,44 @@ impl<'a> ExcerptReader<'a> {
                 self.view.spellings(source, key, &mut seeks_left)?.iter().for_each(|other| self.want(other));
             }
         }
+        // A member of a `json` value may override an inherited secret.
+        let parents: BTreeSet<Namespace> =
+            self.excerpt.namespaces.iter().flat_map(|state| state.parents.clone()).collect();
+        let hidden = self.lineages.iter().flat_map(|lineage| &lineage.namespaces[1..]);
+        let ancestors: BTreeSet<Namespace> = hidden.cloned().chain(parents).collect();
+        for ancestor in &ancestors {
+            for key in &keys.written {
+                self.secrets_within(ancestor, key, &mut seeks_left)?.iter().for_each(|secret| self.want(secret));
+            }
+        }
         self.read_wanted()?;
         self.excerpt.is_complete &= seeks_left > 0 && self.excerpt.keys.len() == self.wanted.len();
         Ok(self.excerpt)
+    }
+
+    /// The keys of the secrets of a namespace that `outer` encloses. Each row reduces `reads_left`.
+    fn secrets_within(
+        &self,
+        namespace: &Namespace,
+        outer: &Key,
+        reads_left: &mut usize,
+    ) -> Result<Vec<Key>, StoreError> {
+        let view = self.view;
+        let mut secrets = Vec::new();
+        for separator in MEMBER_SEPARATORS {
+            let (prefix, mut after) = (format!("{outer}{separator}"), None);
+            while *reads_left > 0 {
+                let range = config::range(view.group(), namespace, &prefix, after.as_ref());
+                let Some((row_key, row)) = view.raw().scan(&range, 1, Direction::Forward)?.pop() else { break };
+                *reads_left -= 1;
+                let key = config::decode_key_in(view.group(), namespace, &row_key).map_err(|e| view.unreadable(e))?;
+                let state =
+                    config::decode_state(namespace.clone(), key.clone(), &row).map_err(|e| view.unreadable(e))?;
+                secrets.extend(state.live().filter(|entry| entry.content.is_sealed).map(|entry| entry.key));
+                after = Some(key);
+            }
+        }
+        Ok(secrets)
     }
 
     fn want(&mut self, key: &Key) {

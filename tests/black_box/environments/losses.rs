@@ -2,9 +2,10 @@
 
 use serde_json::json;
 
+use super::folder::Folder;
 use super::with_keys;
 use crate::support::Cluster;
-use crate::user::User;
+use crate::user::{User, set};
 
 #[test]
 fn a_set_keeps_the_limits_that_it_does_not_name() {
@@ -83,4 +84,58 @@ fn a_file_of_variables_keeps_the_keys_and_the_secrets_that_it_comes_from() {
     admin.put("app/link", "https://x/?c=${licence.code}");
     assert_eq!(import("", "LICENCE_CODE=abcd1234\nLINK=https://x/?c=abcd1234\n"), 3);
     assert_eq!(import("", "LICENCE_CODE=abcd1234\nLINK=https://x/\n"), 0);
+}
+
+#[test]
+fn a_member_of_a_json_value_is_guarded_like_an_entry() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put_secret("base/db.password", "of the base");
+    admin.put_secret("base/licence.code", "of the base");
+    let login = json!({ "value": r#"{"password":"x","on":true}"#, "type": "json", "secret": true });
+    admin.send("PUT config/base/login", login).expect(201);
+    admin.inherit("app", &["base"]).expect(201);
+    for (words, code, part) in [
+        (r#"db {"password":""} --type json"#, 3, "empty-secret"),
+        (r#"db {"password":"changeme"} --type json"#, 3, "placeholder"),
+        (r#"db {"password":"N3wPassw0rd!x"} --type json"#, 0, "created"),
+        (r#"licence {"tier":"a"} --type json"#, 0, "created"),
+        (r#"licence {"tier":"a","code":"abcd"}"#, 3, "overrides-secret"),
+        ("login.password changeme", 3, "placeholder"),
+        ("login.on false", 3, "--type boolean"),
+        ("login.on false --type boolean", 0, "created"),
+    ] {
+        admin.says(&format!("set app {words}"), code, part);
+    }
+    assert_eq!(admin.get("config/app/db")["secret"], true);
+    assert_eq!(admin.run("import - --namespace app --format yaml", "licence: {tier: a, code: abcd}").0, 3);
+}
+
+#[test]
+fn a_new_schema_does_not_block_a_revert() {
+    let cluster = with_keys(1);
+    let admin = User::admin(&cluster);
+    admin.put("app/mode", "old");
+    let change = admin.propose(json!({ "reason": "r", "ops": [set("app", "mode", "new")], "confirmWithin": "1h" }));
+    admin.step("publish", &change).expect(200);
+    let code = |words: &str, values| {
+        admin.run(&format!("policy set app --schema mode=-{words}"), &json!({ "enum": values }).to_string()).0
+    };
+    assert_eq!(code("", vec!["new"]), 3);
+    assert_eq!(code("", vec!["new", "old"]), 0);
+    assert_eq!(code(" --force --yes", vec!["new"]), 0);
+}
+
+#[test]
+fn a_pull_keeps_a_file_with_comments() {
+    let (cluster, folder) = (with_keys(1), Folder::new());
+    let admin = User::admin(&cluster);
+    for value in ["#fff", "#000"] {
+        admin.put("app/colour", value);
+        admin.says(&folder.with("pull"), 0, "1 file changed");
+    }
+    folder.edit("app.yaml", "entries:", "entries: # ask the designers");
+    admin.put("app/colour", "#123");
+    admin.says(&folder.with("pull"), 3, "would lose their comments");
+    admin.says(&folder.with("pull --force"), 0, "1 file changed");
 }

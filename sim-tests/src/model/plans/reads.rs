@@ -33,6 +33,8 @@ pub struct KeyState<'a> {
     pub then: Option<&'a Value>,
     /// The inherited entry with the nearest enclosing key that exists.
     pub enclosing: Option<&'a Value>,
+    /// The inherited secrets whose keys it encloses.
+    pub secrets_within: &'a [Value],
     /// Whether a write of the key might get the label of joined names from another entry.
     pub has_joined_sibling: bool,
 }
@@ -46,6 +48,7 @@ pub struct KeyChoices<'a> {
     entries: BTreeMap<&'a str, Choices<'a>>,
     then: Choices<'a>,
     enclosing: Vec<Option<Value>>,
+    secrets_within: Vec<Vec<Value>>,
     may_have_joined_sibling: bool,
 }
 
@@ -159,6 +162,26 @@ impl<'a> Snapshots<'a> {
     }
 
     pub fn choices(&self, key: &str) -> KeyChoices<'_> {
+        let mut choices = self.choices_without_members(key);
+        let namespace = &self.wish.namespace;
+        let inherited_secret = |state: KeyState<'_>| {
+            state.effective(namespace).filter(|entry| is_secret(entry) && state.own(namespace).is_none()).cloned()
+        };
+        for inner in self.keys().into_iter().filter(|inner| enclosing_keys(inner).any(|outer| outer == key)) {
+            let mut forms: Vec<Option<Value>> =
+                self.choices_without_members(inner).states().map(inherited_secret).collect();
+            // Only its existence matters.
+            forms.sort_by_key(Option::is_some);
+            forms.dedup_by_key(|form| form.is_some());
+            let with_forms = |others: &Vec<Value>| -> Vec<Vec<Value>> {
+                forms.iter().map(|form| others.iter().chain(form).cloned().collect()).collect()
+            };
+            choices.secrets_within = choices.secrets_within.iter().flat_map(with_forms).collect();
+        }
+        choices
+    }
+
+    fn choices_without_members(&self, key: &str) -> KeyChoices<'_> {
         let state = self.reading.state;
         let id = |namespace: &str| Id::Entry((namespace.to_owned(), key.to_owned()));
         let mut entries = BTreeMap::new();
@@ -203,11 +226,18 @@ impl<'a> Snapshots<'a> {
         entries.values_mut().for_each(Vec::dedup);
         let ns = &self.wish.namespace;
         let inherited = |it: KeyState<'_>| it.effective(ns).or(it.enclosing).filter(|_| it.own(ns).is_none()).cloned();
-        let outer = enclosing_keys(key).next().map(|outer| self.choices(outer));
+        let outer = enclosing_keys(key).next().map(|outer| self.choices_without_members(outer));
         let mut enclosing = outer.map_or(vec![None], |it| it.states().map(inherited).collect());
         enclosing.dedup();
         let may_have_joined_sibling = self.joined.contains(&stem(key));
-        KeyChoices { family: self.family, entries, then, enclosing, may_have_joined_sibling }
+        KeyChoices {
+            family: self.family,
+            entries,
+            then,
+            enclosing,
+            secrets_within: vec![Vec::new()],
+            may_have_joined_sibling,
+        }
     }
 }
 
@@ -215,7 +245,7 @@ impl KeyChoices<'_> {
     /// Each combination of the choices.
     pub fn states(&self) -> impl Iterator<Item = KeyState<'_>> {
         let siblings = 1 + usize::from(self.may_have_joined_sibling);
-        let count = siblings * self.then.len() * self.enclosing.len();
+        let count = siblings * self.then.len() * self.enclosing.len() * self.secrets_within.len();
         let count = self.entries.values().fold(count, |count, choices| count * choices.len());
         (0..count).map(move |mut number| {
             let mut next = |length: usize| {
@@ -225,11 +255,19 @@ impl KeyChoices<'_> {
             };
             let then = self.then[next(self.then.len())].as_deref();
             let enclosing = self.enclosing[next(self.enclosing.len())].as_ref();
+            let secrets_within = &self.secrets_within[next(self.secrets_within.len())];
             let mut entries = BTreeMap::new();
             for (namespace, choices) in &self.entries {
                 entries.extend(choices[next(choices.len())].as_deref().map(|entry| (*namespace, entry)));
             }
-            KeyState { family: self.family, entries, then, enclosing, has_joined_sibling: next(siblings) == 1 }
+            KeyState {
+                family: self.family,
+                entries,
+                then,
+                enclosing,
+                secrets_within,
+                has_joined_sibling: next(siblings) == 1,
+            }
         })
     }
 }

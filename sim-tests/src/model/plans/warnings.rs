@@ -117,7 +117,8 @@ pub fn of(outcomes: &[&Outcome<'_>]) -> Value {
         excerpt.namespaces.push(pure::namespace(path, if is_affected { &sources[path][1..] } else { &[] }));
     }
     let enclosing = first.before.enclosing.filter(|_| outcomes.len() == 1);
-    excerpt.entries.extend(enclosing.map(|row| pure::masked(row, text(&row["namespace"]))));
+    let related = enclosing.into_iter().chain(first.before.secrets_within.iter().filter(|_| outcomes.len() == 1));
+    excerpt.entries.extend(related.map(|row| pure::masked(row, text(&row["namespace"]))));
     let mut steps = Vec::new();
     for Outcome { wish, key, before, decision, .. } in outcomes {
         excerpt.entries.extend(before.entries.iter().map(|(namespace, row)| pure::masked(row, namespace)));

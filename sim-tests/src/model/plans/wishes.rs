@@ -11,6 +11,7 @@ use super::revert::Revert;
 use crate::model::access::Caller;
 use crate::model::environments::is_secret;
 use crate::model::layouts::JOINED;
+use crate::model::overrides::member;
 use crate::model::parse::content;
 use crate::model::request::{Content, Moment, Ops};
 use crate::model::reviews::changes::name;
@@ -164,7 +165,9 @@ impl Wish {
             // A secret that the caller may not read gets a step, so that a plan tells nothing about a guess.
             (Decision::Set(new), Some(old)) if caller.may_see(old) && has_content(old, &new) => Decision::Unchanged,
             (Decision::Set(new), Some(old)) if is_secret(old) => Decision::Set(Content { secret: Some(true), ..new }),
-            (Decision::Set(new), None) if new.secret.is_none() && overrides_secret(state, &self.namespace) => {
+            (Decision::Set(new), None)
+                if new.secret.is_none() && overrides_secret(key, &new, state, &self.namespace) =>
+            {
                 Decision::Set(Content { secret: Some(true), ..new })
             }
             (decision, _) => decision,
@@ -247,9 +250,11 @@ impl Wish {
     }
 }
 
-/// Whether a new entry takes the place of an inherited secret, or of a member of one.
-fn overrides_secret(state: &KeyState<'_>, namespace: &str) -> bool {
+/// Whether a new entry or a member of it takes the place of an inherited secret, or of a member of one.
+fn overrides_secret(key: &str, new: &Content, state: &KeyState<'_>, namespace: &str) -> bool {
+    let is_member = |secret: &Value| !member(&new.value, &text(&secret["key"])[key.len()..]).is_null();
     state.effective(namespace).or(state.enclosing.filter(|outer| outer["type"] == "json")).is_some_and(is_secret)
+        || (new.value_type == "json" && state.secrets_within.iter().any(is_member))
 }
 
 /// Whether a write would leave an entry as it is.
