@@ -267,7 +267,11 @@ fn read_as(source: Source, name: Option<&Path>, text: &str, to: &Destination<'_>
             let roots = dialect::documents(text).map_err(|error| spring::explain_syntax(error, text))?;
             match pulled::leaves(&roots, Notation::Yaml, to, &mut parsed)? {
                 Some(leaves) => leaves,
-                None => spring::select(document::yaml(&roots, to, &mut parsed)?, name, to, &mut parsed)?,
+                None => {
+                    let leaves = spring::select(document::yaml(&roots, to, &mut parsed)?, name, to, &mut parsed)?;
+                    ruby::check_order_of_databases(&leaves, to.separator, &mut parsed.changes);
+                    leaves
+                }
             }
         }
         Source::Json => {

@@ -1,9 +1,12 @@
 //! YAML for Ruby, which reads `:name` as a symbol, and `":name"` as text. Other programs read text from both.
 
+use std::collections::BTreeMap;
+
 use serde_json::value::RawValue;
 
 use super::keys::Value;
 use super::nested::Style;
+use super::{Leaf, Problems};
 use crate::syntax::write;
 use crate::wire::ValueType;
 
@@ -26,6 +29,21 @@ pub(super) fn is_symbol(text: &str) -> bool {
 /// Whether a document that has this name is one for Ruby.
 pub(super) fn is_evidence(name: &str) -> bool {
     is_symbol(name) && !HEADERS.contains(&name)
+}
+
+/// Rails takes the first database of an environment as its default, and a written file has them sorted.
+pub(super) fn check_order_of_databases(leaves: &[Leaf], separator: &str, changes: &mut Problems) {
+    let mut first_databases = BTreeMap::new();
+    for leaf in leaves {
+        let names: Vec<&str> = leaf.key.splitn(4, separator).collect();
+        if let [environment, database, "database" | "url"] = names[..] {
+            let first = *first_databases.entry(environment).or_insert(database);
+            if first == "primary" && database < first {
+                let why = "entries are sorted, so Rails would take this database for the default: use --whole";
+                return changes.add(leaf.line, format!("{:?}: {why}", leaf.key));
+            }
+        }
+    }
 }
 
 fn name(text: &mut String, name: &str) {

@@ -139,3 +139,13 @@ fn a_pull_keeps_a_file_with_comments() {
     admin.says(&folder.with("pull"), 3, "would lose their comments");
     admin.says(&folder.with("pull --force"), 0, "1 file changed");
 }
+
+#[test]
+fn an_import_does_not_change_the_default_database_of_rails() {
+    let cluster = with_keys(1);
+    let import = |other: &str| {
+        let file = format!("production:\n  primary:\n    database: a\n  {other}:\n    database: b\n");
+        User::admin(&cluster).run("import - --namespace app --format yaml", &file).0
+    };
+    assert_eq!([import("cache"), import("replica")], [3, 0]);
+}
