@@ -96,14 +96,26 @@ impl State {
 
     /// Whether a state has level 7, and its history has a secret that an entry got after a revision.
     pub(super) fn has_secret_after(&self, logs: &Logs, name: &Name, since: Option<LogId>, cut: &Cut) -> bool {
+        self.has_secret_above(logs, name, since, cut, 0)
+    }
+
+    /// The same if the history floor is at least this index.
+    pub(super) fn has_secret_above(
+        &self,
+        logs: &Logs,
+        name: &Name,
+        since: Option<LogId>,
+        cut: &Cut,
+        floor: u64,
+    ) -> bool {
         let owner = logs.owner(&name.0);
         let group = if cut.0.contains_key(&owner) { owner } else { GroupId::MAIN };
+        let floor = floor.max(logs.floor(group, cut.index(group)));
         let is_kept = |secret: &Change| {
             let mut later = self.changes(&secret.id).map(|change| change.stamp.at);
             let replaced = later.find(|at| *at > secret.stamp.at).filter(|at| cut.has(*at));
             let erasure = secret.after.as_deref().and_then(|entry| self.erasure_of(entry));
-            replaced.is_none_or(|at| at.index.0 > logs.floor(group, cut.index(group)))
-                && erasure.is_none_or(|erasure| !cut.has(erasure.at))
+            replaced.is_none_or(|at| at.index.0 > floor) && erasure.is_none_or(|erasure| !cut.has(erasure.at))
         };
         let is_had = |at: LogId| cut.has(at) || (at.group() == GroupId::MAIN && at.index.0 <= cut.index(group));
         self.secrets_after(name, since).any(|secret| is_had(secret.stamp.at) && is_kept(secret))

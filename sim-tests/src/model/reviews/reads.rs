@@ -12,7 +12,7 @@ use crate::model::access::{Caller, key_id};
 use crate::model::pattern::{any, some_text};
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
-use crate::model::state::{Cut, Id, State, text};
+use crate::model::state::{Cut, Id, State, revision, text};
 use crate::model::{Answered, Exchange, versions};
 
 use crate::model::{Expected, Logs, Model, Restored};
@@ -217,7 +217,19 @@ impl Model {
             let is_gone =
                 published.is_ok_and(|at| at.index.0 <= restored.floor) && diff.all(|it| it["inherited"].is_null());
             let show = if is_gone { changes::shown } else { changes::read };
-            show(&stopped, &Caller::leader(), state, &self.logs, cut)
+            let mut shown = show(&stopped, &Caller::leader(), state, &self.logs, cut);
+            // The past of a secret is hidden for as long as the history has that secret.
+            let found = restored.changes.iter().find(|change| change["id"] == row["id"]).unwrap_or(&Value::Null);
+            for (n, item) in super::items(&row["diff"]).iter().enumerate() {
+                let since = revision(&item["base"]);
+                let is_kept = state.has_secret_above(&self.logs, &changes::name(item), since, cut, restored.floor);
+                for member in ["base", "proposed"] {
+                    if !is_kept && item[member].is_object() && found["diff"][n][member]["secret"] != true {
+                        shown["diff"][n][member] = item[member].clone();
+                    }
+                }
+            }
+            shown
         });
         let found = restored.changes.iter().rev().filter(|change| changes::is_open(change)).cloned();
         self.learned.variables.check("its open changes", &open.collect(), &found.collect())?;
