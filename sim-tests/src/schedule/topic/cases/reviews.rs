@@ -62,8 +62,8 @@ pub(super) const CASES: &[Topic] = &[
         "keys of a team's admin",
         &[Reviews],
         &[
-            "revokeKey createAdmin requireApprovals createReviewer+ownKey rotateReviewer+ownKey propose+small+ownKey \
-             approve approve change publish reject",
+            "revokeKey createAdmin ^requireApprovals createReviewer+ownKey rotateReviewer+ownKey \
+             propose+small+ownKey approve approve change publish reject",
             "requireApprovals propose+small approve+ownKey approve change publish reject",
         ],
     ),
