@@ -22,7 +22,7 @@ const fn class(name: &'static str, most: u32, draw: Draw) -> Class {
     Class { name, most, draw }
 }
 
-const CLASSES: [Class; 29] = [
+const CLASSES: [Class; 30] = [
     class("cut", 4, |rng, nodes| {
         let what = What::Cut { holds: rng.random_bool(0.5), clients: rng.random_bool(0.3) };
         (rng.random_range(500..8_000), side(rng, nodes), what)
@@ -84,9 +84,12 @@ const CLASSES: [Class; 29] = [
         (outage(rng), who, What::PowerLoss)
     }),
     class("voter-power-loss", 4, |rng, _| (*pick(rng, &[10, 100, 1_000]), Who::Leader, What::VoterPowerLoss)),
-    class("store-loss", 2, |rng, nodes| {
-        let how =
-            *pick(rng, &[StoreLoss::DoesNotOpen, StoreLoss::OpensShort, StoreLoss::OpensEmpty, StoreLoss::IsGone]);
+    class("store-loss", 3, |rng, nodes| {
+        let how = *pick(rng, &[StoreLoss::DoesNotOpen, StoreLoss::IsGone]);
+        (outage(rng), some_or_all(rng, nodes), What::StoreLoss { how })
+    }),
+    class("silent-store-loss", 3, |rng, nodes| {
+        let how = *pick(rng, &[StoreLoss::OpensShort, StoreLoss::OpensEmpty]);
         (outage(rng), some_or_all(rng, nodes), What::StoreLoss { how })
     }),
     class("pause", 4, |rng, nodes| (*pick(rng, &[100, 1_000, 3_000, 10_000]), side(rng, nodes), What::Pause)),

@@ -95,17 +95,17 @@ impl Feature {
     fn percent(self) -> u32 {
         use Feature::*;
         match self {
-            Reviews | Parents | Secrets | Files | Topic => 45,
-            Theme => 60,
-            Consul | Applications | References => 35,
-            Spring | Plans | Groups | Erasure | Tickets => 25,
-            Hooks | Tokens => 18,
-            Members => 22,
-            Rollouts => 18,
-            Upgrade | Damage => 8,
-            Drill | Liveness | Fleets => 20,
-            Long => 12,
-            Brief => 88,
+            Theme | Long => 60,
+            Topic => 50,
+            Reviews | Parents | Secrets | Files => 45,
+            Brief => 40,
+            Consul | Applications | References | Members => 35,
+            Groups => 30,
+            Spring | Plans | Erasure | Tickets => 25,
+            Upgrade => 22,
+            Drill | Fleets => 20,
+            Hooks | Tokens | Rollouts | Damage => 18,
+            Liveness => 12,
         }
     }
 

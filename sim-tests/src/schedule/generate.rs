@@ -270,7 +270,7 @@ fn damage(seed: u64, node: u64, disturbed_ms: u64) -> Vec<Fault> {
             Damaged::Current,
         ],
     );
-    let what = if rng.random_bool(0.6) { What::FlippedBit { file } } else { What::MisdirectedWrite { file } };
+    let what = if rng.random_bool(0.5) { What::FlippedBit { file } } else { What::MisdirectedWrite { file } };
     let at_ms = rng.random_range(disturbed_ms / 3..disturbed_ms);
     let when = match file {
         Damaged::Snapshot if rng.random_bool(0.3) => When::At(At {

@@ -24,17 +24,15 @@ pub(super) fn changes(seed: u64, nodes: u64, disturbed_ms: u64) -> Plan {
     let mut rng = stream(seed, "schedule/members");
     let mut plan = Plan { spares: 0, faults: Vec::new() };
     let mut draw = Draw { rng: &mut rng, plan: &mut plan, nodes, disturbed_ms };
-    match draw.rng.random_range(0..if nodes > 3 { 12 } else { 8 }) {
-        0 => draw.add(1),
-        1 => draw.add(2),
-        2 => draw.remove(),
-        3 => draw.replace(false),
-        4 => draw.replace(true),
-        5 => {
+    match draw.rng.random_range(0..if nodes > 3 { 15 } else { 13 }) {
+        0 => draw.add(2),
+        1..4 => {
             draw.add(1);
             draw.remove();
         }
-        6 => draw.replace_all(),
+        4..7 => draw.replace(false),
+        7..11 => draw.replace(true),
+        11 => draw.replace_all(),
         // With more than three voters, the others can elect a leader while the one that removes a node is cut off.
         _ => draw.remove(),
     }
@@ -66,7 +64,7 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
         }
     }
     let mut rng = stream(seed, "schedule/urls");
-    if rng.random_ratio(1, 16) {
+    if rng.random_ratio(1, 12) {
         let who = draw::some_or_all(&mut rng, nodes);
         let when = When::AtMs(rng.random_range(2_000..disturbed_ms));
         faults.push(Fault { id: 0, when, for_ms: Some(draw::outage(&mut rng)), who, what: What::NewUrl });
@@ -78,7 +76,7 @@ pub(super) fn others(seed: u64, nodes: u64, disturbed_ms: u64) -> Vec<Fault> {
 /// used immediately, or some nodes return to the old version first.
 pub(super) fn upgrades(seed: u64, nodes: u64, disturbed_ms: u64, faults: &mut Vec<Fault>) -> u64 {
     let mut rng = stream(seed, "schedule/upgrade");
-    let goes_back = rng.random_bool(0.4);
+    let goes_back = rng.random_bool(0.5);
     let mut push = |rng: &mut StdRng, node: u64, what: What, from_ms: u64| {
         let when = When::AtMs(rng.random_range(from_ms..disturbed_ms));
         faults.push(Fault { id: 0, when, for_ms: Some(draw::outage(rng)), who: Who::Nodes(vec![node]), what });

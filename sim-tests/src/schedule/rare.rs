@@ -130,18 +130,18 @@ pub(super) fn add(schedule: &mut Schedule, rng: &mut StdRng) {
     let has_time = u32::from(schedule.disturbed_ms >= SLOW_OUTCOME_MS);
     let held = |until| Rare::Held { until, requests: 1 };
     let weights = [
-        (Rare::LostResponse, 2),
+        (Rare::LostResponse, 3),
         (Rare::Timeout, 4),
         (Rare::LostLeaders, has_time * 4),
-        (Rare::Discarded, 2),
+        (Rare::Discarded, 3),
         (Rare::DiscardedAndCommitted, has_time * if schedule.nodes >= 5 { 20 } else { 3 }),
         (held(Milestone::Snapshot), has_time * 5),
         (held(Milestone::Floor), 5),
         (held(Milestone::Split), has(Milestone::Split) * 14),
         (held(Milestone::Move), has(Milestone::Move) * 20),
         (held(Milestone::Level), has(Milestone::Level) * 60),
-        (Rare::HeldForwards { until: Milestone::Split }, has(Milestone::Split) * 7),
-        (Rare::HeldForwards { until: Milestone::Move }, has(Milestone::Move) * 5),
+        (Rare::HeldForwards { until: Milestone::Split }, has(Milestone::Split) * 18),
+        (Rare::HeldForwards { until: Milestone::Move }, has(Milestone::Move) * 12),
     ];
     let mut rare = weights.choose_weighted(rng, |(_, weight)| *weight).expect("some weights are positive").0;
     let mut at = At::first(Point::EntrySent, rng.random_range(0..=schedule.disturbed_ms / 4));

@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 
@@ -49,13 +49,32 @@ fn it_reads_as_an_engineer_would_write_it() {
 }
 
 #[test]
-fn every_kind_of_fault_and_every_point_is_drawn() {
-    let (mut kinds, mut points, mut damaged) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+fn each_kind_of_fault_is_in_one_seed_of_twenty_and_long_runs_have_their_share() {
+    const SEEDS: usize = 4_000;
+    let mut seeds_with = BTreeMap::<&str, usize>::new();
+    let mut expensive = 0;
+    for schedule in (0..SEEDS as u64).map(generate) {
+        let kinds: BTreeSet<_> = schedule.faults.iter().map(|fault| fault.what.name()).collect();
+        for kind in kinds {
+            *seeds_with.entry(kind).or_default() += 1;
+        }
+        let features = [Feature::Long, Feature::Fleets, Feature::Liveness, Feature::Drill];
+        expensive += usize::from(features.iter().any(|feature| feature.is_in(&schedule)));
+    }
+    assert_eq!(seeds_with.len(), What::KINDS, "{seeds_with:?}");
+    seeds_with.retain(|_, seeds| *seeds < SEEDS / 20);
+    assert!(seeds_with.is_empty(), "of {SEEDS} seeds, too few have {seeds_with:?}");
+    // Such a run costs more than twice as much as another one, so these get over half of the processor time.
+    assert!((SEEDS * 2 / 5..SEEDS * 3 / 5).contains(&expensive), "{expensive}");
+}
+
+#[test]
+fn long_runs_have_every_point_and_all_kinds_of_damage() {
+    let (mut points, mut damaged) = (BTreeSet::new(), BTreeSet::new());
     let (mut calm, mut permanent, mut declared, mut most) = (0, 0, 0, 0);
     for seed in 0..600 {
         let schedule = generate_with(seed, &[Feature::Long]);
         for fault in &schedule.faults {
-            kinds.insert(fault.what.name());
             permanent += usize::from(fault.for_ms.is_none());
             damaged.extend(fault.what.damages());
             if let When::At(at) = &fault.when {
@@ -66,13 +85,12 @@ fn every_kind_of_fault_and_every_point_is_drawn() {
         most = most.max(schedule.faults.len());
         declared += usize::from(schedule.expect != Expect::Holds);
     }
-    assert_eq!(kinds.len(), What::KINDS, "{kinds:?}");
     let undrawn: Vec<_> = Point::ALL.iter().filter(|point| !points.contains(point)).collect();
     assert!(undrawn.is_empty(), "{undrawn:?}");
     assert_eq!(damaged.len(), Damaged::ALL.len());
     assert!(calm > 10 && most > 40, "{calm} calm, {most} the most");
     assert!((80..280).contains(&permanent), "{permanent}");
-    assert!((24..80).contains(&declared), "{declared}");
+    assert!((80..140).contains(&declared), "{declared}");
 }
 
 #[test]
