@@ -81,15 +81,20 @@ impl Model {
         self.logs.groups().filter(|group| (after + 1..=until).contains(&self.logs.birth(*group))).collect()
     }
 
-    /// What a watch that has begun needs to send a change. Changes from before a split are read from both groups.
+    /// The groups that were split off since the position of a watch. Changes from before a split are read from both.
+    fn crossed(&self, from: &[LogId], known: u64) -> impl Iterator<Item = GroupId> {
+        let first = from.iter().find(|it| it.group() == GroupId::MAIN).map_or(known, |it| it.index.0);
+        self.logs.groups().filter(move |group| (first..=known).contains(&self.logs.birth(*group)))
+    }
+
+    /// What a watch that has begun needs to send a change.
     pub fn needs_for_change(&self, exchange: &Exchange, change: LogId, known: u64) -> Needs {
         let (from, avoids_cut_off) = match &exchange.request.op {
             Op::Read(Read::Watch { from, namespace, .. }) => (&from[..], namespace.is_none()),
             _ => (&[][..], false),
         };
-        let first = from.iter().find(|it| it.group() == GroupId::MAIN).map_or(known, |it| it.index.0);
-        let crossed = self.logs.groups().filter(|group| (first..=known).contains(&self.logs.birth(*group)));
-        Needs { entries: crossed.map(|group| (group, 0)).collect(), avoids_cut_off, ..Needs::default() }.with(change)
+        let entries = self.crossed(from, known).map(|group| (group, 0)).collect();
+        Needs { entries, avoids_cut_off, ..Needs::default() }.with(change)
     }
 
     /// For a node that had applied the index `known` of group 0 when the request arrived. `None` if the response can wait
@@ -127,6 +132,10 @@ impl Model {
             return Some(Needs { leaders: scope.leaders(), ..last.into_iter().fold(needs, Needs::with) });
         };
 
+        // A watch waits briefly for these groups before it responds.
+        if let Read::Watch { from, .. } = read {
+            self.crossed(from, known).for_each(|group| needs.add(group, 0));
+        }
         // A read over several groups waits until the log time of each has passed a common time.
         let mut asks = request.is_linearizable || (scope.born.len() > 1 && !scope.is_of_namespace);
         asks |= !self.secrets.is_accepted(&request.credential, known, exchange.ended());

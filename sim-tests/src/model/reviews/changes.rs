@@ -111,13 +111,14 @@ pub fn missing(change: &Value, state: &State, cut: &Cut) -> Vec<Value> {
 }
 
 /// The value of an ancestor that an item of its diff replaces or uncovers.
-fn inherited(change: &Value, item: &Value, state: &State, cut: &Cut) -> Option<Value> {
+fn inherited(change: &Value, item: &Value, state: &State, logs: &Logs, cut: &Cut) -> Option<Value> {
     let ((namespace, key), is_delete) = (name(item), item["proposed"].is_null());
     state.sources(&namespace, cut).into_iter().skip(1).filter(|_| is_delete || item["base"].is_null()).find_map(|from| {
         let entry = (from.clone(), key.clone());
         let (own, row) = (items(&change["diff"]).iter().find(|it| is_delete && name(it) == entry), state.row(&Id::Entry(entry), cut));
         let it = own.map_or(row, |own| Some(&own["proposed"]).filter(|it| it.is_object()))?;
-        let secret = (is_secret(it) || row.is_some_and(is_secret)).then_some(true);
+        let is_veiled = own.is_some_and(|own| state.veils_proposal(logs, change, own, cut));
+        let secret = (is_secret(it) || row.is_some_and(is_secret) || is_veiled).then_some(true);
         Some(json!({ "from": from, "value": it["value"], "type": it["type"], "labels": it["labels"], "secret": secret }))
     })
 }
@@ -163,7 +164,7 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         let is_stale = moved.contains(&name(item));
         item["live"] = state.row(&Id::Entry(name(item)), cut).filter(|_| is_stale).cloned().into();
         item["stale"] = is_stale.into();
-        item["inherited"] = inherited(change, item, state, cut).filter(|_| is_pending).into();
+        item["inherited"] = inherited(change, item, state, logs, cut).filter(|_| is_pending).into();
         let is_veiled = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
         let is_base_veiled = item["base"].is_object() && state.is_veiled_in(logs, &item["base"], cut);
         let is_proposal_veiled = state.veils_proposal(logs, change, item, cut);
