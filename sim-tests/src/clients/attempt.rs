@@ -10,12 +10,14 @@ use crate::confidential::ADMIN_KEY;
 use crate::host::clock::true_wall;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::model;
-use crate::model::Exchange;
+use crate::model::{Exchange, is_token};
 use crate::runtime::{cause, elapsed};
 use crate::trace::{Actor, Event, Member};
 
 /// How much of a body a message shows.
 const BODY_BYTES_SHOWN: usize = 300;
+/// What can stand around a credential in a URI or a header.
+const SEPARATORS: [char; 4] = [' ', '=', '&', ','];
 
 /// It ends without a response if it is dropped.
 pub(super) struct Attempt<'a> {
@@ -144,9 +146,21 @@ fn describe(request: &Request<Bytes>) -> String {
             text += &format!(", {name}: {value}");
         }
     }
+    let mut text: String = text.split_inclusive(SEPARATORS).map(without_credential).collect();
     if !request.body().is_empty() {
         text +=
             &format!(", {}", String::from_utf8_lossy(&request.body()[..request.body().len().min(BODY_BYTES_SHOWN)]));
     }
     text
+}
+
+/// Shortens a word that is an API key or a token. A report says what it grants. The word may end with its separator.
+fn without_credential(word: &str) -> String {
+    let separator = &word[word.trim_end_matches(SEPARATORS).len()..];
+    match word {
+        // Base64 of `{"`.
+        _ if word.starts_with("eyJ") && is_token(word) => format!("<token>{separator}"),
+        _ if word.starts_with("cfm_") => format!("{word:.12}...{separator}"),
+        _ => word.to_owned(),
+    }
 }

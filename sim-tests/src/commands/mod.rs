@@ -2,9 +2,11 @@
 //! its unit tests, and the integration tests need the program.
 
 mod child;
+mod columns;
 mod explain;
 mod goal;
 mod origin;
+mod overview;
 mod run;
 mod scenes;
 mod schedule;

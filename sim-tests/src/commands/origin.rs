@@ -99,6 +99,13 @@ impl Origin {
         }
     }
 
+    /// The commands that show more of a run, one per line.
+    pub fn further_views(&self) -> String {
+        let words: Vec<_> = self.arguments().iter().map(|word| word.to_string_lossy().into_owned()).collect();
+        let run = format!("target/debug/examples/sim run {}", words.join(" "));
+        format!("  as a page: {}\n  all events: {run} --trace FILE\n  the logs: {run} --logs", self.make("sim-explain"))
+    }
+
     /// The suggested commands after a violation, one per line.
     pub fn next_steps(&self) -> String {
         format!("  shrink: {}\n  explain: {}", self.make("sim-shrink"), self.make("sim-explain"))

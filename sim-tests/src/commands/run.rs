@@ -11,6 +11,7 @@ use tracing::level_filters::LevelFilter;
 
 use super::goal::Sought;
 use super::origin::Origin;
+use super::overview::overview;
 use super::schedule::commit;
 use super::summary::{DID_NOT_END, HARNESS_FAILED, Summary, cpu_time};
 use super::{exit_codes_with_goal, failed};
@@ -21,7 +22,7 @@ use crate::nodes::RealNodes;
 use crate::run::{Report, Verdict, run};
 use crate::runtime::progress;
 use crate::schedule::Schedule;
-use crate::trace::{Trace, moment};
+use crate::trace::Trace;
 
 /// The time that a run that did not end has to write its trace.
 const LAST_WORDS: Duration = Duration::from_secs(5);
@@ -30,8 +31,8 @@ const POLL_CPU_MAX: Duration = Duration::from_secs(20);
 
 /// Run one seed, or one schedule file.
 ///
-/// Prints a summary. After a violation, it also prints the law, the simulated time, the observed state, and the
-/// command that repeats the run. With a goal, the run continues after a violation, which often precedes the symptom.
+/// Prints the faults, the work of the clients and the checked laws. After a violation, it prints what went wrong and
+/// how to repeat the run instead. With a goal, the run continues after a violation, which often precedes the symptom.
 #[derive(clap::Args)]
 #[command(after_help = exit_codes_with_goal())]
 pub struct Arguments {
@@ -161,12 +162,16 @@ impl Arguments {
             }
             println!("{}", summary.print());
         } else {
-            println!("{report}\n{}", report.conclusion(repeat));
-            if let Verdict::Violated(_) = report.verdict {
-                println!("{}", self.origin.next_steps());
+            let conclusion = report.conclusion(repeat);
+            match report.verdict {
+                Verdict::Holds => {
+                    println!("{report}\n{}\n{conclusion}\n{}", overview(report), self.origin.further_views())
+                }
+                Verdict::Violated(_) => println!("{report}\n{conclusion}\n{}", self.origin.next_steps()),
+                _ => println!("{report}\n{conclusion}"),
             }
             for violation in report.violations.iter().skip(1) {
-                println!("also VIOLATED: {}\n  at {}: {}", violation.law, moment(violation.at), violation.what);
+                println!("also {violation}");
             }
             if let Some(symptom) = &symptom {
                 println!("{symptom}\n  shrink: {}", self.sought.add_to(self.origin.make("sim-shrink")));
@@ -205,7 +210,7 @@ impl Arguments {
                 summary.verdict = "violated".to_owned();
                 summary.law = Some(SPINS.to_owned());
                 summary.laws.insert(SPINS.to_owned(), 0.0);
-                summary.conclusion = format!("VIOLATED: {SPINS}\n  {what}\n  repeat: {repeat}");
+                summary.conclusion = format!("VIOLATED: {what}\n  law: {SPINS}\n  repeat: {repeat}");
             }
             let summary = Summary { events, symptom: trace.symptom(), ..summary };
             if json {

@@ -42,8 +42,6 @@ pub struct Summary {
     /// Only with `--coverage`: the numbers of the branches and outcomes that it has reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub coverage: Vec<u64>,
-    /// The numbers of its scenes, its topic, and its other situations with laws of their own.
-    pub checks: Vec<u64>,
     /// The operations that the clients of the workload have begun during the faults.
     pub disturbed_operations: usize,
     pub conclusion: String,
@@ -108,7 +106,6 @@ impl Summary {
                 .collect(),
             work: Cost::work(),
             coverage: Vec::new(),
-            checks: report.checks().collect(),
             disturbed_operations: report.operations.iter().filter(|it| it.at_ms.is_some()).count(),
             conclusion: report.conclusion(repeat),
             nodes: report.schedule.nodes,

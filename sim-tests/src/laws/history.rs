@@ -72,6 +72,10 @@ impl Laws {
         let mut violations: Vec<(_, _, _)> = Vec::new();
         let mut note =
             |law, exchange: Option<&Exchange>, judged: Result<(), String>| {
+                // The model has several checks of one response.
+                if law != model::NAME {
+                    self.count(law);
+                }
                 let new = judged.err().filter(|_| violations.iter().all(|(other, ..)| *other != law));
                 violations.extend(new.map(|what| {
                     (law, Broken::by(exchange, what), exchange.map(|it| (it.request.clone(), it.id.clone())))
@@ -109,6 +113,7 @@ impl Laws {
             note(model::NAME, Some(exchange), model.judge_profiles(exchange).and(model.judge_makers(exchange)));
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
+                self.count(model::NAME);
                 note(model::NAME, Some(exchange), model.judge(exchange, told));
                 let is_checked = exchange.request.ticket.is_none() && !model.is_switched_off(&exchange.request);
                 if is_checked && let Some(token) = model.token(&exchange.request) {
@@ -153,7 +158,10 @@ impl Laws {
             coverage::of_reviews(trace, model.actions(), &ending.messages);
             model.situations(&exchanges).for_each(|situation| trace.reach(coverage::number_of(situation)));
             let (lives, late) = history.applications();
-            lives.iter().flat_map(|life| &life.values).for_each(|_| trace.count("values of applications checked"));
+            for _ in lives.iter().flat_map(|life| &life.values) {
+                trace.count("values of applications checked");
+                self.count(applications::HOLDS);
+            }
             let wrong =
                 lives.iter().find_map(|it| Some((applications::HOLDS, it.follows.path(), model.judge_life(it).err()?)));
             for (law, path, (at, what)) in
@@ -164,7 +172,12 @@ impl Laws {
             }
         }
         match registers.check() {
-            Ok(searched) => searched.into_iter().for_each(|searched| trace.count(searched.count())),
+            Ok(searches) => {
+                for searched in searches {
+                    trace.count(searched.count());
+                    self.count(linearizable::NAME);
+                }
+            }
             Err(broken) => violations.push((linearizable::NAME, broken, None)),
         }
         for (law, Broken { at, what, about }, of) in violations {
@@ -177,6 +190,10 @@ impl Laws {
         let erased = model.as_ref().map(|model| model.erased_values(&exchanges)).unwrap_or_default();
         self.lock().model = model;
         erased
+    }
+
+    fn count(&self, law: &'static str) {
+        self.judge(elapsed(), law, Ok(()));
     }
 
     /// The model, once it has checked the history.

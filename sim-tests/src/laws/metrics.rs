@@ -47,8 +47,8 @@ impl Laws {
             .and(inner.refusals.0.get(&key).map_or(Ok(()), |refused| check_refusals(refused, &now)))
             .and(confidential::check_report(process.node, "its metrics", text.as_bytes()));
         let about = inner.trace.last_of(process.node);
-        let checked = checked.map_err(|what| (NAME, format!("node {}: {what}", process.node)));
-        inner.note(elapsed(), checked, about.as_slice());
+        let checked = checked.map_err(|what| format!("node {}: {what}", process.node));
+        inner.check(elapsed(), NAME, checked, about.as_slice());
     }
 }
 

@@ -70,6 +70,7 @@ pub mod votes;
 pub mod waiting;
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -80,11 +81,14 @@ use tokio::sync::oneshot;
 
 use crate::observation::Observation;
 use crate::runtime::cause;
-use crate::trace::{Member, Trace};
+use crate::trace::{Member, Trace, moment};
 use crate::world::Incarnation;
 
 /// Laws that detect the consequence of a fault, and cannot name the request or message that caused it.
 const CONSEQUENCES: [&str; 5] = [hangs::ENDS, served::NAME, deaths::NAME, state::NAME, progress::NAME];
+
+/// The result of a check of several laws: the one that is violated, and how.
+type Judged = Result<(), (&'static str, String)>;
 
 /// A violation of a law.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,6 +99,14 @@ pub struct Violation {
     pub what: String,
     /// The operations on which a wrong response depends, and then its own.
     pub causes: Vec<String>,
+}
+
+impl fmt::Display for Violation {
+    /// The title is the first line of what went wrong.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (title, details) = self.what.split_at(self.what.find('\n').unwrap_or(self.what.len()));
+        write!(f, "VIOLATED: {title}\n  law: {}, at {}{details}", self.law, moment(self.at))
+    }
 }
 
 /// The laws that are checked during a run.
@@ -129,6 +141,8 @@ struct Inner {
     circumstances: unavailable::Circumstances,
     refusals: metrics::Refusals,
     scrapes: metrics::Scrapes,
+    /// How often each law was checked.
+    checks: BTreeMap<&'static str, u64>,
     /// The first violation of each law, in the order of detection.
     violations: Vec<Violation>,
     /// For the report of a violation.
@@ -168,23 +182,23 @@ impl Laws {
         let running = at.saturating_sub(process.booted);
         // Check all of them, also after a violation: a run may continue to learn which laws detect a bug.
         let checked = [
-            inner.leaders.observe(process.node, seen).map_err(|what| (leaders::NAME, what)),
-            inner.progress.observe(process.node, process.number, seen).map_err(|what| (progress::NAME, what)),
-            inner.votes.observe(process.node, process.number, seen).map_err(|what| (votes::NAME, what)),
-            inner.members.observe(process.node, seen).map_err(|what| (members::NAME, what)),
-            inner.state.observe(process.node, seen).map_err(|what| (state::NAME, what)),
-            inner.upgrade.observe(process.node, running, seen).map_err(|what| (upgrade::EARLY, what)),
-            old_data::check_ready(process.node, seen).map_err(|what| (old_data::UNSERVED, what)),
-            ready::check(process.node, seen, inner.first_level).map_err(|what| (ready::NAME, what)),
-            inner.durable.of(GroupId::MAIN).observe(process.node, seen),
+            (leaders::NAME, inner.leaders.observe(process.node, seen)),
+            (progress::NAME, inner.progress.observe(process.node, process.number, seen)),
+            (votes::NAME, inner.votes.observe(process.node, process.number, seen)),
+            (members::NAME, inner.members.observe(process.node, seen)),
+            (state::NAME, inner.state.observe(process.node, seen)),
+            (upgrade::EARLY, inner.upgrade.observe(process.node, running, seen)),
+            (old_data::UNSERVED, old_data::check_ready(process.node, seen)),
+            (ready::NAME, ready::check(process.node, seen, inner.first_level)),
         ];
-        for checked in checked {
+        let last_event = inner.trace.last_of(process.node);
+        for (law, checked) in checked {
             // No event of a node shows who leads, or who the members are.
-            let has_event = |law: &str| law != leaders::NAME && law != members::NAME;
-            let about = checked.as_ref().err().filter(|(law, _)| has_event(law));
-            let about = about.and_then(|_| inner.trace.last_of(process.node));
-            inner.note(at, checked, about.as_slice());
+            let about = last_event.filter(|_| law != leaders::NAME && law != members::NAME);
+            inner.check(at, law, checked, about.as_slice());
         }
+        let judged = inner.durable.of(GroupId::MAIN).observe(process.node, seen);
+        inner.check_all(at, &durable::OF_STATES, judged, last_event.as_slice());
     }
 
     /// A node voted for a candidate in a term.
@@ -194,10 +208,10 @@ impl Laws {
             GroupId::MAIN => &mut inner.votes,
             group => inner.group_votes.entry(group).or_default(),
         };
-        let checked = of_group.vote(voter, term, candidate).map_err(|what| (votes::NAME, what));
+        let checked = of_group.vote(voter, term, candidate);
         // The message with the vote.
         let about = cause::current();
-        inner.note(at, checked, about.as_slice());
+        inner.check(at, votes::NAME, checked, about.as_slice());
     }
 
     /// Completes with the voter when the next vote reaches its candidate.
@@ -207,7 +221,12 @@ impl Laws {
 
     /// Records the result of a law that was checked elsewhere.
     pub fn judge(&self, at: Duration, law: &'static str, judged: Result<(), String>) {
-        self.lock().note(at, judged.map_err(|what| (law, what)), &[]);
+        self.lock().check(at, law, judged, &[]);
+    }
+
+    /// How often each law has been checked.
+    pub fn checks(&self) -> BTreeMap<&'static str, u64> {
+        self.lock().checks.clone()
     }
 
     /// The first violation of each law so far, in the order of detection.
@@ -223,8 +242,16 @@ impl Laws {
 }
 
 impl Inner {
-    /// Records a violation. The events `about` of the trace show it.
-    fn note(&mut self, at: Duration, checked: Result<(), (&'static str, String)>, about: &[u64]) {
+    /// Records the result of a check. The events `about` of the trace show a violation.
+    fn check(&mut self, at: Duration, law: &'static str, checked: Result<(), String>, about: &[u64]) {
+        self.check_all(at, &[law], checked.map_err(|what| (law, what)), about);
+    }
+
+    /// The same for one check of several laws. Its error names the violated one.
+    fn check_all(&mut self, at: Duration, laws: &[&'static str], checked: Judged, about: &[u64]) {
+        for law in laws {
+            *self.checks.entry(law).or_default() += 1;
+        }
         let Err((law, what)) = checked else { return };
         self.record(Violation { law, at, what, causes: Vec::new() }, about);
     }

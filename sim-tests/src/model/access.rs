@@ -27,7 +27,7 @@ pub struct Caller {
     pub principal: String,
     /// See [`key_id`].
     pub key: Option<String>,
-    grants: Vec<Grant>,
+    pub(super) grants: Vec<Grant>,
 }
 
 /// All secrets that there were, in the order of their creation.

@@ -185,10 +185,8 @@ fn describe(Change { stamp, action, id, before, after, .. }: &Change) -> String 
         (Id::Policy(_), Some(row)) => {
             members(row, &["approvals", "selfApproval", "schemas", "required", "rollout", "rolloutRequired"])
         }
-        (Id::Key(_), Some(row)) => {
-            let grant =
-                |(role, on): (Role, &str)| format!("{} on {}", role.name(), if on.is_empty() { "all" } else { on });
-            format!(": {}{}", Vec::from_iter(grants_of(row).map(grant)).join(", "), members(row, &["expiresAt"]))
+        (Id::Key(_) | Id::Grant(_), Some(row)) => {
+            format!(": {}{}", describe_grants(grants_of(row)), members(row, &["expiresAt"]))
         }
         (Id::Change(_), Some(row)) => {
             let approvals = row["approvals"].as_array().map_or(0, Vec::len);
@@ -199,6 +197,12 @@ fn describe(Change { stamp, action, id, before, after, .. }: &Change) -> String 
         _ => String::new(),
     };
     format!("{} {action} {id}{detail}", stamp.at)
+}
+
+fn describe_grants<'a>(grants: impl Iterator<Item = (Role, &'a str)>) -> String {
+    let all: Vec<String> =
+        grants.map(|(role, on)| format!("{} on {}", role.name(), if on.is_empty() { "all" } else { on })).collect();
+    if all.is_empty() { "none".to_owned() } else { all.join(", ") }
 }
 
 /// Those of these members of a row that say something, after a colon.

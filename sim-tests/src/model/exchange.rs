@@ -43,7 +43,8 @@ impl Exchange {
         let by = self.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
         let status = told.status.as_u16();
         let body = if told.body.is_null() { "without a body".to_owned() } else { brief(&told.body) };
-        format!("{what}\n  {}: {}\n  {by} responds{version}: {status} {body}", self.id, self.text)
+        let asked = format!("{}, received at {:.3} s: {}", self.id, self.began.as_secs_f64(), self.text);
+        format!("{what}\n  {asked}\n  {by} responds{version}: {status} {body}")
     }
 }
 

@@ -103,7 +103,8 @@ pub fn run(
     let (operations, lost) = (issued.lock().expect("no panic under this lock").clone(), losses.lost());
     let played = played.lock().expect("no panic under this lock").clone();
     let scenes = scenes.played();
-    Report { schedule, played, scenes, verdict, violations, operations, lost, simulated, took: began.elapsed(), trace }
+    let (checks, took) = (laws.checks(), began.elapsed());
+    Report { schedule, played, scenes, verdict, violations, checks, operations, lost, simulated, took, trace }
 }
 
 struct Course {

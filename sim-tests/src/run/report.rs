@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::mem::discriminant;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::sometimes::Point;
 use crate::trace::{Trace, moment, short};
 
-/// A corpus has so many runs of each topic, because one takes only some choices of its routines. On a single node, one
+/// A search keeps so many runs of each topic, because one takes only some choices of its routines. On a single node, one
 /// run has enough steps.
 const RUNS_OF_A_TOPIC: u64 = 3;
 /// A report names so many of the last faults before its violation.
@@ -63,6 +63,8 @@ pub struct Report {
     pub verdict: Verdict,
     /// The first violation of each law, in the order of detection.
     pub violations: Vec<Violation>,
+    /// How often each law was checked.
+    pub checks: BTreeMap<&'static str, u64>,
     /// The operations of the clients.
     pub operations: Vec<Operation>,
     /// The messages that were lost because of faults.
@@ -95,11 +97,14 @@ impl Report {
         let names =
             self.trace.warm().into_keys().map(Point::name).chain(self.trace.counts().into_keys()).map(number_of);
         let others = self.trace.outcomes().into_iter().chain(sites::reached().into_iter().map(number_of));
-        branches::reached().chain(BTreeSet::from_iter(aims.chain(names).chain(others).chain(self.checks()))).collect()
+        branches::reached()
+            .chain(BTreeSet::from_iter(aims.chain(names).chain(others).chain(self.situations())))
+            .collect()
     }
 
-    /// Each scene draws its own course, so it counts for two kinds of seeds.
-    pub fn checks(&self) -> impl Iterator<Item = u64> {
+    /// The scenes, the topic, and the other situations with laws of their own. Each scene draws its own course, so it
+    /// counts for two kinds of seeds.
+    fn situations(&self) -> impl Iterator<Item = u64> {
         let Schedule { seed, theme, liveness, workload, fleets, .. } = &self.schedule;
         let mut all = vec![format!("{theme:?}")];
         all.extend(self.scenes.iter().map(|scene| scene.name()));
@@ -118,12 +123,17 @@ impl Report {
     pub fn conclusion(&self, repeat: &str) -> String {
         match &self.verdict {
             Verdict::Holds => "holds".to_owned(),
-            Verdict::Violated(Violation { law, at, what, .. }) => {
-                let unusual = String::from_iter(self.schedule.unusual().iter().map(|line| format!("\n  with {line}")));
-                let earlier = self.played.lines.iter().rev().filter(|(began, _)| began <= at).take(FAULTS_TOLD);
-                let faults =
-                    String::from_iter(earlier.map(|(at, line)| format!("\n  after {line}, at {}", moment(*at))));
-                format!("VIOLATED: {law}\n  at {}: {what}{faults}{unusual}\n  repeat: {repeat}", moment(*at))
+            Verdict::Violated(violation) => {
+                let mut text = violation.to_string();
+                let earlier = self.played.strikes.iter().rev().filter(|strike| strike.at <= violation.at);
+                for strike in earlier.take(FAULTS_TOLD) {
+                    text +=
+                        &format!("\n  after {:?} on {}, at {}", strike.fault.what, strike.extent(), moment(strike.at));
+                }
+                for line in self.schedule.unusual() {
+                    text += &format!("\n  with {line}");
+                }
+                format!("{text}\n  repeat: {repeat}")
             }
             Verdict::HarnessFailed(why) => format!("the harness failed: {why}\n  repeat: {repeat}"),
             Verdict::Inconclusive(why) => format!("inconclusive: {why}\n  repeat: {repeat}"),
@@ -135,7 +145,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Report { schedule, simulated, took, .. } = self;
         let (hash, events) = self.trace.identity();
-        writeln!(
+        write!(
             f,
             "seed {}: {} nodes, {} clients, {} simulated in {:.2} s ({:.0} times real time), {events} events, hash {}",
             schedule.seed,
@@ -145,9 +155,6 @@ impl fmt::Display for Report {
             took.as_secs_f64(),
             self.pace(),
             short(hash)
-        )?;
-        let counts = self.trace.counts();
-        let line = counts.iter().map(|(what, count)| format!("{count} {what}")).collect::<Vec<_>>();
-        write!(f, "  {}", line.join(", "))
+        )
     }
 }

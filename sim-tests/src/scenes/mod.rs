@@ -181,6 +181,7 @@ impl Scenes {
         match played.map_err(|error| error.downcast::<Stopped>()) {
             Ok(()) => {
                 trace.count("scenes played");
+                self.laws.judge(elapsed(), row(scene).law, Ok(()));
                 let mut memory = self.memory();
                 memory.played.insert(scene);
                 memory.restored = stage.restored;

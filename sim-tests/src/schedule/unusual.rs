@@ -4,6 +4,9 @@ use confman_core::base::Level;
 
 use super::{GroupChange, History, Schedule};
 
+/// Of more limits, most have nothing to do with a violation. Shrinking keeps those that matter.
+const LIMITS_NAMED_MAX: usize = 5;
+
 impl Schedule {
     /// The settings and the operations on groups that are often part of the cause of a violation, one per line.
     pub fn unusual(&self) -> Vec<String> {
@@ -26,7 +29,9 @@ impl Schedule {
             };
             lines.push(format!("{change}, from {} ms on", step.at_ms));
         }
-        if !knobs.limits.is_empty() {
+        if knobs.limits.len() > LIMITS_NAMED_MAX {
+            lines.push(format!("{} low limits, which are in knobs.limits of the schedule", knobs.limits.len()));
+        } else if !knobs.limits.is_empty() {
             let limits = Vec::from_iter(knobs.limits.iter().map(|(name, limit)| format!("{name} {limit}")));
             lines.push(format!("low limits: {}", limits.join(", ")));
         }

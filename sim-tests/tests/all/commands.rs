@@ -72,18 +72,35 @@ fn a_run_says_what_it_did_and_writes_what_it_is_asked_for() {
 }
 
 #[test]
+fn a_run_that_holds_fits_one_screen() {
+    let folder = TempDir::new().unwrap();
+    let crash = Fault { id: 1, when: When::AtMs(500), for_ms: Some(200), who: Who::Nodes(vec![2]), what: What::Crash };
+    let schedule = file(&folder, "crash.json", &Schedule { nodes: 3, faults: vec![crash], ..short() });
+    let parts = [
+        "faults: 1\n",
+        " s  crash: node 2, for 200 ms",
+        " acknowledged, ",
+        "scenes played: ",
+        "  each response is one that the model allows",
+        "\nholds\n  as a page: make sim-explain SCHEDULE=",
+    ];
+    let printed = expect(&["run", "--schedule", &schedule], 0, &parts);
+    assert!(printed.lines().count() <= 50 && printed.lines().all(|line| line.len() <= 120), "{printed}");
+}
+
+#[test]
 fn a_violation_is_told_with_its_law_and_what_to_do_next() {
     let folder = TempDir::new().unwrap();
     let schedule = file(&folder, "mute.json", &without_leader());
     let printed = [
-        "VIOLATED: requests are served",
-        "node 1 does not",
+        "law: requests are served",
+        "VIOLATED: node 1 does not",
         "repeat: make sim SCHEDULE=",
         "shrink: make",
         "explain: make",
     ];
     expect(&["run", "--schedule", &schedule], 1, &printed);
-    expect(&["run", "--schedule", &schedule, "--all-laws"], 1, &["VIOLATED: requests are served"]);
+    expect(&["run", "--schedule", &schedule, "--all-laws"], 1, &["law: requests are served"]);
 }
 
 #[test]
@@ -149,12 +166,12 @@ fn a_schedule_is_shrunk_to_what_breaks_the_law() {
     let from = Schedule { faults: (1..=3).map(cut).collect(), ..without_leader() };
     let (schedule, out) = (file(&folder, "mute.json", &from), text(&folder.path().join("small.json")));
     let run = ["shrink", "--schedule", &schedule, "--out", &out, "--time-budget", "1h", "--schedulers", "0"];
-    expect(&run, 0, &["VIOLATED: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
+    expect(&run, 0, &["law: requests are served", "runs in", "explain: make sim-explain SCHEDULE="]);
     let small = kept(Path::new(&out));
     // Without the power loss at the end, it takes one cut to lose the first leader.
     assert!(small.faults.len() == 1 && small.scenes.is_empty() && small.nodes == 2, "{small:?}");
     assert_eq!(small.knobs.election_timeout_ms, (150_000, 300_000));
-    expect(&["run", "--schedule", &out], 1, &["VIOLATED: requests are served"]);
+    expect(&["run", "--schedule", &out], 1, &["law: requests are served"]);
     let sound = file(&folder, "short.json", &short());
     expect(&["shrink", "--schedule", &sound, "--out", &out], 3, &["nothing to shrink"]);
 }

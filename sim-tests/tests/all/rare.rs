@@ -32,7 +32,7 @@ fn has(nodes: u64, write_timeout_ms: u64, faults: &[Value], outcomes: &[&str]) {
     let folder = TempDir::new().unwrap();
     let file = text(&folder.path().join("schedule.json"));
     std::fs::write(&file, schedule.to_string()).unwrap();
-    let ran = sim(&["run", "--schedule", &file]);
+    let ran = sim(&["run", "--json", "--schedule", &file]);
     let printed = String::from_utf8_lossy(&ran.stdout) + String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "{printed}");
     for outcome in outcomes {

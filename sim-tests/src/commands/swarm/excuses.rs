@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write as _};
 
-use super::table::grouped;
+use crate::commands::columns::grouped;
 use crate::exemptions::{Counts, Gap, TABLE};
 
 /// A kind of response is named if more than this percentage of its cases is excused.

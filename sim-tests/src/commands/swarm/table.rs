@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::excuses;
 use super::progress::span;
 use super::tally::Tally;
+use crate::commands::columns::{columns, grouped};
 
 /// The maximum number of seeds or points to list.
 const NAMED_MAX: usize = 10;
@@ -51,7 +52,7 @@ fn write(text: &mut String, tally: &Tally, took: Duration, all_cold: bool) -> st
     }
     let mut right = vec![heading("faults")];
     right.extend(cells(&tally.faults));
-    columns(text, &left, &right)?;
+    text.push_str(&columns(&left, &right));
     excuses::write(text, &tally.responses)?;
     covered(text, "points warm", tally.coverage.len(), &tally.cold(), all_cold)?;
     if !tally.rare.is_empty() {
@@ -95,40 +96,10 @@ fn cells(counts: &BTreeMap<String, u64>) -> Vec<String> {
     counts.iter().map(|(name, count)| format!("{:>10}  {name}", grouped(*count))).collect()
 }
 
-/// Writes two columns side by side.
-fn columns(text: &mut String, left: &[String], right: &[String]) -> std::fmt::Result {
-    let width = left.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
-    for row in 0..left.len().max(right.len()) {
-        let at = |cells: &[String]| cells.get(row).cloned().unwrap_or_default();
-        writeln!(text, "{}", format!("  {:width$}  {}", at(left), at(right)).trim_end())?;
-    }
-    Ok(())
-}
-
-/// Formats a number with thousands separators.
-pub(super) fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::tally::tests::{summary, violated};
     use super::*;
-
-    #[test]
-    fn numbers_are_grouped_by_thousands() {
-        for (number, text) in [(0, "0"), (999, "999"), (1_000, "1,000"), (1_234_567, "1,234,567")] {
-            assert_eq!(grouped(number), text);
-        }
-    }
 
     #[test]
     fn the_table_tells_it_all() {

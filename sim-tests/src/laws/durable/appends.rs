@@ -1,6 +1,6 @@
 use confman_core::base::LogId;
 
-use super::{DurableState, Judged};
+use super::{DurableState, Judged, quorum};
 use crate::laws::Laws;
 use crate::runtime::elapsed;
 
@@ -31,7 +31,7 @@ impl Laws {
         let mut inner = self.lock();
         let judged = inner.durable.of_term(term).append_acknowledged(node, term, upto);
         let about = inner.trace.last_of(node);
-        inner.note(elapsed(), judged, about.as_slice());
+        inner.check_all(elapsed(), &[NAME], judged, about.as_slice());
     }
 
     /// The leader of this term tells a follower that all entries up to `id` are committed.
@@ -39,7 +39,7 @@ impl Laws {
         let mut inner = self.lock();
         let judged = inner.durable.of_term(term).commit_told(leader, term, id);
         let about = inner.trace.last_of(leader);
-        inner.note(elapsed(), judged, about.as_slice());
+        inner.check_all(elapsed(), &[quorum::NAME], judged, about.as_slice());
     }
 }
 

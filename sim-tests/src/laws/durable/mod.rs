@@ -40,14 +40,15 @@ use confman_core::base::{GroupId, LogId};
 use log::Event;
 use machine::Machine;
 
-use super::Laws;
+use super::{Judged, Laws};
 use crate::host::files::{Change, DiskTap, DurableFiles};
 use crate::model::Logged;
 use crate::observation::Observation;
 use crate::runtime::{cause, elapsed};
 
-/// The error contains the name of the violated law, and a description.
-type Judged = Result<(), (&'static str, String)>;
+/// The laws that each change of a disk must obey, and those for each state that a node reports.
+const OF_CHANGES: [&str; 6] = [kept::NAME, members::NAME, promotion::NAME, matching::NAME, votes::NAME, forward::NAME];
+pub(super) const OF_STATES: [&str; 3] = [applied::NAME, elected::NAME, completeness::NAME];
 
 /// The behavior that a law on durable state requires. Returns the name of any other law.
 pub fn expected(law: &'static str) -> &'static str {
@@ -213,12 +214,12 @@ impl DurableState {
 }
 
 impl Laws {
-    fn judge_durable(&self, judge: impl FnOnce(&mut Durable) -> Judged) {
+    fn judge_durable(&self, laws: &[&'static str], judge: impl FnOnce(&mut Durable) -> Judged) {
         let mut inner = self.lock();
         let judged = judge(&mut inner.durable);
         // The event that caused the change or the response.
         let about = cause::current();
-        inner.note(elapsed(), judged, about.as_slice());
+        inner.check_all(elapsed(), laws, judged, about.as_slice());
     }
 
     /// Sets the longest election timeout of a node.
@@ -236,7 +237,7 @@ impl Laws {
     /// A client was told that its write took effect at this revision.
     pub fn acknowledged(&self, revision: LogId) {
         self.lock().acknowledgments.add(revision);
-        self.judge_durable(|durable| durable.of(revision.group()).acknowledged(revision));
+        self.judge_durable(&[quorum::NAME], |durable| durable.of(revision.group()).acknowledged(revision));
     }
 }
 
@@ -254,6 +255,6 @@ impl Tap {
 
 impl DiskTap for Tap {
     fn changed(&self, change: Change<'_>, files: &dyn DurableFiles) {
-        self.laws.judge_durable(|durable| durable.changed(self.node, change, files));
+        self.laws.judge_durable(&OF_CHANGES, |durable| durable.changed(self.node, change, files));
     }
 }

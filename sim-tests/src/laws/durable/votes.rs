@@ -43,7 +43,7 @@ impl Laws {
         let mut inner = self.lock();
         let judged = inner.durable.of_term(term).vote_leaves(node, term, candidate);
         let about = inner.trace.last_of(node);
-        inner.note(elapsed(), judged, about.as_slice());
+        inner.check_all(elapsed(), &[NAME], judged, about.as_slice());
     }
 }
 

@@ -93,8 +93,9 @@ impl Laws {
         let needed = birth.unwrap_or_default().max(*had);
         let voted_early = replicas.votes.remove(&(node, group)) && last_log < Some(needed.index);
         let fail = |is_broken: bool, law, what: std::fmt::Arguments<'_>| {
-            if is_broken { Err((law, format!("node {node} in group {group} {what}"))) } else { Ok(()) }
+            (law, if is_broken { Err(format!("node {node} in group {group} {what}")) } else { Ok(()) })
         };
+        let states = replicas.states.entry(group).or_default();
         let checked = [
             fail(voted_early, ABSTAINS, format_args!("has voted with a log up to {last_log:?}, which lacks {needed}")),
             fail(term < had.term, progress::NAME, format_args!("is in term {term} after it had applied {had}")),
@@ -103,17 +104,15 @@ impl Laws {
                 ONE_GROUP,
                 format_args!("is in term {term} of another group"),
             ),
-            inner.leaders.observe(node, &seen).map_err(|what| (leaders::NAME, what)),
-            replicas
-                .states
-                .entry(group)
-                .or_default()
-                .observe(node, &seen)
-                .map_err(|what| (state::NAME, format!("group {group}: {what}"))),
-            inner.durable.of(group).observe(node, &seen),
+            (leaders::NAME, inner.leaders.observe(node, &seen)),
+            (state::NAME, states.observe(node, &seen).map_err(|what| format!("group {group}: {what}"))),
         ];
         *had = applied.unwrap_or_default().max(*had);
-        checked.into_iter().for_each(|checked| inner.note(elapsed(), checked, &[]));
+        for (law, checked) in checked {
+            inner.check(elapsed(), law, checked, &[]);
+        }
+        let judged = inner.durable.of(group).observe(node, &seen);
+        inner.check_all(elapsed(), &crate::laws::durable::OF_STATES, judged, &[]);
     }
 
     /// Checks the registry of a node against the log lines of the nodes that have made a group.
@@ -133,18 +132,20 @@ impl Laws {
                     || births.iter().any(|(by, line)| by == *node && line.ends_with(&birth))
             };
             let made = Vec::from_iter(voters.iter().filter(has_made));
-            if made.len() <= voters.len() / 2 {
-                let what =
-                    format!("group {group} counts as born, but of its voters {voters:?} only {made:?} have made it");
-                inner.note(elapsed(), Err((BORN_ONCE, what)), &[]);
-            }
+            let judged = if made.len() > voters.len() / 2 {
+                Ok(())
+            } else {
+                Err(format!("group {group} counts as born, but of its voters {voters:?} only {made:?} have made it"))
+            };
+            inner.check(elapsed(), BORN_ONCE, judged, &[]);
         }
         if let Some((last, earlier)) = births.split_last()
             && earlier.contains(last)
         {
-            inner.note(
+            inner.check(
                 elapsed(),
-                Err((BORN_ONCE, format!("node {} says for the second time: {}", last.0, last.1))),
+                BORN_ONCE,
+                Err(format!("node {} says for the second time: {}", last.0, last.1)),
                 &[],
             );
         }

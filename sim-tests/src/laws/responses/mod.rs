@@ -138,8 +138,8 @@ impl Laws {
             (age::NAME, inner.acknowledgments.check(served)),
         ];
         for (law, checked) in checked {
-            let explain = |what| (law, format!("{what}\n  {}", served.describe()));
-            inner.note(elapsed(), checked.map_err(explain), event.as_slice());
+            let explain = |what| format!("{what}\n  {}", served.describe());
+            inner.check(elapsed(), law, checked.map_err(explain), event.as_slice());
         }
     }
 }

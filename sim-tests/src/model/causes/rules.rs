@@ -1,14 +1,16 @@
-//! The rules that were in force for a request: its API key, quotas, policies, parents, the floor of history, and splits.
+//! The rules that were in force for a request: its credential, quotas, policies, parents, the floor of history, and splits.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use confman_core::base::{GroupId, LogId};
+use serde_json::Value;
 
-use super::{Cause, describe, parents};
+use super::{Cause, describe, describe_grants, parents};
 use crate::model::logs::Does;
 use crate::model::request::{Credential, Op, Read, Request, Write};
 use crate::model::state::{Change, Cut, Id};
+use crate::model::tokens::Token;
 use crate::model::writes::with_parents;
 use crate::model::{Exchange, Model, version_of};
 
@@ -45,7 +47,7 @@ impl Model {
             namespaces: self.named_namespaces(request).into_iter().map(str::to_owned).collect(),
             found: Vec::new(),
         };
-        rules.add_api_key();
+        rules.add_credential();
         rules.add_change_request();
         rules.add_quotas();
         rules.add_policies();
@@ -101,13 +103,16 @@ impl<'a> Rules<'a, '_> {
     }
 
     /// API keys are in group 0, so the deciding state of another group says nothing about them.
-    fn add_api_key(&mut self) {
+    fn add_credential(&mut self) {
         let credential = &self.request.credential;
         if *credential == Credential::Admin {
             return;
         }
+        if let Some(token) = self.model.secrets.token(credential) {
+            return self.add_token(token);
+        }
         let Some(caller) = self.model.secrets.caller(credential) else {
-            return self.add_fact("no API key has had its secret".to_owned());
+            return self.add_fact("its credential is no valid token, and no API key has had it".to_owned());
         };
         let Some((name, created_at)) = caller.key.as_ref().and_then(|key| key.split_once(' ')) else { return };
         let id = Id::Key(name.to_owned());
@@ -127,6 +132,19 @@ impl<'a> Rules<'a, '_> {
         let is_revoked = |ended: &LogId| self.model.state.changes(&id).any(|change| change.stamp.at == *ended);
         if let Some(ended) = ended.filter(|ended| !is_revoked(ended)) {
             self.add_fact(format!("{ended} the secret of the request expires"));
+        }
+    }
+
+    /// Its rights, and the changes of the grant of the cluster that they come from.
+    fn add_token(&mut self, token: &Token) {
+        let grants = describe_grants(token.caller.grants.iter().map(|(role, prefix)| (*role, prefix.as_str())));
+        self.add_fact(format!("the token of the request: {}, whose grants are: {grants}", token.caller.principal));
+        let is_of_team = |row: &Value| token.team.as_deref().is_some_and(|team| row["value"] == team);
+        for change in self.earlier.clone() {
+            let mut rows = change.before.iter().chain(&change.after);
+            if matches!(change.id, Id::Grant(_)) && rows.any(|row| is_of_team(row)) {
+                self.add(change, "");
+            }
         }
     }
 

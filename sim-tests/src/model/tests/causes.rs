@@ -1,4 +1,5 @@
 use super::*;
+use crate::tokens::{FAR_AHEAD, LOGIN, header, token};
 
 impl Run {
     /// The story of the last request, each line with its heading and its request.
@@ -82,7 +83,16 @@ fn a_request_has_the_grants_and_the_end_of_its_api_key() {
     let get = |secret| run.clone().asks(2, Plain::get(ENTRY).with_key(secret, false), at(9), 200, Value::Null);
     get("s").tells("1:8 key.create ci: reader on n: the API key of the request (r2)");
     get("s").tells("1:9 key.revoke ci, which ends the secret of the request (r3)");
-    get("other").tells("no API key has had its secret");
+    get("other").tells("no API key has had it");
+}
+
+#[test]
+fn a_request_with_a_token_has_its_grants() {
+    let claims =
+        json!({ "iss": LOGIN.url, "aud": LOGIN.audience, "sub": "ada", "exp": FAR_AHEAD, "groups": ["a-writers"] });
+    let get = Plain::get(ENTRY).with_key(&token(&header(0), 0, &claims), false);
+    let run = Run::new().asks(2, get, at(7), 200, Value::Null);
+    run.tells("the rules in force: the token of the request: oidc:ada, whose grants are: writer on a");
 }
 
 #[test]

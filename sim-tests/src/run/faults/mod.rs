@@ -57,8 +57,29 @@ pub struct Played {
     /// The faults that have started.
     pub faults: BTreeSet<u64>,
     pub spans: Vec<FaultSpan>,
-    /// When each has started, and a line for the report.
-    pub lines: Vec<(Duration, String)>,
+    pub strikes: Vec<Strike>,
+}
+
+/// The start of a fault.
+#[derive(Clone, Debug)]
+pub struct Strike {
+    pub at: Duration,
+    pub fault: Fault,
+    pub nodes: Vec<u64>,
+}
+
+impl Strike {
+    /// Its nodes and its duration, such as `nodes 1, 3, for 700 ms`.
+    pub fn extent(&self) -> String {
+        let numbers: Vec<String> = self.nodes.iter().map(u64::to_string).collect();
+        let nodes = format!("{} {}", if numbers.len() == 1 { "node" } else { "nodes" }, numbers.join(", "));
+        let what = &self.fault.what;
+        match self.fault.for_ms {
+            _ if what.is_instant() || what.is_request() || matches!(what, What::Rare(_)) => nodes,
+            Some(for_ms) => format!("{nodes}, for {for_ms} ms"),
+            None => format!("{nodes}, for good"),
+        }
+    }
 }
 
 #[derive(Default)]

@@ -1,12 +1,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Faults;
+use super::{Faults, Strike};
 use crate::coverage::FaultSpan;
 use crate::host::files::{DiskFault, How};
 use crate::host::flights::Flight;
 use crate::runtime::cause::unprompted;
-use crate::runtime::sleep;
+use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Damaged, Fault, What, When};
 use crate::seed::stream;
 use crate::trace::Member;
@@ -24,8 +24,7 @@ impl Faults {
             let mut played = self.0.played.lock().expect("no panic under this lock");
             played.faults.insert(fault.id);
             played.spans.push(FaultSpan::from_now(fault));
-            let time = fault.for_ms.map_or("for good".to_owned(), |ms| format!("for {ms} ms"));
-            played.lines.push((crate::runtime::elapsed(), format!("{:?} on the nodes {struck:?}, {time}", fault.what)));
+            played.strikes.push(Strike { at: elapsed(), fault: fault.clone(), nodes: struck.clone() });
             drop(played);
             self.state().armed.remove(&fault.id);
             self.state().struck.insert(fault.id, struck.clone());
