@@ -2,7 +2,7 @@
 .DEFAULT_GOAL := help
 SHELL := /bin/bash
 .PHONY: help check fix test test-all night contract deny dist fuzz chaos dev bench profile
-.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-search sim-corpus sim-night
+.PHONY: sim sim-twin sim-swarm sim-shrink sim-explain sim-mutants sim-score sim-coverage sim-search sim-night
 
 SEED ?= 1
 SEEDS ?= 200
@@ -12,7 +12,6 @@ sim sim-twin sim-explain: PROFILE = dev
 fuzz: TIME ?= 60
 chaos: TIME ?= 5m
 sim-search: TIME ?= 10m
-sim-corpus: RUNS ?= 2000
 sim-night: TIME ?= 8h
 # A run comes from a seed, or from a schedule file: make sim SCHEDULE=sim-tests/regressions/NAME.json
 NAME = $(if $(SCHEDULE),$(basename $(notdir $(SCHEDULE))),seed-$(SEED))
@@ -109,9 +108,6 @@ sim-search: ## Keep and vary the schedules that reach something new: make sim-se
 	@$(SIM_BUILD)
 	@$(SIM) search $(SEARCHED) $(SOUGHT) --seed $(SEED) $(if $(RUNS),--runs $(RUNS),--time-budget $(TIME)) $(ARGS)
 
-sim-corpus: ## Choose the corpus of make test-all again, by the mutants that it catches: make sim-corpus [RUNS=2000] [SINCE=COMMIT]
-	@scripts/sim-corpus --seeds $(RUNS) $(CHANGED) $(ARGS)
-
 sim-shrink: ## The smallest schedule that still breaks the same law, or reaches a goal: make sim-shrink SEED=42, or SCHEDULE=FILE [GOAL='text']
 	@$(SIM_BUILD)
 	@$(SIM) shrink $(ORIGIN) $(SOUGHT) $(ARGS)
@@ -123,7 +119,7 @@ sim-explain: ## A run as a page to be read in a browser: make sim-explain SEED=4
 sim-mutants: ## Planted bugs: the simulator must catch every one: make sim-mutants [MUTANTS="name ..."]
 	@scripts/sim-mutants $(MUTANTS)
 
-sim-score: ## Which mechanical mutants the corpus catches: make sim-score [SINCE=COMMIT] [ARGS="--mutants 50 --sample 2"]
+sim-score: ## Which mechanical mutants the corpus and seeds catch: make sim-score [SINCE=COMMIT] [ARGS="--mutants 50 --sample 2"]
 	@scripts/sim-score $(CHANGED) $(ARGS)
 
 sim-coverage: ## The lines of the product that no seed runs (needs llvm-tools): make sim-coverage [ARGS="--seeds 100"]

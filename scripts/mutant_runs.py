@@ -34,9 +34,8 @@ class Run:
     report: str
     trace_hash: str
     cpu_s: float
-    # Without a mutant: those whose code has run, and the scenes, topics and other checks that it has had.
+    # Without a mutant: those whose code has run.
     reached: list[int]
-    checks: list[int]
 
 
 class Runs:
@@ -90,10 +89,9 @@ class Runs:
             summary = json.loads(ended.stdout.splitlines()[-1])
         except (IndexError, ValueError):
             why = f"the process ends with {ended.returncode}"
-            return Run(schedule, mutants, why, ended.stderr[-2000:], "", 0.0, reached, [])
+            return Run(schedule, mutants, why, ended.stderr[-2000:], "", 0.0, reached)
         failure = None if summary["verdict"] == "holds" else summary["law"] or summary["verdict"]
-        checks = summary.get("checks", [])
-        return Run(schedule, mutants, failure, summary["conclusion"], summary["hash"], summary["cpuS"], reached, checks)
+        return Run(schedule, mutants, failure, summary["conclusion"], summary["hash"], summary["cpuS"], reached)
 
     def without_mutant(self, schedules: list[str]) -> list[Run]:
         """All of these runs must hold."""
@@ -144,17 +142,6 @@ def positive(text: str) -> int:
     if not text.isdecimal() or int(text) == 0:
         raise argparse.ArgumentTypeError(f"{text!r} is not a number from 1 on")
     return int(text)
-
-
-def parser(description: str | None, mutants: int, sample: int) -> argparse.ArgumentParser:
-    """The options that both commands have."""
-    options = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
-    options.add_argument("--since", metavar="COMMIT", help="draw only from the lines that have changed since then")
-    options.add_argument("--mutants", type=positive, default=mutants, help="the size of the sample (%(default)s)")
-    options.add_argument("--sample", type=int, default=sample, help="the seed of the sample (%(default)s)")
-    options.add_argument("--pool", type=positive, default=20, help="the most mutants that share a run (%(default)s)")
-    options.add_argument("--jobs", type=positive, default=os.cpu_count(), help="runs at once (the number of cores)")
-    return options
 
 
 def run_command(name: str, main: Callable[[], None]) -> None:

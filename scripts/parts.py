@@ -12,6 +12,8 @@ QUICK_SIM = '"$TARGET/debug/examples/sim"'
 SIM = '"$PWD/target/planted/release/examples/sim"'
 # At a low priority, a run can wait long for a processor.
 PATIENT = "--limit-s 1800"
+# About 200 s of CPU. They are fixed, so that a commit has one verdict. Advance them with each piece of work.
+PLAIN_SEEDS = "--from 116000 --seeds 135"
 
 BUILDS = [
     Part("build", "the unoptimised program, simulator and tests", "scripts/tests build", lane=COMPUTE),
@@ -31,7 +33,7 @@ QUICK = [
     Part("limits", "limits can be lowered in any crate", "scripts/tests run limits", "build"),
     Part("unit", "the unit tests of all crates, and the pinned bytes", "scripts/tests unit", "build"),
     Part("black-box", "each area on real nodes, and the data of the releases", "scripts/tests quick", "build"),
-    Part("seeds", "some simulated clusters", f"{QUICK_SIM} swarm --seeds 3 {PATIENT}", "build", COMPUTE),
+    Part("seeds", "some simulated clusters", f"{QUICK_SIM} swarm --from 3 --seeds 3 {PATIENT}", "build", COMPUTE),
     Part("twin", "one seed in two processes", f"{QUICK_SIM} twin --seed 42 {PATIENT}", "build", COMPUTE),
 ]
 
@@ -138,11 +140,12 @@ REST = [
     ),
     Part(
         "corpus",
-        "the schedules that reach the most",
+        "what seeds rarely draw",
         f"{SIM} search --corpus sim-tests/corpus.jsonl --runs 0 {PATIENT}",
         "build-planted",
         COMPUTE,
     ),
+    Part("plain-seeds", "seeds with all kinds of faults", f"{SIM} swarm {PLAIN_SEEDS} {PATIENT}", "build-planted", COMPUTE),
     Part(
         "alone", "tests that need the machine", f"{WITH_RELEASE} scripts/tests alone", "build build-release", Lane.ALONE
     ),
@@ -181,7 +184,6 @@ NIGHT = [
         "build-release",
         exit_3=SKIPPED,
     ),
-    Part("fixed-seeds", "the seeds up to 159", f"{SIM} swarm --seeds 160 {PATIENT}", "build-planted", COMPUTE),
     Part("fresh-seeds", "200 new seeds", f"{SIM} swarm --fresh --seeds 200 {PATIENT}", "build-planted", COMPUTE),
     Part(
         "all-bugs", "all planted bugs are caught", "TIME=5m scripts/sim-mutants --no-build", "build-planted", Lane.ALONE

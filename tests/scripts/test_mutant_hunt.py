@@ -21,7 +21,7 @@ class Table:
     def run(self, schedule, *mutants):
         self.count += 1
         fails = any(needed <= set(mutants) for needed in self.failing.get(schedule, []))
-        return Run(schedule, list(mutants), "a law" if fails else None, "", "", 1.0, [], [])
+        return Run(schedule, list(mutants), "a law" if fails else None, "", "", 1.0, [])
 
     def each(self, _noun, work, items):
         return [work(item) for item in items]
