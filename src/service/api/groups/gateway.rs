@@ -155,7 +155,8 @@ impl Gateway {
         let began = self.groups.host().clock.now();
         let give_up = began.after(SEARCH_MAX.get());
         let timeout = requirements.timeout.unwrap_or(Duration::MAX).min(self.groups.main().shared.read_timeout);
-        let read_deadline = give_up.max(began.after(timeout));
+        // Even a read with a short timeout may ask another node after a silent one, which can cost one more interval.
+        let read_deadline = give_up.min(began.after(timeout + PING_INTERVAL.get())).max(began.after(timeout));
         let is_write = request.kind() == RpcKind::Write;
         let is_of_watch = request.kind() == RpcKind::Advanced;
         let mut longest = match request.kind() {
