@@ -249,6 +249,9 @@ impl Shared {
         let turn = self.catch_up_turn.acquire().await.expect("it is never closed");
         let filter = filter.clone();
         let read = self.read_store(move |hub| {
+            if hub.source.elsewhere_upto(after.next()).is_some_and(|upto| after < upto) {
+                return Ok(Err((filter, budget)));
+            }
             let matches = |namespace: &Namespace, key: &Key| filter.matches(namespace, key);
             match hub.source.changed_since(after, &matches, WATCH_BYTES.get()).map_err(Ended::Failed)? {
                 Since::Changed(page) => Ok(Ok((hub.encode_revisions(page.revisions, budget), page.upto))),

@@ -12,7 +12,7 @@ use super::contacts::Contacts;
 use super::gateway::Gateway;
 use super::locator::{Locator, is_watched};
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::api::replica::read::watch::{Changes, encode_event, swept_after};
+use crate::api::replica::read::watch::{Changes, encode_event, taken_after};
 use crate::api::{ApiHandle, Filter, Freshness, ReadError, Watcher};
 use crate::base::limits::{WATCH_BYTES, limits};
 use crate::base::{GroupId, LogId, LogIndex};
@@ -110,8 +110,8 @@ impl Watches {
         if let Some(oldest) = view.floor().filter(|oldest| after < oldest.index) {
             return Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() });
         }
-        let swept = BTreeMap::from_iter(swept_after(&view, after));
-        let (own_filter, others) = (filter.clone(), swept.clone());
+        let taken = BTreeMap::from_iter(taken_after(&view, after));
+        let (own_filter, others) = (filter.clone(), taken.clone());
         let read = move || {
             let is_here = |namespace: &Namespace| !others.contains_key(&view.registry().routes.group_of(namespace));
             view.read_changed_with_parents(
@@ -122,7 +122,7 @@ impl Watches {
         };
         let ChangedPage { mut revisions, mut upto } =
             self.groups.host().offload(Work::Read, read).await.map_err(Ended::Failed)?;
-        for (group, birth) in swept {
+        for (group, birth) in taken {
             if !is_watched(&self.groups.registry(), &filter, group) {
                 continue;
             }

@@ -78,7 +78,7 @@ impl Source for Changes {
 
     fn elsewhere_upto(&self, _: LogIndex) -> Option<LogIndex> {
         let view = self.0.view();
-        swept_after(&view, LogIndex(0)).map(|(_, birth)| birth).max()
+        taken_after(&view, LogIndex(0)).map(|(_, birth)| birth).max()
     }
 
     fn wait_applied(&self, index: LogIndex) -> BoxFuture<'static, bool> {
@@ -91,10 +91,17 @@ impl Source for Changes {
     }
 }
 
-/// The groups that have taken changes after this index away from the view, each with the index of its birth.
-pub(in crate::api) fn swept_after(view: &StateView, after: LogIndex) -> impl Iterator<Item = (GroupId, LogIndex)> {
+/// The groups that have taken changes after this index from the view, each with the index of its birth. From the switch
+/// of the routes on, only they know which of those entries were erased, or have become secrets.
+pub(in crate::api) fn taken_after(view: &StateView, after: LogIndex) -> impl Iterator<Item = (GroupId, LogIndex)> {
     let births = view.registry().groups.iter().map(|(group, state)| (*group, state.birth.index));
-    births.filter(move |(group, birth)| *group != view.group() && *birth > after && view.registry().is_born(*group))
+    let has_taken = move |group: GroupId| view.group() == GroupId::MAIN || view.registry().is_born(group);
+    births.filter(move |(group, birth)| *group != view.group() && *birth > after && has_taken(*group))
+}
+
+/// Those of them whose rows the view may have removed.
+fn swept_after(view: &StateView, after: LogIndex) -> impl Iterator<Item = (GroupId, LogIndex)> {
+    taken_after(view, after).filter(|(group, _)| view.registry().is_born(*group))
 }
 
 /// Encodes an event for clients. All watchers share the result, so each event is encoded once.
