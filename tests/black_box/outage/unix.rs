@@ -50,7 +50,7 @@ fn a_file_with_secrets_stays_with_its_service() {
 fn a_rejected_file_never_replaces_the_old_one() {
     let (cluster, app) = with_entry();
     app.write("out", "old");
-    app.says("render -n app --format env --out out --cache cache --check false --exec true", 1, "--check failed");
+    app.says("render -n app --format env --out out --cache cache --check false<$1 --exec true", 1, "--check failed");
     assert_eq!(fs::read_dir(&app.folder).expect("a folder").count(), 1, "no cache and no hidden file");
     let render = "render -n app --format env --out out --watch --exec cat<out>>reloads --check";
     let running = app.start(render, "cat \"$1\"; grep -q better \"$1\"");
@@ -64,17 +64,16 @@ fn a_rejected_file_never_replaces_the_old_one() {
 }
 
 #[test]
-fn a_check_without_an_argument_tests_the_new_file_in_its_place() {
-    let (cluster, app) = with_entry();
-    let render = |code| {
-        let output = app.command("render -n app --format env --out out --check").arg("grep -q good out").output();
-        assert_eq!(output.expect("it runs").status.code(), Some(code));
-    };
-    render(0);
-    cluster.set("app", "a", "bad");
-    render(1);
-    assert_eq!(app.read("out"), "A=good\n");
-    assert_eq!(fs::read_dir(&app.folder).expect("a folder").count(), 1, "no hidden file");
+fn a_check_that_would_test_the_old_file_is_refused() {
+    let (_cluster, app) = with_entry();
+    app.write("out", "old");
+    for check in ["grep -q old out", "grep -q old $OUT", "awk '{print $1}' out"] {
+        let mut render = app.command("render -n app --format env --out out --check");
+        let output = render.arg(check).env("OUT", "out").output().expect("it runs");
+        assert_eq!(output.status.code(), Some(2), "{check}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains("does not use \"$1\""), "{output:?}");
+        assert_eq!(app.read("out"), "old");
+    }
 }
 
 #[test]

@@ -6,8 +6,6 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use tempfile::{Builder, TempPath};
-
 use super::access::Access;
 use super::content::Content;
 use super::preview::Preview;
@@ -24,15 +22,6 @@ pub(super) struct OutFile<'a> {
     overlay: Option<OverlayRights>,
 }
 
-/// The file before a replacement that may be taken back.
-pub(super) struct OldFile {
-    /// A hidden second name of it. `None` if there was no file.
-    link: Option<TempPath>,
-    overlay: Option<OverlayRights>,
-    was_exec_pending: bool,
-}
-
-#[derive(Clone)]
 struct OverlayRights {
     before: Rights,
     during: Rights,
@@ -79,29 +68,6 @@ impl<'a> OutFile<'a> {
 
     pub fn replace(&mut self, content: &Content, mark: &Mark, needs_exec: bool) -> Result<(), Failure> {
         self.write(content, mark, needs_exec).map_err(|error| unwritable(self.path, &error))
-    }
-
-    pub fn keep_old(&self) -> Result<OldFile, Failure> {
-        let folder = self.path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let link = match Builder::new().prefix(".confman-old-").make_in(folder, |link| fs::hard_link(self.path, link)) {
-            Ok(link) => Some(link.into_temp_path()),
-            Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => return Err(unwritable(self.path, &error)),
-        };
-        Ok(OldFile { link, overlay: self.overlay.clone(), was_exec_pending: self.is_exec_pending() })
-    }
-
-    pub fn put_back(&mut self, old: OldFile) -> Result<(), Failure> {
-        let restored = match old.link {
-            Some(link) => link.persist(self.path).map_err(io::Error::from),
-            None => fs::remove_file(self.path),
-        };
-        restored.map_err(|error| unwritable(self.path, &error))?;
-        self.overlay = old.overlay;
-        if !old.was_exec_pending {
-            self.clear_exec_pending();
-        }
-        Ok(())
     }
 
     fn write(&mut self, content: &Content, mark: &Mark, needs_exec: bool) -> io::Result<()> {

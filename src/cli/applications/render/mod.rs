@@ -27,10 +27,11 @@ use self::content::Recipe;
 use self::renderer::Renderer;
 use super::feed::FeedOptions;
 use super::health::{Health, HealthOptions};
+use super::shell;
 use crate::cli::bulk::formats::LayoutOptions;
 use crate::cli::connection::ReadOptions;
 use crate::cli::input::InputOptions;
-use crate::cli::{Failure, detached, signals};
+use crate::cli::{Failure, detached, output, signals};
 use crate::formats::layout::Layout;
 
 #[derive(clap::Args)]
@@ -61,7 +62,7 @@ pub(in crate::cli) struct Arguments {
     /// Keep running, and update the file when the entries change.
     #[arg(long)]
     watch: bool,
-    /// Test the new file with this shell command, which gets the path of a copy as "$1". If it fails, the old file stays.
+    /// Test the new file with this shell command, which must use "$1", the path of a copy. If it fails, the old file stays.
     #[arg(long, value_name = "COMMAND")]
     check: Option<String>,
     /// Run this shell command each time the file has changed. If it fails, the next render repeats it.
@@ -124,6 +125,13 @@ impl Arguments {
             file::check_regular(&self.out)?;
         } else if self.watch || self.check.is_some() || self.exec.is_some() || self.access.is_given() {
             return Err(Failure::invalid("--watch, --check, --exec, --mode and --owner require a file for --out"));
+        }
+        if self.check.as_ref().is_some_and(|script| !script.contains('$')) {
+            output::note("the command of --check does not use \"$1\", the path of the new file");
+        }
+        if self.check.as_deref().is_some_and(|script| !shell::expands_first_argument(script)) {
+            let failure = Failure::invalid("the command of --check does not use \"$1\", so it would test the old file");
+            return Err(failure.advise("Pass it the new file, in single quotes: --check 'nginx -t -c \"$1\"'"));
         }
         let out = (!self.is_stdout()).then_some(&self.out);
         let mut files = Vec::new();

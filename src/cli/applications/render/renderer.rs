@@ -145,23 +145,11 @@ impl<'a> Renderer<'a> {
             self.file.update_rights(&content, &mark)?;
             self.reporter.continues(&mark);
         } else {
-            match check {
-                // A command without "$1", like `nginx -t`, can test the file only in its place.
-                Some(script) if !script.contains('$') => {
-                    let old = self.file.keep_old()?;
-                    self.file.replace(&content, &mark, exec.is_some())?;
-                    if let Err(stop) = self.commands.check(script, out).await {
-                        self.file.put_back(old)?;
-                        return Err(stop);
-                    }
-                }
-                Some(script) => {
-                    let preview = self.file.preview(&content)?;
-                    self.commands.check(script, &preview.path).await?;
-                    self.file.replace(&content, &mark, exec.is_some())?;
-                }
-                None => self.file.replace(&content, &mark, exec.is_some())?,
+            if let Some(script) = check {
+                let preview = self.file.preview(&content)?;
+                self.commands.check(script, &preview.path).await?;
             }
+            self.file.replace(&content, &mark, exec.is_some())?;
             output::note(&format!("wrote {}", out.display()));
             self.commands.health_checks = None;
             self.reporter.starts(&mark);
