@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::Value;
+
 use super::{Plan, Step, credentials, kind, note, placeholders};
 use crate::model::mentions::mentioned_keys;
 use crate::wire::{Entry, NewValue, PlanNote, ValueType};
@@ -20,6 +22,8 @@ impl Plan {
             found.push(step.note(kind::SOPS, "the value is still encrypted with sops. Decrypt the file first"));
         } else if let Some((kind, what)) = unusable(new.value_type, &new.value).filter(|_| replaces_secret()) {
             found.push(step.note(kind, format!("the secret would be replaced with {what}")));
+        } else if let Some((kind, what)) = unusable_member(new).filter(|_| found.is_empty() && replaces_secret()) {
+            found.push(step.note(kind, format!("a credential in the secret would be replaced with {what}")));
         } else if !is_secret {
             // One warning says enough.
             if found.is_empty() {
@@ -108,4 +112,22 @@ pub(super) fn unusable(value_type: ValueType, value: &str) -> Option<(&'static s
     } else {
         None
     }
+}
+
+/// The same for a member of a `json` value that has the name of a credential, at any depth.
+fn unusable_member(new: &NewValue) -> Option<(&'static str, &'static str)> {
+    fn find(value: &Value) -> Option<(&'static str, &'static str)> {
+        match value {
+            Value::Object(members) => members.iter().find_map(|(name, member)| match member {
+                Value::String(text) if credentials::is_credential_name(name) => unusable(ValueType::String, text),
+                _ => find(member),
+            }),
+            Value::Array(items) => items.iter().find_map(find),
+            _ => None,
+        }
+    }
+    if new.value_type != ValueType::Json {
+        return None;
+    }
+    find(&serde_json::from_str(&new.value).ok()?)
 }

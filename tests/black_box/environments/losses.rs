@@ -102,6 +102,8 @@ fn a_member_of_a_json_value_is_guarded_like_an_entry() {
         (r#"licence {"tier":"a"} --type json"#, 0, "created"),
         (r#"licence {"tier":"a","code":"abcd"}"#, 3, "overrides-secret"),
         ("login.password changeme", 3, "placeholder"),
+        (r#"login {"user":"u","password":"changeme"}"#, 3, "placeholder"),
+        (r#"login {"hosts":[{"user":"u","apiKey":""}]}"#, 3, "empty-secret"),
         ("login.on false", 3, "--type boolean"),
         ("login.on false --type boolean", 0, "created"),
     ] {
