@@ -14,7 +14,6 @@ mod execution;
 mod reach;
 mod rehearsal;
 
-use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -49,10 +48,12 @@ pub enum Refused {
 impl Source for Client {
     type Error = Error;
 
-    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Error> {
-        let related = Vec::from_iter(related.iter().map(String::as_str)).join(",");
-        let pages = Pages::new(self.clone(), "/api/v1/namespaces".to_owned(), &[("related", &related)]);
-        self.across_groups(pages.all()).await
+    async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Error> {
+        self.across_groups(Client::namespaces(self, "").all()).await
+    }
+
+    async fn relatives(&self, named: &[String]) -> Result<Vec<Namespace>, Error> {
+        Pages::new(self.clone(), "/api/v1/namespaces".to_owned(), &[("related", &named.join(","))]).all().await
     }
 
     async fn reach(&self, outline: Vec<wire::PlanOutline>) -> Result<Vec<PlanNote>, Error> {

@@ -41,9 +41,8 @@ pub async fn read_and_check<S: Source>(
     let heirs = written.iter().flat_map(|namespace| state.family.heirs(namespace)).map(str::to_owned);
     let affected = heirs.chain(written.iter().cloned()).collect();
     make::load(source, &mut state, affected).await?;
-    let is_listed = state.is_listed;
     let (mut warnings, outline) = check_in(state, ops, secrets);
-    if is_listed && !outline.is_empty() {
+    if !outline.is_empty() {
         warnings.extend(source.reach(outline).await?);
     }
     Ok(warnings)

@@ -31,7 +31,7 @@ impl Excerpt {
 
 impl From<Excerpt> for State {
     fn from(Excerpt { namespaces, entries, limited_to }: Excerpt) -> State {
-        let mut state = State { is_listed: true, limited_to, ..State::default() };
+        let mut state = State { limited_to, ..State::default() };
         let mut inherited = BTreeMap::<String, Vec<Entry>>::new();
         for namespace in namespaces {
             inherited.insert(namespace.path.clone(), Vec::new());

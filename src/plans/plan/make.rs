@@ -22,12 +22,11 @@ const NAMED_MAX: usize = 32;
 pub trait Source: Sync {
     type Error: Send;
 
-    /// The namespaces that the caller may read. `None` if a Raft group does not respond. Unless `related` is empty, it
-    /// may omit all but those, their descendants, and the ancestors of both.
-    fn namespaces(
-        &self,
-        related: &BTreeSet<String>,
-    ) -> impl Future<Output = Result<Option<Vec<Namespace>>, Self::Error>> + Send;
+    /// The namespaces that the caller may read. `None` if a Raft group does not respond.
+    fn namespaces(&self) -> impl Future<Output = Result<Option<Vec<Namespace>>, Self::Error>> + Send;
+
+    /// Of those, at least the named ones, their descendants, and the ancestors of both. It needs only their Raft groups.
+    fn relatives(&self, named: &[String]) -> impl Future<Output = Result<Vec<Namespace>, Self::Error>> + Send;
 
     fn namespace(&self, path: &str) -> impl Future<Output = Result<Option<Namespace>, Self::Error>> + Send;
 
@@ -137,8 +136,7 @@ pub async fn make<S: Source>(source: &S, wish: Wish, pace: Pace) -> Result<Plan,
             (plan.with_warnings(), outline)
         })
         .await;
-    // Without the list of namespaces, the plan already says that it has not checked the descendants.
-    if plan.state.is_listed && !outline.is_empty() {
+    if !outline.is_empty() {
         plan.notes.warnings.splice(..0, source.reach(outline).await?);
     }
     Ok(plan)
@@ -160,19 +158,21 @@ impl Wish {
 
 /// Lists these namespaces, their descendants, and the ancestors of both.
 pub(super) async fn list<S: Source>(source: &S, mut named: BTreeSet<String>) -> Result<State, S::Error> {
-    if named.is_empty() {
-        return Ok(State { is_listed: true, covered: Some(named), ..State::default() });
+    let mut state = State::default();
+    if named.len() > NAMED_MAX
+        && let Some(all) = source.namespaces().await?
+    {
+        all.into_iter().for_each(|namespace| state.add_namespace(namespace));
+        return Ok(state);
     }
-    if named.len() > NAMED_MAX || named.iter().any(|path| model::Namespace::parse(path).is_err()) {
-        named.clear();
+    let valid: Vec<String> = named.iter().filter(|path| model::Namespace::parse(path).is_ok()).cloned().collect();
+    for part in valid.chunks(NAMED_MAX) {
+        for namespace in source.relatives(part).await? {
+            named.extend(namespace.parents.clone());
+            state.add_namespace(namespace);
+        }
     }
-    let Some(listed) = source.namespaces(&named).await? else { return Ok(State::default()) };
-    let mut state = State { is_listed: true, ..State::default() };
-    if !named.is_empty() {
-        named.extend(listed.iter().flat_map(|namespace| namespace.parents.clone()));
-        state.covered = Some(named);
-    }
-    listed.into_iter().for_each(|namespace| state.add_namespace(namespace));
+    state.covered = Some(named);
     Ok(state)
 }
 

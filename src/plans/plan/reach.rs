@@ -32,19 +32,15 @@ impl Reach {
         Reach::new(excerpt.into(), outlines, grants)
     }
 
-    /// Reads all entries that matter, from a source that has the right to all namespaces. `None` if a Raft group does
-    /// not respond.
+    /// Reads all entries that matter, from a source that has the right to all namespaces.
     pub async fn read<S: Source>(
         source: &S,
         mut outlines: Vec<PlanOutline>,
         grants: Grants,
-    ) -> Result<Option<Reach>, S::Error> {
+    ) -> Result<Reach, S::Error> {
         let parents = outlines.iter().flat_map(|outline| outline.parents.iter().flatten());
         let named = outlines.iter().map(|outline| &outline.namespace).chain(parents).cloned().collect();
         let mut state = list(source, named).await?;
-        if !state.is_listed {
-            return Ok(None);
-        }
         let mut needed = Vec::new();
         for PlanOutline { namespace, parents, .. } in &mut outlines {
             // The cluster refuses such a parent, and the caller must not learn what it has.
@@ -55,7 +51,7 @@ impl Reach {
             needed.extend(state.family.heirs(namespace).into_iter().map(str::to_owned));
         }
         load(source, &mut state, needed).await?;
-        Ok(Some(source.compute(move || Reach::new(state, outlines, &grants)).await))
+        Ok(source.compute(move || Reach::new(state, outlines, &grants)).await)
     }
 
     fn new(state: State, outlines: Vec<PlanOutline>, grants: &Grants) -> Reach {

@@ -10,8 +10,6 @@ use crate::wire::{Entry, Namespace};
 pub(super) struct State {
     /// The namespaces that matter to the plan, if the caller may read them.
     pub namespaces: BTreeMap<String, Namespace>,
-    /// Whether they come from a list. Otherwise they are the ones that were asked for, and heirs are unknown.
-    pub is_listed: bool,
     /// The namespaces that the list would have if they existed. `None` if that holds for all.
     pub covered: Option<BTreeSet<String>>,
     pub family: Family,
@@ -44,7 +42,7 @@ impl State {
 
     /// Whether a namespace that `namespaces` lacks does not exist, or may not be read.
     pub fn covers(&self, namespace: &str) -> bool {
-        self.is_listed && self.covered.as_ref().is_none_or(|covered| covered.contains(namespace))
+        self.covered.as_ref().is_none_or(|covered| covered.contains(namespace))
     }
 
     /// Whether a key that `stored` lacks does not exist.

@@ -53,17 +53,14 @@ impl Plan {
 
     /// Says that warnings may be missing, because the plan has not read all descendants.
     fn unknown_heirs(&self) -> Option<PlanNote> {
-        let why = if !self.state.is_listed && !self.is_empty() {
-            "a Raft group does not respond, so the plan cannot check the namespaces that it reaches".to_owned()
-        } else if let unread @ 1.. = self.unread_heirs().len() {
-            let all = self.affected().len() - self.namespaces().len();
-            format!(
-                "the plan reaches {all} descendants, of which {} were checked. The commands check all",
-                all - unread
-            )
-        } else {
+        let unread = self.unread_heirs().len();
+        if unread == 0 {
             return None;
-        };
+        }
+        let all = self.affected().len() - self.namespaces().len();
+        let checked = all - unread;
+        let why =
+            format!("the plan reaches {all} descendants, of which {checked} were checked. The commands check all");
         Some(general_note(kind::UNKNOWN_HEIRS, why))
     }
 

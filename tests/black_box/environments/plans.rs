@@ -114,7 +114,7 @@ fn a_kubernetes_secret_is_neither_printed_nor_stored_without_a_warning() {
 }
 
 #[test]
-fn a_group_without_a_majority_does_not_hold_up_plans_for_the_others() {
+fn a_group_without_a_majority_does_not_hold_up_plans_or_checks_for_the_others() {
     let (mut cluster, folder) = (with_keys(5), Folder::new());
     run(&cluster, "group split far");
     run(&cluster, "group move 1 3 4 5");
@@ -122,9 +122,16 @@ fn a_group_without_a_majority_does_not_hold_up_plans_for_the_others() {
     cluster.node(5).kill();
     folder.write("near.yaml", "a: 1\n");
     let admin = User::admin(&cluster);
-    admin.says(&folder.with("apply --deny-warnings"), 3, "--allow-warning unknown-heirs");
-    admin.says(&folder.with("apply"), 0, "a Raft group does not respond");
+    admin.says(&folder.with("apply --deny-warnings"), 0, "");
     admin.says("export near", 0, r#""key":"a""#);
+    admin.says("namespaces set child --parent near", 0, "");
+    admin.says("set child url ${a}", 0, "");
+    admin.says("namespaces set child --no-parents", 3, "--allow-warning broken-reference");
+    folder.write("near.yaml", "b: 1\n");
+    admin.says(&folder.with("apply --prune"), 3, "--allow-warning broken-reference");
+    // A plan for many namespaces tries to list all first.
+    (0..40).for_each(|n| folder.write(&format!("other{n}.yaml"), "b: 1\n"));
+    admin.says(&folder.with("apply --prune"), 3, "--allow-warning broken-reference");
 }
 
 #[test]

@@ -76,11 +76,10 @@ impl Reading<'_> {
         if only_deletes != warnings_of(&self.told.body, "no-entries").next().is_some() {
             return Err("it must warn exactly if it returns to a state without entries".to_owned());
         }
-        let has_list = warnings_of(&self.told.body, "unknown-heirs").next().is_none();
-        if !has_list && !self.logs.has_groups() {
-            return Err("it cannot lack a Raft group, because there is only one".to_owned());
+        if let Some(warning) = warnings_of(&self.told.body, "unknown-heirs").next() {
+            return Err(format!("it must check all descendants, and has {warning}"));
         }
-        let families = self.families(wish, has_list);
+        let families = self.families(wish);
         let checks = families.iter().map(|family| self.check_readings(wish, family, then.as_ref()));
         checks.reduce(Result::or).expect("a namespace has some state during each request")
     }

@@ -39,7 +39,7 @@ impl Model {
     /// response has no such check, or if the node has not read it from one state.
     pub(in crate::model) fn reaches(&self, exchange: &Exchange, told: &Answered) -> Option<Vec<Reach>> {
         let body = &told.body;
-        let is_listed = |note: &Value| note["kind"] != "unchecked" && note["kind"] != "unknown-heirs";
+        let is_listed = |note: &Value| note["kind"] != "unchecked";
         if told.status != 200 || !items(&body["warnings"]).iter().all(is_listed) {
             return None;
         }

@@ -91,8 +91,8 @@ impl Reading<'_> {
         all
     }
 
-    /// Each family that a plan can have found. Without the list of namespaces, it knows only those that it must read.
-    pub(super) fn families(&self, wish: &Wish, has_list: bool) -> Vec<Family> {
+    /// Each family that a plan can have found.
+    pub(super) fn families(&self, wish: &Wish) -> Vec<Family> {
         let with_sources = |namespace: &str, cut: &Cut| (namespace.to_owned(), self.state.sources(namespace, cut));
         let mut origins = match wish.origin() {
             Some(origin) => Vec::from_iter(self.during(origin).iter().map(|cut| Some(with_sources(origin, cut)))),
@@ -102,8 +102,7 @@ impl Reading<'_> {
         let mut families = Vec::new();
         for cut in self.during(&wish.namespace) {
             for origin in &origins {
-                let is_read = |namespace: &str| origin.iter().flat_map(|(_, all)| all).any(|it| it == namespace);
-                let knows = |namespace: &str| self.caller.reads(namespace) && (has_list || is_read(namespace));
+                let knows = |namespace: &str| self.caller.reads(namespace);
                 let descendants = Vec::from_iter(self.known_descendants(&wish.namespace, &cut, &knows));
                 let changed = descendants.iter().chain([&wish.namespace]);
                 let sources = changed.map(|namespace| with_sources(namespace, &cut));

@@ -52,10 +52,13 @@ fn new_value(value: &str) -> NewValue {
 impl Source for Model {
     type Error = Forbidden;
 
-    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<Namespace>>, Forbidden> {
-        let all = self.settings.keys().filter_map(|path| self.readable(path)).collect();
-        let related = BTreeSet::from_iter(related.iter().map(String::as_str));
-        Ok(Some(if related.is_empty() { all } else { Excerpt::of_family(all, &related).namespaces }))
+    async fn namespaces(&self) -> Result<Option<Vec<Namespace>>, Forbidden> {
+        Ok(Some(self.settings.keys().filter_map(|path| self.readable(path)).collect()))
+    }
+
+    async fn relatives(&self, named: &[String]) -> Result<Vec<Namespace>, Forbidden> {
+        let all = self.namespaces().await?.unwrap_or_default();
+        Ok(Excerpt::of_family(all, &named.iter().map(String::as_str).collect()).namespaces)
     }
 
     async fn namespace(&self, path: &str) -> Result<Option<Namespace>, Forbidden> {

@@ -338,23 +338,25 @@ impl<'a> Node<'a> {
 impl Source for Node<'_> {
     type Error = Problem;
 
-    async fn namespaces(&self, related: &BTreeSet<String>) -> Result<Option<Vec<wire::Namespace>>, Problem> {
-        let related = related.iter().map(|path| namespace_of(path)).collect::<Result<BTreeSet<_>, _>>()?;
+    async fn namespaces(&self) -> Result<Option<Vec<wire::Namespace>>, Problem> {
+        match self.relatives(&[]).await {
+            Err(problem) if problem.slug.status() == 503 && self.state.groups().splits() > 0 => Ok(None),
+            listed => listed.map(Some),
+        }
+    }
+
+    /// Without names, it lists all.
+    async fn relatives(&self, named: &[String]) -> Result<Vec<wire::Namespace>, Problem> {
+        let related = named.iter().map(|path| namespace_of(path)).collect::<Result<BTreeSet<_>, _>>()?;
         let (mut all, mut cursor) = (Vec::new(), None::<String>);
         loop {
             let page = PageRequest { limit: PAGE_ITEMS_MAX, cursor: cursor.as_deref() };
-            let (_, found, next) =
-                match self.reader.related_namespaces("", related.clone(), page).await.map_err(Problem::from) {
-                    Err(problem) if problem.slug.status() == 503 && self.state.groups().splits() > 0 => {
-                        return Ok(None);
-                    }
-                    listed => listed?,
-                };
+            let (_, found, next) = self.reader.related_namespaces("", related.clone(), page).await?;
             self.spend(0, found.iter().map(|it| it.path.len() + it.description.len() + it.owner.len()).sum())?;
             all.extend(found);
             cursor = next;
             if cursor.is_none() {
-                return Ok(Some(all));
+                return Ok(all);
             }
         }
     }

@@ -71,9 +71,7 @@ async fn blocked_reverts(
             writes.push((namespace.clone(), parse_key(key)?, deleted.contains(key)));
         }
     }
-    let Ok(found) = state.services().warnings.blocked_reverts(writes, reader.grants()).await else {
-        return Ok(vec![plan::unchecked("the node cannot read the unconfirmed changes")]);
-    };
+    let found = state.services().warnings.blocked_reverts(writes, reader.grants()).await?;
     let note = |message| PlanNote { kind: BLOCKS_REVERT.to_owned(), message, stops: true, ..PlanNote::default() };
     Ok(found.into_iter().map(note).collect())
 }
@@ -109,7 +107,7 @@ async fn read(
     let _turn = if extent == Extent::AfterTurn { Some(plans::turn(state).await?) } else { None };
     let reach = match Reach::read(&Node::of_family(state, unrestricted), outlines, grants).await {
         Err(problem) if problem.slug == Slug::PayloadTooLarge => None,
-        read => read?,
+        read => Some(read?),
     };
     let is_complete = reach.is_some();
     Ok((reach, is_complete))

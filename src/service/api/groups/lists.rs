@@ -50,11 +50,12 @@ impl Lists {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
-        self.groups.between_splits(|| self.read_namespaces(prefix, grants.clone(), page, wanted)).await
+        let read = || self.read_namespaces(self.groups.listed_groups(prefix, &grants), prefix, &grants, page, wanted);
+        self.groups.between_splits(read).await
     }
 
-    /// These namespaces, their descendants, and the ancestors of both, as far as `grants` allow to read them. `None` if
-    /// they exceed a page, or after a split.
+    /// These namespaces, their descendants, and the ancestors of both, as far as `grants` allow to read them. After a
+    /// split, all namespaces of their groups: a family is never divided. `None` if they exceed a page.
     pub async fn relatives(
         &self,
         related: BTreeSet<Namespace>,
@@ -63,7 +64,15 @@ impl Lists {
         wanted: &Wanted,
     ) -> Result<Option<(VersionVector, Vec<NamespaceState>)>, ReadError> {
         if self.groups.splits() > 0 {
-            return Ok(None);
+            let read = || {
+                let mut groups = self.groups.listed_groups("", &grants);
+                groups.retain(|group| {
+                    *group == GroupId::MAIN || related.iter().any(|name| self.groups.group_of(name) == *group)
+                });
+                self.read_namespaces(groups, "", &grants, PageRequest { limit, cursor: None }, wanted)
+            };
+            let (revisions, namespaces, next) = self.groups.between_splits(read).await?;
+            return Ok(next.is_none().then_some((revisions, namespaces)));
         }
         self.gateway.head(GroupId::MAIN, wanted).await?;
         let view = self.groups.main().view()?;
@@ -92,12 +101,13 @@ impl Lists {
 
     async fn read_namespaces(
         &self,
+        groups: Vec<GroupId>,
         prefix: &str,
-        grants: Arc<Grants>,
+        grants: &Arc<Grants>,
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, Vec<NamespaceState>, Option<String>), ReadError> {
-        let (query, groups) = (Query::Namespaces { prefix }.encode(), self.groups.listed_groups(prefix, &grants));
+        let query = Query::Namespaces { prefix }.encode();
         let (at, after) = match self.groups.main().open_cursor(page.cursor, &query)? {
             None => (self.common_moment(&groups, wanted).await?, None),
             // From before the first split.
@@ -110,7 +120,8 @@ impl Lists {
             }
             Some(_) => return Err(ReadError::InvalidCursor),
         };
-        let request = NamespaceQuery { prefix: prefix.to_owned(), grants, after, limit: page.limit, at };
+        let request =
+            NamespaceQuery { prefix: prefix.to_owned(), grants: grants.clone(), after, limit: page.limit, at };
         let shares = self.gateway.ask_all(&groups, &wanted.only_timeout(), &request).await;
         let shares = shares.map_err(|error| match error {
             ReadError::Compacted { current, .. } if page.cursor.is_some() => ReadError::CursorExpired { current },
