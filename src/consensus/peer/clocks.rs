@@ -117,11 +117,6 @@ impl MajorityClock {
         self.times(&readings).get(readings.voters.len() / 2).copied()
     }
 
-    /// The time of the voter whose clock is furthest ahead.
-    pub fn latest(&self) -> WallTime {
-        self.times(&self.readings.borrow()).first().copied().unwrap_or_else(|| self.machine.wall())
-    }
-
     /// The known times of the voters, the latest first.
     fn times(&self, readings: &Readings) -> SmallVec<WallTime, 8> {
         let own = self.machine.wall();

@@ -68,8 +68,17 @@ impl Stamper {
     pub(super) fn follow(&mut self, log_time: WallTime, clock: &MajorityClock, caught_up: bool) {
         // After a night, one clock that is behind holds log time back until all nodes have started. With that time as
         // its first reference, a leader would need another night to catch up.
-        let is_held_back = self.seen.is_none() && log_time.after(AHEAD_MAX.get()) < clock.latest();
-        self.observe(log_time, clock.now(), caught_up && !is_held_back);
+        let is_held_back = self.seen.is_none()
+            && (clock.is_held_back(AHEAD_MAX.get()) || log_time.after(AHEAD_MAX.get()) < clock.wall());
+        let now = clock.now();
+        let expected = self.seen.map(|(seen, at)| seen.after(now.since(at)).min(clock.wall()));
+        self.observe(log_time, now, caught_up && !is_held_back);
+        // An entry can be committed long after it was stamped. The time of that outage has passed all the same.
+        if let Some((expected, (seen, at))) = expected.zip(self.seen)
+            && seen.after(now.since(at)) < expected
+        {
+            self.seen = Some((expected, now));
+        }
         if log_time > WallTime::default() {
             clock.note_log_time();
         }
@@ -215,6 +224,39 @@ mod tests {
 
         clock.record(NodeId(3), reading(morning));
         assert_eq!(stamper.next(&clock, false), morning);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_clock_that_is_ahead_does_not_switch_the_cap_off() {
+        let machine = fake::host();
+        let (now, next_year) = (WallTime(1_000_000), WallTime(32_000_000_000));
+        machine.clock.set_wall(now);
+        let clock = MajorityClock::new(NodeId(1), machine.host.clock.clone());
+        clock.set_voters((1..=3).map(NodeId).collect(), |_| true);
+        let reading = |wall| ClockReading { wall, sent: clock.now(), received: clock.now() };
+        clock.record(NodeId(2), reading(now));
+        clock.record(NodeId(3), reading(next_year));
+        let mut stamper = Stamper::default();
+        stamper.follow(now, &clock, true);
+
+        clock.record(NodeId(2), reading(next_year));
+        assert_eq!(stamper.next(&clock, false), now.after(AHEAD_MAX.get()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_entry_that_is_committed_after_an_outage_does_not_hold_log_time_back() {
+        let machine = fake::host();
+        let before = WallTime(1_000_000);
+        machine.clock.set_wall(before);
+        let clock = MajorityClock::new(NodeId(1), machine.host.clock.clone());
+        clock.set_voters([NodeId(1)].into(), |_| true);
+        let mut stamper = Stamper::default();
+        stamper.follow(before, &clock, true);
+
+        let outage = Duration::from_secs(3_600);
+        tokio::time::sleep(outage).await;
+        stamper.follow(WallTime(before.0 + 1), &clock, true);
+        assert_eq!(stamper.next(&clock, false), before.after(outage));
     }
 
     #[test]
