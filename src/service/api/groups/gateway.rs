@@ -159,13 +159,18 @@ impl Gateway {
         let read_deadline = give_up.min(began.after(timeout + PING_INTERVAL.get())).max(began.after(timeout));
         let is_write = request.kind() == RpcKind::Write;
         let is_of_watch = request.kind() == RpcKind::Advanced;
-        let mut longest = match request.kind() {
-            RpcKind::Write => self.groups.main().shared.write_timeout,
-            RpcKind::Verify => VERIFY_TIMEOUT.get(),
-            _ => self.groups.main().shared.read_timeout,
-        };
         let mut asked = 0;
         loop {
+            let longest = match request.kind() {
+                RpcKind::Write => self.groups.main().shared.write_timeout,
+                RpcKind::Verify => VERIFY_TIMEOUT.get(),
+                // A node that responds to pings may have lost the request. The next one gets only the time that is left.
+                _ => {
+                    let left = read_deadline.since(self.groups.host().clock.now());
+                    requirements.timeout = Some(left.min(timeout));
+                    left
+                }
+            };
             if let Some(replica) = self.groups.local(group).filter(|_| !is_of_watch || !self.contacts.is_cut_off(group))
             {
                 return self.execute(&replica, request, requirements).await.map_err(Unanswered::Failed);
@@ -197,12 +202,6 @@ impl Gateway {
                     return Err(Unanswered::NoReplica);
                 }
                 Ok(None) | Err(_) => {}
-            }
-            // After a silent node, the next one gets only the time that is left.
-            let now = self.groups.host().clock.now();
-            if now.since(began) >= PING_INTERVAL.get() && !is_write && request.kind() != RpcKind::Verify {
-                longest = read_deadline.since(now);
-                requirements.timeout = Some(longest.min(timeout));
             }
             asked += 1;
             if asked.is_multiple_of(hosts.len()) {
