@@ -55,7 +55,11 @@ impl<'a> Succession<'a> {
         if refill.stage.percent < 100 {
             replaceable.extend(placed.iter().filter(|examined| only_waits(examined)));
             let vacant = places.count.saturating_sub(placed.len()).min(places.room);
-            starting.truncate(vacant + replaceable.len());
+            // An instance that has made way returns only to a vacant place. In a restart under the old names, it would
+            // displace a canary that may be starting with the change at this moment.
+            let (new, returned): (Vec<_>, Vec<_>) =
+                starting.iter().partition(|key| refill.cohort.canary(key).is_none());
+            starting = returned.into_iter().take(vacant).chain(new).take(vacant + replaceable.len()).collect();
         }
         let surplus = (placed.len() + starting.len()).saturating_sub(places.count);
         let replaced = Vec::from_iter(replaceable.iter().take(surplus).map(|examined| &examined.canary.key));
