@@ -60,6 +60,20 @@ impl Writes {
         Ok(())
     }
 
+    /// Fails with the redirect that [`Writes::route`] would return now.
+    pub(in crate::api) fn redirect_early(&self, request: &LeaderRequest<Write>) -> Result<(), WriteError> {
+        let Some(replica) = self.groups.local(self.group_for(&request.operation)) else { return Ok(()) };
+        let status = replica.shared.backend.status.borrow();
+        match status.leader_member() {
+            Some((leader, member))
+                if request.on_follower == OnFollower::Redirect && leader != replica.identity().node =>
+            {
+                Err(WriteError::NotLeader { leader_url: member.url.clone() })
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Executes a write in the group of its namespaces. The outcome is never [`Outcome::Moved`].
     pub(in crate::api) async fn route(&self, request: LeaderRequest<Write>) -> Result<Applied, WriteError> {
         let mut request = request.map(Arc::new);

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::FutureExt;
 use futures_util::future::{join_all, try_join};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 
 use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
@@ -93,23 +94,31 @@ impl Rollouts {
     /// Why the stages of a change request cannot begin: an objection, or no instance could be a canary of the first one.
     pub(in crate::api) async fn obstacle(&self, home: &Namespace, id: &str) -> Result<Option<Qualifier>, ReadError> {
         let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(None) };
-        // All instances may report to a node that misses one request.
-        for _ in 0..2 {
-            let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
-            let mut candidates = self.eligibility(&rollout, &collected).await?.affected(&rollout, &collected);
-            if let Some(objection) = objection::find(&rollout, &candidates) {
-                return Ok(Some(Qualifier::Objection(objection)));
+        // One slow node must not delay a rollout that the other nodes have canaries for: the leader checks all reports
+        // again before it picks. A refusal needs the patient look, because all instances may report to that node.
+        let query = ReportQuery::all(rollout.namespaces());
+        let collected = self.collect_promptly(&query).await;
+        match self.obstacle_in(&rollout, &collected).await? {
+            Some(_) if !collected.unreachable.is_empty() => {
+                self.obstacle_in(&rollout, &self.collect(query).await).await
             }
-            candidates.retain(|candidate| rollout.is_evidence(candidate));
-            let mut labels = LabelFilter::new(&rollout, StageId { rollout: LogId::default(), number: 1 }, &collected);
-            if candidates.iter().any(|candidate| labels.admits(candidate.key, candidate.processes)) {
-                return Ok(None);
-            }
-            if collected.unreachable.is_empty() {
-                break;
-            }
+            obstacle => Ok(obstacle),
         }
-        Ok(Some(Qualifier::NoInstances))
+    }
+
+    async fn obstacle_in(
+        &self,
+        rollout: &RolloutView,
+        collected: &CollectedReports,
+    ) -> Result<Option<Qualifier>, ReadError> {
+        let mut candidates = self.eligibility(rollout, collected).await?.affected(rollout, collected);
+        if let Some(objection) = objection::find(rollout, &candidates) {
+            return Ok(Some(Qualifier::Objection(objection)));
+        }
+        candidates.retain(|candidate| rollout.is_evidence(candidate));
+        let mut labels = LabelFilter::new(rollout, StageId { rollout: LogId::default(), number: 1 }, collected);
+        let has_canary = candidates.iter().any(|candidate| labels.admits(candidate.key, candidate.processes));
+        Ok((!has_canary).then_some(Qualifier::NoInstances))
     }
 
     /// The selections of the instances of these namespaces that run, or that keep crashing.
@@ -134,15 +143,23 @@ impl Rollouts {
     /// Whether it is certain that no instance could vouch for a change request, whichever labels its stages name.
     pub(in crate::api) async fn lacks_evidence(&self, home: &Namespace, id: &str) -> Result<bool, ReadError> {
         let Some(rollout) = self.fetch_with_stages(home, id).await? else { return Ok(false) };
-        let collected = self.collect(ReportQuery::all(rollout.namespaces())).await;
+        let query = ReportQuery::all(rollout.namespaces());
+        let mut collected = self.collect_promptly(&query).await;
+        if !collected.unreachable.is_empty() && !self.has_evidence(&rollout, &collected).await? {
+            collected = self.collect(query).await;
+        }
+        Ok(collected.unreachable.is_empty() && !self.has_evidence(&rollout, &collected).await?)
+    }
+
+    async fn has_evidence(&self, rollout: &RolloutView, collected: &CollectedReports) -> Result<bool, ReadError> {
         // An instance that checks nothing counts here: its owner can give it a check.
-        let candidates = self.eligibility(&rollout, &collected).await?.affected(&rollout, &collected);
+        let candidates = self.eligibility(rollout, collected).await?.affected(rollout, collected);
         let was_unaffected = |it: &Candidate<'_>| rollout.record(it.key).fate() == Some(Fate::Unaffected);
         // The last attempt may be the reason why no instance reports.
         let has_failed = rollout.canaries().any(|canary| canary.record.fate().is_some_and(Fate::is_failure));
         let is_down =
             collected.instances.iter().any(|(key, processes)| rollout.admits(key) && is_recovering(processes));
-        Ok(collected.unreachable.is_empty() && !has_failed && !is_down && candidates.iter().all(was_unaffected))
+        Ok(has_failed || is_down || !candidates.iter().all(was_unaffected))
     }
 
     /// Asks all members where instances may fail. That spares them from sending the reports of healthy namespaces.
@@ -211,9 +228,31 @@ impl Rollouts {
 
     async fn collect_from(&self, nodes: Vec<NodeId>, query: ReportQuery) -> CollectedReports {
         let responses = join_all(nodes.iter().map(|node| self.fetch_reports(*node, &query))).await;
-        let bytes = responses.iter().flatten().map(|response| size_of_val(&response.reports[..])).sum();
-        let by_node = nodes.into_iter().zip(responses).collect();
-        self.host().compute(bytes, move || CollectedReports::merge(by_node, query.limit)).await
+        self.merge(nodes.into_iter().zip(responses).collect(), query.limit).await
+    }
+
+    /// Like [`Rollouts::collect`], but once a majority has responded, it waits only briefly for the others.
+    async fn collect_promptly(&self, query: &ReportQuery) -> CollectedReports {
+        let mut responses: BTreeMap<NodeId, Option<NodeReports>> =
+            self.members().into_iter().map(|node| (node, None)).collect();
+        let ask = |&node| self.fetch_reports(node, query).map(move |response| (node, response));
+        let mut pending: FuturesUnordered<_> = responses.keys().map(ask).collect();
+        while 2 * responses.values().flatten().count() <= responses.len()
+            && let Some((node, response)) = pending.next().await
+        {
+            responses.insert(node, response);
+        }
+        let deadline = self.host().clock.now().after(RESPONSE_TIME.get());
+        while let Some(Some((node, response))) = self.host().until(deadline, pending.next()).await {
+            responses.insert(node, response);
+        }
+        self.merge(responses.into_iter().collect(), query.limit).await
+    }
+
+    async fn merge(&self, responses: Vec<(NodeId, Option<NodeReports>)>, limit: usize) -> CollectedReports {
+        let reports = responses.iter().filter_map(|(_, response)| response.as_ref());
+        let bytes = reports.map(|response| size_of_val(&response.reports[..])).sum();
+        self.host().compute(bytes, move || CollectedReports::merge(responses, limit)).await
     }
 
     pub(super) async fn eligibility(

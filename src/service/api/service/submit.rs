@@ -209,6 +209,10 @@ impl Submissions {
             let key = key.clone();
             return Box::pin(erase(&self.writes, request, namespace, key)).await;
         }
+        // What follows can wait for other nodes, and the leader would do it all again.
+        if uses_default_stages || matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_)) {
+            self.writes.redirect_early(&request)?;
+        }
         // The fingerprint is already made, so a repeat gets the first response even if the instances have changed.
         if matches!(request.operation.op, Op::Rollback { .. } | Op::Review(_)) {
             match Box::pin(self.repairs.judge(&request.operation.op)).await {
