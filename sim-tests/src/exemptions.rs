@@ -1,7 +1,7 @@
 //! The table of all that the simulator does not draw, or does not check.
 //!
 //! Each row has its reason, and a test that covers the gap. Code that accepts a response without computing it
-//! [grants](Excuses::grant) an excuse, and a swarm prints how many responses each row has excused. `tests/tidy` fails
+//! [grants](Excuses::grant) an excuse, and a swarm checks how many responses each row has excused. `tests/tidy` fails
 //! if the table grows, or if a test does not exist.
 //!
 //! This module imports nothing of the simulator.
@@ -15,8 +15,9 @@ pub enum Gap {
     /// No client draws these. Each is the beginning of a path, the name of a parameter, or a text like
     /// `dryRun of POST /api/v1/changes`.
     Requests(&'static [&'static str]),
-    /// The model or a law accepts some responses without computing them. They are counted.
-    Responses,
+    /// The model or a law accepts some responses without computing them. A swarm of plain seeds fails if the row excuses
+    /// more than `per_100k_max` in 100,000 of the responses whose kinds begin with `of`.
+    Responses { of: &'static str, per_100k_max: u64 },
     /// The model accepts any value of these members.
     Members(&'static [&'static str]),
 }
@@ -83,43 +84,67 @@ table! {
 
     // Responses that the model accepts without computing them.
     Unavailable {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 150 },
         reason: "A 307, 503, 504 or 507 without a certain cause: a healthy but slow cluster has missed a timeout, \
                  other writes can have overtaken the request, or its last fault ended 4 to 12 s before.",
         file: "tests/black_box/no_quorum.rs",
         test: "without_a_quorum_nothing_is_acknowledged_and_it_heals_by_itself",
     }
     Damage {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 20 },
         reason: "The model does not know the disks. The law of damage checks that only damage is reported as damage.",
         file: "tests/black_box/damage.rs",
         test: "damaged_files_never_give_wrong_data",
     }
     ClockOfNode {
-        gap: Responses,
-        reason: "The clock of a node decides whether an API key has expired, or would have.",
+        gap: Responses { of: "", per_100k_max: 20 },
+        reason: "The clock of a node decides whether an API key or a grant has expired, or would have.",
         file: "tests/black_box/keys.rs",
         test: "a_key_expires_where_nobody_writes",
     }
     OrderOfRefusals {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 20 },
         reason: "The manual does not say which refusal a request with several mistakes gets.",
         file: "tests/black_box/golden.rs",
         test: "the_contract_is_what_the_stories_say",
     }
-    ClosedChanges {
-        gap: Responses,
-        reason: "Closed changes are removed in steps. If a run has more than fit into one, a step on an old one may \
-                 get any refusal.",
+    RemovedHistory {
+        gap: Responses { of: "", per_100k_max: 300 },
+        reason: "History and closed changes are removed in steps. Meanwhile a list may have such a change, a step on it \
+                 may get any refusal, and a restored draft may show the past of a secret that is gone.",
         file: "tests/black_box/environments/teams.rs",
         test: "closed_changes_count_as_history",
     }
     MasterKeys {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 20 },
         reason: "The model does not know the master keys of the nodes. So it accepts a rotation that is refused \
-                 because of them.",
+                 because of them, and a rollback that does not show its secret.",
         file: "tests/black_box/environments/secrets.rs",
         test: "keys_are_rotated_and_a_node_without_one_still_lists_and_deletes",
+    }
+    Unchecked {
+        gap: Responses { of: "", per_100k_max: 20 },
+        reason: "A node may be unable to read the entries for some warnings, or have no replica of their group.",
+        file: "tests/black_box/environments/writes.rs",
+        test: "single_writes_warn_once_of_each_mistake",
+    }
+    DryRuns {
+        gap: Responses { of: "", per_100k_max: 100 },
+        reason: "No log entry says whether its node has taken a dry run for a repair, or what it has read in other groups.",
+        file: "tests/black_box/rollouts/required.rs",
+        test: "b10_a_job_cannot_write_directly_by_rest_or_consul_or_to_a_parent",
+    }
+    EqualSecrets {
+        gap: Responses { of: "", per_100k_max: 20 },
+        reason: "A diff may list a secret that was written again with the same value, because the ciphertexts differ.",
+        file: "tests/black_box/environments/secrets.rs",
+        test: "only_the_right_shows_a_secret_and_no_file_has_it",
+    }
+    FalseAlarm {
+        gap: Responses { of: "harmless rollout", per_100k_max: 1_000 },
+        reason: "Requests fail by chance in some fleets, and can look like harm.",
+        file: "src/service/api/rollouts/tests/windows.rs",
+        test: "harm_is_found_and_noise_is_not",
     }
     OpaqueMembers {
         gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages"]),
@@ -130,21 +155,27 @@ table! {
     }
 
     // Waits that the law of waiting would find too long, or does not limit.
+    WaitNearFault {
+        gap: Responses { of: "", per_100k_max: 8_000 },
+        reason: "If a node that a request needs lags, has a fault or changes its leader, its moment to respond is unknown.",
+        file: "tests/black_box/consistency.rs",
+        test: "without_a_quorum_a_linearizable_read_is_refused_in_time",
+    }
     WaitAcrossSplit {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 10 },
         reason: "A split restarts the requests in flight. A late response is accepted also if no election of the new \
                  group explains it.",
         file: "tests/black_box/groups/load.rs",
         test: "groups_are_split_and_moved_under_load_while_leaders_are_killed",
     }
     WaitForCredential {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 10 },
         reason: "A token can wait for the identity provider, and a ticket for the node that has given it.",
         file: "tests/black_box/oidc.rs",
         test: "a_token_works_on_all_nodes",
     }
     WaitAfterClients {
-        gap: Responses,
+        gap: Responses { of: "", per_100k_max: 10 },
         reason: "Scenes disturb the cluster in ways that are not recorded, and have their own limits. From the first \
                  one on, a wait for a leader may be longer.",
         file: "tests/black_box/rolling.rs",

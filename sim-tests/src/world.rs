@@ -80,7 +80,6 @@ struct Machine {
     disk: Disk,
     shelf: Shelf,
     clock: Arc<ClockSkew>,
-    powered: bool,
     /// When each of its processes was started.
     boots: Vec<Duration>,
     /// The faults that pause the process.
@@ -134,7 +133,6 @@ impl World {
                 shelf: Shelf::new(disk.clone(), own.clone(), stream(seed, &format!("store/{node}"))),
                 disk: own,
                 clock: Arc::new(ClockSkew::default()),
-                powered: true,
                 boots: Vec::new(),
                 paused_by: BTreeSet::new(),
                 paused_until: None,
@@ -174,6 +172,11 @@ impl World {
     /// By how much the time of a node can have differed from the true one so far. It goes by the clocks of a majority.
     pub fn clock_error(&self) -> Duration {
         self.nodes().into_iter().map(|node| self.clock(node).largest_error()).sum()
+    }
+
+    /// The most time that a fast clock has gained so far.
+    pub fn clock_gain(&self) -> Duration {
+        self.nodes().into_iter().map(|node| self.clock(node).gained()).max().unwrap_or_default()
     }
 
     /// By how much the time of a node can have been behind the true one. If clocks differ, a node can go by that of
@@ -222,7 +225,6 @@ impl World {
         let (process, disk, shelf, clock) = self.machine(node, |machine| {
             assert!(machine.current.is_none(), "node {node} runs already");
             machine.boots.push(elapsed());
-            machine.powered = true;
             let number = machine.boots.len() as u32;
             let mad = Handle::current().create_node().name(format!("node-{node}.{number}")).build();
             let process = Arc::new(Incarnation {
@@ -274,7 +276,6 @@ impl World {
                     }
                 }
                 Stop::PowerLoss => {
-                    machine.powered = false;
                     let lost = machine.disk.power_loss();
                     let stores = machine.shelf.power_loss(&self.trace);
                     lost.points().into_iter().for_each(|point| self.trace.sometimes(point));
@@ -352,11 +353,6 @@ impl World {
     /// When each process of a machine was started.
     pub fn boots(&self, node: u64) -> Vec<Duration> {
         self.machine(node, |machine| machine.boots.clone())
-    }
-
-    /// Whether the machine has power. Without power, it does not respond, and does not refuse connections.
-    pub fn is_powered(&self, node: u64) -> bool {
-        self.machine(node, |machine| machine.powered)
     }
 
     pub fn disk(&self, node: u64) -> Disk {

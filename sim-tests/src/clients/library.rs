@@ -119,6 +119,7 @@ impl Library {
         fn body<T: DeserializeOwned>(plain: &Plain) -> Option<T> {
             serde_json::from_value(plain.body.clone()?).ok()
         }
+        let began = elapsed();
         let call = async {
             Some(match write {
                 Write::SetQuota { path, .. } => client.set_quota(path, &body(plain)?).await.map(drop),
@@ -139,7 +140,9 @@ impl Library {
                 _ => return None,
             })
         };
-        Some(self.ask(id, true, std::future::ready(call.await?), |()| None).await)
+        let result = call.await?;
+        self.check_time(id, began);
+        Some(self.ask(id, true, std::future::ready(result), |()| None).await)
     }
 
     /// Makes the plan for the wish in a request, and executes it.
@@ -210,20 +213,17 @@ impl Library {
         let (began, result) = (elapsed(), call.await.map(shown));
         let last = self.wire().last.take();
         let told = self.take_stale_response().or(last).map(|(node, response)| Answered::of(node, &response));
-        if elapsed() - began > self.patience + LATE {
-            self.violate(format!("{id} has taken {:?}, with a timeout of {:?}", elapsed() - began, self.patience));
-        }
+        self.check_time(id, began);
         let is_absent = result.is_ok() && told.as_ref().is_some_and(|told| told.status == 404);
-        if is_write
-            && (is_absent || matches!(result, Err(Error::Refused(_) | Error::Unavailable { .. } | Error::Invalid(_))))
-        {
+        if is_write && (is_absent || matches!(result, Err(Error::Refused(_) | Error::Unavailable { .. }))) {
             self.team.cluster.history().not_executed(id);
         }
         let is_shown = |shown: &Value, body: &Value| shown == body.get("items").unwrap_or(body);
         match (&result, &told) {
-            (Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. } | Error::Invalid(_)), _) => return None,
-            (Err(Error::Refused(_)), Some(told)) if told.status.is_client_error() => {}
-            (Ok(None), Some(told)) if told.status.is_success() || told.status == 404 => {}
+            (Err(Error::Unavailable { .. } | Error::OutcomeUnknown { .. }), _) => return None,
+            (Err(Error::Refused(problem)), Some(told))
+                if told.status.is_client_error() && told.status == problem.status => {}
+            (Ok(None), Some(told)) if told.status == 404 || (is_write && told.status.is_success()) => {}
             (Ok(Some(shown)), Some(told)) if is_shown(shown, &told.body) => {}
             _ => self.violate(model::shorten(&format!("{id} ends with {result:?}, after {told:?}"))),
         }
@@ -232,6 +232,12 @@ impl Library {
             self.wire().seen.entry(version.group()).and_modify(|seen| *seen = version.max(*seen)).or_insert(version);
         }
         told
+    }
+
+    fn check_time(&self, id: &str, began: Duration) {
+        if elapsed() - began > self.patience + LATE {
+            self.violate(format!("{id} has taken {:?}, with a timeout of {:?}", elapsed() - began, self.patience));
+        }
     }
 
     /// Checks that the session includes the version of a result. The next read would show that only at a node that lags.

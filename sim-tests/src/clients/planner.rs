@@ -2,7 +2,7 @@
 
 use confman_client::client::Client;
 use confman_client::client::plans::{Event, Execution, Rehearsal, Review};
-use confman_core::wire::{PlanRequest, TxnAnswer};
+use confman_core::wire::{FailedCompare, PlanRequest, TxnAnswer, TxnOp, TxnRequest};
 use confman_plans::plan::{self, Pace, Plan, Revert, Wish};
 use serde_json::{Value, json};
 
@@ -30,19 +30,51 @@ pub(super) async fn carry_out(client: &Client, wish: &Value, pace: Pace, trace: 
     let Ok(route) = Rehearsal::new(client, &plan, false).route(Review::Never).await else { return Ok(()) };
     let (mut execution, mut written, mut kept) = (Execution::new(client.clone(), &plan, route.writes), 0, 0);
     let is_complete = loop {
+        if let Some(transaction) = execution.pending_transaction() {
+            check_comparisons(&plan, &transaction)?;
+        }
         match execution.advance().await {
             Ok(Some(Event::Entries(answer))) => {
                 trace.count("transactions of plans");
                 written += answer.results.len();
                 check_written(client, &plan, &answer).await?;
             }
-            Ok(Some(Event::Kept(entries))) => kept += entries.len(),
+            Ok(Some(Event::Kept(entries))) => {
+                entries.iter().try_for_each(|entry| check_kept(&plan, entry))?;
+                kept += entries.len();
+            }
             ended => break ended.is_ok(),
         }
     };
     let (done, steps) = (execution.done, plan.steps.len());
     if done != written || is_complete && written + kept != steps {
         return Err(format!("of {steps} steps, {written} are written and {kept} left out, and it reports {done}"));
+    }
+    Ok(())
+}
+
+/// Each step is compared with the entry that the plan has read, except for the sets of a stream.
+fn check_comparisons(plan: &Plan, transaction: &TxnRequest) -> Result<(), String> {
+    for (namespace, key) in transaction.ops.iter().map(TxnOp::name) {
+        let step = plan.step(namespace, key).ok_or_else(|| format!("it writes {key}, which it does not show"))?;
+        let read = plan.replaced(step).map(|old| &old.revision);
+        let expected = (plan.pace() == Pace::Atomic || step.new.is_none()).then_some(read);
+        let comparison =
+            transaction.compare.iter().find(|compare| compare.namespace == namespace && compare.key == key);
+        if comparison.map(|compare| compare.revision.as_ref()) != expected {
+            return Err(format!("it must compare {key} with {expected:?}, and has {comparison:?}"));
+        }
+    }
+    Ok(())
+}
+
+/// Only a stream leaves a step out, and only the delete of an entry that has changed. Any other conflict ends a plan.
+fn check_kept(plan: &Plan, entry: &FailedCompare) -> Result<(), String> {
+    let delete = plan.step(&entry.namespace, &entry.key).filter(|step| step.new.is_none());
+    let read = delete.and_then(|step| plan.replaced(step)).map(|old| &old.revision);
+    let has_changed = read.is_some() && read == entry.expected.as_ref() && entry.current != entry.expected;
+    if plan.pace() == Pace::Atomic || !has_changed {
+        return Err(format!("it must end with a conflict, and leaves out {entry:?}"));
     }
     Ok(())
 }

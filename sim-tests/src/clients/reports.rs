@@ -12,7 +12,6 @@ use tower::ServiceExt;
 
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
-use crate::laws::responses::causes;
 use crate::laws::{Laws, reports};
 use crate::observation::Observation;
 use crate::runtime::cause::Caused;
@@ -28,10 +27,11 @@ pub async fn check_reports(cluster: Cluster, laws: Laws, mut rng: StdRng, until:
         let nodes = cluster.in_service();
         let node = nodes[rng.random_range(0..nodes.len())];
         scrape(&cluster, &laws, node);
+        let began = elapsed();
         if let Some(Some((known, report))) = within(PATIENCE, after_next_entry(&cluster, node)).await {
             cluster.world().trace.count("reports checked");
             laws.judge(elapsed(), reports::NAME, reports::check(node, &known, &report));
-            laws.judge(elapsed(), causes::ALARMS, causes::check_alarms(cluster.world(), cluster.schedule(), &report));
+            laws.report(cluster.world(), cluster.schedule(), began, &report);
         }
     }
 }

@@ -73,7 +73,13 @@ impl ClockSkew {
         gained + lost
     }
 
-    /// The same with the offsets of its wall clock.
+    /// The furthest that offsets and drifts can have left the wall clock behind so far.
+    pub fn largest_lag(&self) -> Duration {
+        let lost = self.largest_drift() - self.gained();
+        lost + Duration::from_millis(self.lock().steps_ms_min.unsigned_abs())
+    }
+
+    /// The largest drift with the offsets of its wall clock.
     pub fn largest_error(&self) -> Duration {
         let drift = self.largest_drift();
         let inner = self.lock();

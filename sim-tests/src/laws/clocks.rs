@@ -13,8 +13,15 @@ pub const NAME: &str = "log time does not follow a clock that runs ahead";
 /// Source: the same.
 pub const MAJORITY: &str = "log time stays within the clocks of a majority";
 
+/// The time of a change is not before its request, unless a clock has been behind.
+///
+/// Source: the same.
+pub const PRESENT: &str = "log time keeps up with the clocks";
+
 /// Clocks agree within a second and a round trip, which counts up to three seconds. Ticks and backups add a little.
 const TOLERANCE: Duration = Duration::from_secs(5);
+/// That of a timestamp.
+const PRECISION: Duration = Duration::from_millis(2);
 /// A minute, and some tolerance.
 const AHEAD_MAX: Duration = Duration::from_secs(75);
 
@@ -25,6 +32,16 @@ pub fn check(before: WallTime, after: WallTime, passed: Duration) -> Result<(), 
         return Ok(());
     }
     Err(format!("after clocks were set ahead, log time went from {before} to {after} in {passed:?}"))
+}
+
+/// Checks [`PRESENT`] for a change that was requested at the true time `asked`. `lag` is the furthest that any clock has
+/// been behind, and `None` if all clocks have been right.
+pub fn check_present(time: WallTime, asked: WallTime, lag: Option<Duration>) -> Result<(), String> {
+    let allowed = lag.map_or(PRECISION, |lag| lag + TOLERANCE);
+    if time.after(allowed) >= asked {
+        return Ok(());
+    }
+    Err(format!("a write of {asked} has the time {time}, and the clocks explain only {allowed:?}"))
 }
 
 /// Checks [`MAJORITY`].
@@ -62,6 +79,12 @@ mod tests {
         assert!(law.check(WallTime(60_000), WallTime(0), right).is_err());
         law.observe(vec![minute, minute, right]);
         law.check(WallTime(60_000), WallTime(0), right).unwrap();
+    }
+
+    #[test]
+    fn only_a_clock_that_was_behind_explains_an_early_time() {
+        check_present(WallTime(10_000), WallTime(70_000), Some(Duration::from_secs(60))).unwrap();
+        assert!(check_present(WallTime(69_900), WallTime(70_000), None).is_err());
     }
 
     #[test]

@@ -7,7 +7,7 @@ pub const NAME: &str = "an idempotency key is kept for a day";
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The inaccuracy of the age that a client can observe.
-const MARGIN: Duration = Duration::from_secs(20 * 60);
+const MARGIN: Duration = Duration::from_secs(5);
 
 /// Checks whether a repeated write was executed again, at this age of the first one.
 pub fn check(age: Duration, was_executed: bool) -> Result<(), String> {

@@ -114,9 +114,17 @@ impl Outcome<'_> {
 
     pub fn check_passes(&self) -> Result<(), String> {
         match (self.fleet.effect, &self.notice) {
-            (None, Some(_)) => Err("it was not published".to_owned()),
+            (None, Some(_)) if !self.has_lost_its_namespaces() => Err("it was not published".to_owned()),
             _ => Ok(()),
         }
+    }
+
+    /// Whether no instance is left in any namespace that had the value. A value that drives them out looks the same, and
+    /// must not move on to other namespaces.
+    fn has_lost_its_namespaces(&self) -> bool {
+        let holders = self.processes.iter().filter(|process| !process.held.is_empty());
+        let reached: BTreeSet<usize> = holders.map(|process| process.service).collect();
+        !reached.is_empty() && self.count(|it| reached.contains(&it.service) && it.lived.end > self.ended_at) == 0
     }
 
     pub fn check_stops(&self) -> Result<(), String> {

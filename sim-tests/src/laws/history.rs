@@ -8,12 +8,16 @@ use confman_core::base::{GroupId, LogId};
 use confman_core::model::Registry;
 
 use super::linearizable::{self, Registers};
+use super::responses::causes;
 use super::timers::{self, Timeline};
 use super::unavailable::{self, Circumstances};
 use super::waiting::{self, Abilities};
-use super::{Laws, Violation, applications, clients, fleets, hooks, restored, rollouts, story, tickets, tokens};
+use super::{
+    Laws, Violation, applications, clients, clocks, fleets, hooks, restored, rollouts, story, tickets, tokens,
+};
 use crate::confidential::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
+use crate::host::clock::true_wall_at;
 use crate::host::issuer::Fetch;
 use crate::host::net::Disturbed;
 use crate::laws::History;
@@ -111,6 +115,11 @@ impl Laws {
             model.note_crash(exchange);
             note(model::NAME, Some(exchange), model.judge_order(exchange));
             note(model::NAME, Some(exchange), model.judge_profiles(exchange).and(model.judge_makers(exchange)));
+            if let Some(time) = model.time_of_effect(exchange) {
+                let lag = (!machines.clock_error.is_zero()).then_some(machines.clock_lag);
+                let judged = clocks::check_present(time, true_wall_at(exchange.began), lag);
+                note(clocks::PRESENT, Some(exchange), judged);
+            }
             if let Some(told) = &told {
                 trace.count("responses checked against the model");
                 self.count(model::NAME);
@@ -123,7 +132,7 @@ impl Laws {
                         tokens::check(exchange, told, token, &ending.fetches, &exchanges),
                     );
                 }
-                let uses = tickets::check_use(exchange, told, &exchanges, model, &ending.abilities);
+                let uses = tickets::check_use(exchange, told, &exchanges, model, &ending.abilities, machines.drift);
                 note(tickets::NAME, Some(exchange), uses);
                 coverage::of_credential(trace, exchange, told);
                 note(unavailable::NAME, Some(exchange), circumstances.check(trace, model, exchange, told, &exchanges));
@@ -144,7 +153,11 @@ impl Laws {
                 let last = exchanges.iter().rfind(|exchange| exchange.operation == *operation);
                 note(clients::LIBRARY, last, model.judge_not_executed(operation));
             }
-            note(restored::NAME, None, ending.restored.map_or(Ok(()), |restored| model.judge_restored(&restored)));
+            note(causes::ALARMS, None, circumstances.check_outages());
+            if let Some(restored) = &ending.restored {
+                note(restored::NAME, None, model.judge_restored(restored));
+                trace.count_response("restored state".to_owned(), &model.excuses().take());
+            }
             note(hooks::NAME, None, hooks::check_senders(&ending.messages));
             note(hooks::NAME, None, model.judge_messages(&ending.messages, &exchanges));
             note(timers::NAME, None, model.fired().iter().try_for_each(|(at, due)| ending.timeline.check(*at, *due)));

@@ -175,8 +175,8 @@ impl Laws {
         self.lock().circumstances.samples.add(at, sample);
     }
 
-    /// Checks the state that a node reports.
-    pub fn observe(&self, at: Duration, process: &Incarnation, seen: &Observation) {
+    /// Checks the state that a node reports. `gained` is the most time that a fast clock has gained.
+    pub fn observe(&self, at: Duration, gained: Duration, process: &Incarnation, seen: &Observation) {
         let mut inner = self.lock();
         let inner = &mut *inner;
         let running = at.saturating_sub(process.booted);
@@ -187,7 +187,7 @@ impl Laws {
             (votes::NAME, inner.votes.observe(process.node, process.number, seen)),
             (members::NAME, inner.members.observe(process.node, seen)),
             (state::NAME, inner.state.observe(process.node, seen)),
-            (upgrade::EARLY, inner.upgrade.observe(process.node, running, seen)),
+            (upgrade::EARLY, inner.upgrade.observe(process.node, running, gained, seen)),
             (old_data::UNSERVED, old_data::check_ready(process.node, seen)),
             (ready::NAME, ready::check(process.node, seen, inner.first_level)),
         ];

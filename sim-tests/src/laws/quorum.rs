@@ -5,8 +5,7 @@ pub const NAME: &str = "a removal that would lose the quorum is refused";
 
 /// `told` is the status and detail of the response, or the reason why there was none.
 pub fn check(told: &str) -> Result<(), String> {
-    // With 503, the node was not ready to decide, and has not removed anything either.
-    if told.starts_with("409 ") || told.starts_with("503 ") {
+    if told.starts_with("409 ") && told.contains("but a majority is") {
         Ok(())
     } else {
         Err(format!(
@@ -21,8 +20,15 @@ mod tests {
 
     #[test]
     fn only_a_refusal_will_do() {
-        assert!(check("409 Conflict node 3 does not answer").is_ok());
-        for wrong in ["done at 5:3", "under way", "504 Gateway Timeout", "no answer in time"] {
+        assert!(check("409 Conflict only 1 of 2 remaining voters respond, but a majority is 2").is_ok());
+        for wrong in [
+            "done at 5:3",
+            "under way",
+            "409 Conflict",
+            "503 Service Unavailable",
+            "504 Gateway Timeout",
+            "no answer in time",
+        ] {
             assert!(check(wrong).is_err(), "{wrong}");
         }
     }

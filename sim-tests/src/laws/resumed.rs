@@ -10,8 +10,9 @@ use crate::model::Answered;
 pub const NAME: &str = "lists and watches continue after a restore, or are refused";
 
 /// Compares the responses of the old and of the restored cluster to a request that continues at `position`.
-/// `backup` is the revision of the backup in the group of that position.
-pub fn check(backup: LogId, position: LogId, old: &Answered, restored: &Answered) -> Result<(), String> {
+/// `backup` is the revision of the backup in the group of that position. The restored cluster has removed its history
+/// up to the index `floor`.
+pub fn check(backup: LogId, floor: u64, position: LogId, old: &Answered, restored: &Answered) -> Result<(), String> {
     let status = restored.status;
     if position.index > backup.index {
         return match restored.slug() {
@@ -22,7 +23,7 @@ pub fn check(backup: LogId, position: LogId, old: &Answered, restored: &Answered
         };
     }
     match restored.slug() {
-        "compacted" | "cursor-expired" => return Ok(()),
+        "compacted" | "cursor-expired" if floor >= position.index.0 => return Ok(()),
         _ if status == 200 => {}
         slug => return Err(format!("{position} is in the backup of {backup}, and the response is {status} {slug}")),
     }
@@ -31,8 +32,8 @@ pub fn check(backup: LogId, position: LogId, old: &Answered, restored: &Answered
     let now = changes(restored, backup);
     match before.iter().zip(&now).find(|(before, now)| before != now) {
         Some((before, now)) => Err(format!("the old cluster has continued with {before}, and the new one with {now}")),
-        None if now.is_empty() && !before.is_empty() && is_complete(restored, backup) => {
-            Err(format!("the old cluster has continued with {}, and the new one with nothing", before[0]))
+        None if now.len() < before.len() && is_complete(restored, backup) => {
+            Err(format!("the old cluster has continued with {}, and the new one with nothing", before[now.len()]))
         }
         None => Ok(()),
     }
@@ -75,11 +76,14 @@ mod tests {
         let lost = LogId::new(1, 8);
         let old = events(&["1:5", "1:6", "1:9"]);
         let unknown = told(409, json!({ "type": "https://confman/errors/version-unknown" }));
-        check(backup, kept, &old, &events(&["1:5", "1:6", "9:11"])).unwrap();
-        check(backup, lost, &old, &unknown).unwrap();
-        assert!(check(backup, kept, &old, &events(&["1:6"])).is_err());
-        assert!(check(backup, kept, &old, &events(&[])).is_err());
-        assert!(check(backup, kept, &old, &unknown).is_err());
-        assert!(check(backup, lost, &old, &events(&["9:11"])).is_err());
+        check(backup, 0, kept, &old, &events(&["1:5", "1:6", "9:11"])).unwrap();
+        check(backup, 0, lost, &old, &unknown).unwrap();
+        assert!(check(backup, 0, kept, &old, &events(&["1:6"])).is_err());
+        let compacted = told(410, json!({ "type": "https://confman/errors/compacted" }));
+        check(backup, 5, kept, &old, &compacted).unwrap();
+        assert!(check(backup, 3, kept, &old, &compacted).is_err());
+        assert!(check(backup, 0, kept, &old, &events(&["1:5"])).is_err());
+        assert!(check(backup, 0, kept, &old, &unknown).is_err());
+        assert!(check(backup, 0, lost, &old, &events(&["9:11"])).is_err());
     }
 }

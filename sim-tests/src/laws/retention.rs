@@ -24,8 +24,6 @@ pub const NAME: &str = "history is kept as long as was configured";
 
 /// Nodes require that they have had a revision for this time, or for the retention if that is shorter.
 const HELD_MIN: Duration = Duration::from_secs(24 * 3600);
-/// The maximum speed of a clock, relative to the true time.
-pub(super) const CLOCK_RATE_MAX: u32 = 3;
 /// A change may be seen this much later than it was applied.
 const SEEN_LATE: Duration = Duration::from_millis(100);
 
@@ -47,8 +45,9 @@ impl Retention {
         self.next
     }
 
-    /// Checks the history of a node. `kept` has the changes from [`unseen_from`](Self::unseen_from) on.
-    pub fn observe(&mut self, at: Duration, node: u64, kept: &KeptHistory) -> Result<(), String> {
+    /// Checks the history of a node. `kept` has the changes from [`unseen_from`](Self::unseen_from) on. `gained` is the
+    /// most time that a fast clock has gained.
+    pub fn observe(&mut self, at: Duration, gained: Duration, node: u64, kept: &KeptHistory) -> Result<(), String> {
         // Changes that were removed before they were seen have an unknown size.
         let is_known = kept.floor.is_none_or(|floor| floor.index.0 < self.next);
         for (index, bytes) in &kept.added {
@@ -60,12 +59,12 @@ impl Retention {
         self.checked = Some(floor.index.0);
         let from = floor.index.0;
         let Some((_, seen)) = self.revisions.get(&from).copied().filter(|_| is_known) else { return Ok(()) };
-        let held_min = Duration::from_millis(self.limits.retention_ms).min(HELD_MIN) / CLOCK_RATE_MAX;
-        let is_old = at.saturating_sub(seen) + SEEN_LATE >= held_min;
+        let held_min = Duration::from_millis(self.limits.retention_ms).min(HELD_MIN);
+        let is_old = at.saturating_sub(seen) + SEEN_LATE + gained >= held_min;
         // With the last revision that was removed, the history exceeded its maximum size, except for the 64th part that
         // is removed in advance.
         let size: u64 = self.revisions.range(from..=applied).map(|(_, (bytes, _))| bytes).sum();
-        if is_old || size >= self.limits.bytes / 10 * 9 {
+        if is_old || size >= self.limits.bytes - self.limits.bytes / 64 {
             return Ok(());
         }
         Err(format!(
@@ -98,31 +97,31 @@ mod tests {
     fn what_exceeds_the_size_is_removed_and_no_more() {
         let now = Duration::from_secs(1);
         let mut law = law();
-        law.observe(now, 1, &kept(0..20, None)).unwrap();
-        law.observe(now, 1, &kept(20..21, Some(11))).unwrap();
-        law.observe(now, 2, &kept(21..21, Some(11))).unwrap();
-        assert!(law.observe(now, 1, &kept(21..22, Some(14))).is_err());
+        law.observe(now, Duration::ZERO, 1, &kept(0..20, None)).unwrap();
+        law.observe(now, Duration::ZERO, 1, &kept(20..21, Some(11))).unwrap();
+        law.observe(now, Duration::ZERO, 2, &kept(21..21, Some(11))).unwrap();
+        assert!(law.observe(now, Duration::ZERO, 1, &kept(21..22, Some(14))).is_err());
     }
 
     #[test]
     fn a_new_group_keeps_the_age_of_its_revisions_and_has_a_size_of_its_own() {
         let split_at = |at| {
             let mut main = law();
-            main.observe(Duration::from_secs(1), 1, &kept(0..20, None)).unwrap();
+            main.observe(Duration::from_secs(1), Duration::ZERO, 1, &kept(0..20, None)).unwrap();
             let mut new = main.split(LogId::new(1, 19));
-            new.observe(Duration::from_secs(at), 1, &kept(15..20, None)).unwrap();
-            new.observe(Duration::from_secs(at), 1, &kept(20..21, Some(16)))
+            new.observe(Duration::from_secs(at), Duration::ZERO, 1, &kept(15..20, None)).unwrap();
+            new.observe(Duration::from_secs(at), Duration::ZERO, 1, &kept(20..21, Some(16)))
         };
         assert!(split_at(2).is_err());
-        split_at(30).unwrap();
+        split_at(31).unwrap();
     }
 
     #[test]
     fn what_is_old_may_go_and_what_was_never_seen_is_not_judged() {
         let mut law = law();
-        law.observe(Duration::from_secs(1), 1, &kept(0..5, None)).unwrap();
-        assert!(law.observe(Duration::from_secs(3), 1, &kept(5..6, Some(2))).is_err());
-        law.observe(Duration::from_secs(30), 1, &kept(6..7, Some(4))).unwrap();
-        law.observe(Duration::from_secs(31), 1, &kept(7..12, Some(9))).unwrap();
+        law.observe(Duration::from_secs(1), Duration::ZERO, 1, &kept(0..5, None)).unwrap();
+        assert!(law.observe(Duration::from_secs(3), Duration::ZERO, 1, &kept(5..6, Some(2))).is_err());
+        law.observe(Duration::from_secs(31), Duration::ZERO, 1, &kept(6..7, Some(4))).unwrap();
+        law.observe(Duration::from_secs(32), Duration::ZERO, 1, &kept(7..12, Some(9))).unwrap();
     }
 }

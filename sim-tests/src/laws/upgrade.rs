@@ -4,7 +4,6 @@ use std::time::Duration;
 use confman_core::base::Level;
 
 use super::Laws;
-use super::retention::CLOCK_RATE_MAX;
 use crate::observation::Observation;
 
 /// After all nodes run the new version and an operator requests it, every node uses the new formats.
@@ -31,8 +30,15 @@ pub struct NotTooEarly {
 }
 
 impl NotTooEarly {
-    /// Checks the report of a node, whose process has run for this time.
-    pub fn observe(&mut self, node: u64, running: Duration, seen: &Observation) -> Result<(), String> {
+    /// Checks the report of a node, whose process has run for this time. `gained` is the most time that a fast clock has
+    /// gained.
+    pub fn observe(
+        &mut self,
+        node: u64,
+        running: Duration,
+        gained: Duration,
+        seen: &Observation,
+    ) -> Result<(), String> {
         let Some(finish_after) = self.finish_after else { return Ok(()) };
         if seen.reads == Level::NEWEST {
             let ran = self.ran.entry(node).or_default();
@@ -46,8 +52,7 @@ impl NotTooEarly {
         let members = seen.membership.members();
         let ran = self.first.intersection(&members).map(|node| (self.ran.get(node).copied().unwrap_or_default(), node));
         match ran.min() {
-            // The clocks of a node may be fast.
-            Some((ran, last)) if (ran + SEEN_LATE) * CLOCK_RATE_MAX < finish_after => Err(format!(
+            Some((ran, last)) if ran + SEEN_LATE + gained < finish_after => Err(format!(
                 "node {node} uses the new formats, and node {last} has run the new version for {ran:?} at the most, \
                  not for {finish_after:?}"
             )),
@@ -58,7 +63,7 @@ impl NotTooEarly {
 
 /// Checks for how long a node expects the upgrade to wait. A member, whose clocks are right, was started `ago`.
 pub fn check_wait(told: Duration, finish_after: Duration, ago: Duration) -> Result<(), String> {
-    if told + ago + SEEN_LATE >= finish_after {
+    if told + ago + SEEN_LATE >= finish_after && told <= finish_after {
         return Ok(());
     }
     Err(format!("the upgrade waits for {told:?}, and a member was started {ago:?} ago, not {finish_after:?}"))
@@ -91,24 +96,26 @@ mod tests {
         let (first, finish_after) = (BTreeSet::from([1, 2, 3]), Some(Duration::from_secs(30)));
         let mut law = NotTooEarly { finish_after, first, ran: BTreeMap::new() };
         for (node, seconds) in ran {
-            law.observe(*node, Duration::from_secs(*seconds), &seen(Level::OLDEST_SERVED, members)).unwrap();
+            law.observe(*node, Duration::from_secs(*seconds), Duration::ZERO, &seen(Level::OLDEST_SERVED, members))
+                .unwrap();
         }
-        law.observe(1, Duration::ZERO, &seen(Level::NEWEST, members))
+        law.observe(1, Duration::ZERO, Duration::ZERO, &seen(Level::NEWEST, members))
     }
 
     #[test]
     fn the_last_member_counts() {
         finishes(&[(1, 90), (2, 30), (3, 31)], &[1, 2, 3]).unwrap();
-        finishes(&[(1, 90), (2, 30), (2, 1), (3, 11)], &[1, 2, 3]).unwrap();
-        assert!(finishes(&[(1, 90), (2, 60), (3, 5)], &[1, 2, 3]).is_err());
+        finishes(&[(1, 90), (2, 30), (2, 1), (3, 31)], &[1, 2, 3]).unwrap();
+        assert!(finishes(&[(1, 90), (2, 60), (3, 29)], &[1, 2, 3]).is_err());
         assert!(finishes(&[(1, 90), (2, 60)], &[1, 2, 3]).is_err());
         finishes(&[(1, 90), (2, 60), (4, 1)], &[1, 2, 4]).unwrap();
     }
 
     #[test]
-    fn an_upgrade_that_would_end_too_early_is_seen() {
+    fn an_upgrade_that_would_end_too_early_or_too_late_is_seen() {
         let seconds = Duration::from_secs;
         check_wait(seconds(28), seconds(30), seconds(2)).unwrap();
         assert!(check_wait(seconds(10), seconds(30), seconds(2)).is_err());
+        assert!(check_wait(seconds(31), seconds(30), seconds(2)).is_err());
     }
 }

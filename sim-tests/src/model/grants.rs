@@ -13,6 +13,7 @@ use super::reviews::{items, rows_of};
 use super::state::{Id, text};
 use super::writes::Writing;
 use super::{Exchange, Expected};
+use crate::exemptions::Exemption;
 use crate::tokens::EMAIL;
 
 /// The prefix of a grant. Clients draw grants with one role.
@@ -100,11 +101,13 @@ impl Reading<'_> {
             for (_, row) in rows_of(self.state, &first, &cut).filter(|(_, row)| self.caller.manages(row)) {
                 let name = text(&row["name"]);
                 let shown = listed.remove(name).map(|item| (item["role"].as_str(), item["readsSecrets"] == true));
-                // The clock of the node decides whether it has expired.
-                let may_have_expired = shown.is_none() && !row["expiresAt"].is_null();
-                if shown != access_of(row, namespace) && !may_have_expired {
+                if shown == access_of(row, namespace) {
+                    continue;
+                }
+                if shown.is_some() || row["expiresAt"].is_null() {
                     return Err(format!("the access of the {kind} {name} must be {:?}", access_of(row, namespace)));
                 }
+                self.learned.excuses.grant(Exemption::ClockOfNode);
             }
             if let Some(name) = listed.keys().next() {
                 return Err(format!("it must not have the {kind} {name}"));

@@ -112,7 +112,7 @@ use real_time::{Bound, Shown};
 pub use replay::Audited;
 use replay::Executions;
 pub use request::{Content, Credential, Filter, Moment, Name, Op, Read, Request, Step, Write, is_within};
-pub use reviews::{HookTests, Machines, PageEnds, Polls, Reports};
+pub use reviews::{HookTests, Machines, PageEnds, Polls, Reports, items};
 pub use routes::Take;
 use serde_json::{Value, json};
 use state::{Cut, State};
@@ -277,6 +277,12 @@ impl Model {
         self.executions.effect_of(&exchange.id).is_some()
     }
 
+    /// The time of the changes that a request has made.
+    pub fn time_of_effect(&self, exchange: &Exchange) -> Option<WallTime> {
+        let at = self.executions.effect_of(&exchange.id)?;
+        Some(self.state.between(at.group(), at.index.0 - 1, at.index.0).last()?.stamp.time)
+    }
+
     /// The log entries at which timers have fired, each with the time of its timer.
     pub fn fired(&self) -> &[(LogId, WallTime)] {
         &self.executions.fired
@@ -397,6 +403,11 @@ impl Model {
             Op::Write(Write::RotateKeyring { .. }) => return self.check_rotation(exchange, told),
             Op::Write(Write::RollBack(..)) if !caller.may_see(&told.body) && !told.body["value"].is_null() => {
                 return Err("it must not show the secret".to_owned());
+            }
+            Op::Write(Write::RollBack(..))
+                if told.body["secret"] == true && told.body["value"].is_null() && caller.may_see(&told.body) =>
+            {
+                self.excuses().grant(Exemption::MasterKeys);
             }
             _ => {}
         }

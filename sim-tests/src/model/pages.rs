@@ -9,6 +9,7 @@ use super::environments::is_secret;
 use super::reads::Reading;
 use super::request::{Op, Read};
 use super::state::Cut;
+use crate::exemptions::Exemption;
 use crate::lookup::Lookup;
 
 /// What each cursor of a response stands for, by its text and principal.
@@ -113,7 +114,10 @@ impl Reading<'_> {
                 }
                 Place::Withheld if withheld.len() == count => return Err(format!("it must withhold {key}")),
                 Place::Withheld => {}
-                Place::Unknown => _ = found.next_if(|(_, found)| found["key"] == *key),
+                Place::Unknown => {
+                    self.learned.excuses.grant(Exemption::EqualSecrets);
+                    found.next_if(|(_, found)| found["key"] == *key);
+                }
             }
             position.next = item.number + 1;
         }

@@ -9,7 +9,7 @@ use super::access::Caller;
 use super::environments::is_secret;
 use super::logs::Logs;
 use super::pages::{Item, Position};
-use super::pattern::any;
+use super::pattern::some_text;
 use super::real_time::{Bound, Shown};
 use super::request::{Moment, Read, Request};
 use super::state::{Change, Cut, Id, State, revision, text};
@@ -140,7 +140,7 @@ impl Reading<'_> {
             let position = if let Read::Watch { from, .. } = read { &from[..] } else { &[] };
             return self.check_compacted(&told.body, position).map(|()| true);
         }
-        let is_foreign = moments.contains(&None) || matches!(read, Read::Watch { .. }) && self.logs.has_groups();
+        let is_foreign = moments.contains(&None);
         Ok(is(422, "different-groups") && is_foreign || is(400, "invalid-cursor") && self.has_foreign_cursor(read))
     }
 
@@ -199,7 +199,8 @@ impl Reading<'_> {
             Read::Keys => {
                 let rows = state.rows(Id::Key(String::new()), cut).filter_map(|(_, row)| row);
                 let items = Value::from_iter(rows.filter(|key| caller.manages(key)).cloned());
-                self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })))
+                let revision = self.told.version.map(|version| version.to_string());
+                self.check_all(&Expected::ok(json!({ "items": items, "revision": revision })))
             }
             Read::List { filter, fields } => self.check_list(filter, fields.as_deref(), position),
             Read::File(filter, format) => {
@@ -229,16 +230,24 @@ impl Reading<'_> {
             (Read::Quotas, Id::Quota(path)) => caller.reads(path),
             _ => false,
         };
+        // The only page of a list with `related` needs no other groups than those of its namespaces.
+        let is_read = |id: &Id| match (read, id) {
+            (Read::Namespaces(_, Some(related)), Id::Namespace(path)) if self.told.next_cursor().is_none() => {
+                let mut groups = related.split(',').map(|name| self.logs.owner(name)).chain([GroupId::MAIN]);
+                is_listed(id) && groups.any(|group| group == self.logs.owner(path))
+            }
+            _ => is_listed(id),
+        };
         if named.is_empty() && self.logs.has_groups() {
-            return self.check_etag_of_namespaces(is_listed);
+            return self.check_etag_of_namespaces(is_read);
         }
         let position = match self.continued() {
             Some(position) => position,
             None => {
                 let cut = Cut::from_iter(named.into_iter().chain([version]));
-                self.check_fresh(&cut, |change| is_listed(&change.id))?;
+                self.check_fresh(&cut, |change| is_read(&change.id))?;
                 if *read != Read::Quotas {
-                    state.check_moment(&cut, |change| is_listed(&change.id))?;
+                    state.check_moment(&cut, |change| is_read(&change.id))?;
                     self.note_etag_of_namespaces(&cut);
                 }
                 // Only the first page depends on `related`.
@@ -252,7 +261,7 @@ impl Reading<'_> {
         let rows = rows.filter_map(|(number, (id, row))| Some((number, row.filter(|_| is_listed(id))?)));
         if *read == Read::Quotas {
             let items = Value::from_iter(rows.filter_map(|(_, row)| state.quota(text(&row["path"]), cut)));
-            return self.check_all(&Expected::ok(json!({ "items": items, "revision": any() })));
+            return self.check_all(&Expected::ok(json!({ "items": items, "revision": some_text() })));
         }
         let omitted = self.omitted_namespaces(read, cut);
         let rows = rows.filter(|(_, row)| !omitted.contains(text(&row["path"])));

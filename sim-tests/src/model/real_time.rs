@@ -60,6 +60,13 @@ impl Shown {
         state.states(logs, group, least.unwrap_or(0), exchange.ended())
     }
 
+    /// The states of a group that an eventual read can find: its node does not go back. Oldest first.
+    pub fn since_shown(&self, state: &State, logs: &Logs, group: GroupId, exchange: &Exchange) -> Vec<Cut> {
+        let shown = self.before(exchange.node, exchange.began).filter(|version| version.group() == group);
+        let least = shown.map(|version| version.index.0).max().filter(|_| exchange.node.is_some());
+        state.states(logs, group, least.unwrap_or(0), exchange.ended())
+    }
+
     pub fn bounds(&self, logs: &Logs, exchange: &Exchange, told: &Answered) -> Vec<Bound> {
         let (request, mut bounds) = (&exchange.request, Vec::new());
         let mut add = |because, all: &mut dyn Iterator<Item = LogId>| {

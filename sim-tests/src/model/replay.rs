@@ -57,6 +57,8 @@ struct Replay<'a> {
     splits: Splits,
     /// The format level of group 0. No split happens below the oldest served one.
     level: Level,
+    /// Those of the current write.
+    excuses: Excuses,
 }
 
 type Receipt<'a> = (LogId, &'a Request, Expected);
@@ -116,6 +118,7 @@ impl Model {
             receipts: Default::default(),
             splits: Default::default(),
             level: Level::FIRST,
+            excuses: Excuses::default(),
         };
         let mut members = MemberAudit::default();
         let mut born_at = BTreeMap::new();
@@ -384,7 +387,7 @@ impl<'a> Replay<'a> {
     }
 
     fn writing<'w>(&'w mut self, caller: &'w Caller, stamp: &'w Stamp, checked: Option<&'w Checked>) -> Writing<'w> {
-        let Replay { state, logs, audited, splits, executions, .. } = self;
+        let Replay { state, logs, audited, splits, executions, excuses, .. } = self;
         let (floor, events) = (logs.floor(stamp.at.group(), stamp.at.index.0), audited.get(&stamp.at));
         let (took_effect, events) = (events.is_some(), events.map_or(&[][..], Vec::as_slice));
         Writing {
@@ -397,6 +400,7 @@ impl<'a> Replay<'a> {
             events,
             checked,
             logs,
+            excuses,
             planned: &splits.planned,
             is_splitting: stamp.at.group() == GroupId::MAIN
                 && (splits.is_copying() || (splits.is_sweeping(stamp.at) && !took_effect)),
@@ -456,7 +460,8 @@ impl<'a> Replay<'a> {
             condition: request.condition.clone(),
             ..self.writing(&caller, stamp, checked)
         };
-        let expected = writing.write(write).unwrap_or_else(|refusal| refusal);
+        let mut expected = writing.write(write).unwrap_or_else(|refusal| refusal);
+        expected.excuse = expected.excuse.or(self.excuses.take().pop_first());
         if expected.status == Expected::UNCHECKED {
             return None;
         } else if expected.status / 100 == 2 {

@@ -171,7 +171,7 @@ impl Model {
     fn states_read(&self, exchange: &Exchange, group: GroupId, namespace: &str) -> Vec<Cut> {
         match exchange.request.is_linearizable {
             true => self.shown.during(&self.state, &self.logs, namespace, exchange),
-            false => self.state.states(&self.logs, group, 0, exchange.ended()),
+            false => self.shown.since_shown(&self.state, &self.logs, group, exchange),
         }
     }
 

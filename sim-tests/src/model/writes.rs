@@ -13,10 +13,11 @@ use super::access::{Caller, grants_of, key_id};
 use super::environments::{is_secret, stored_bytes};
 use super::erasure;
 use super::logs::{Checked, Logs};
-use super::pattern::{any, optional};
+use super::pattern::{optional, some_text};
 use super::request::{Condition, Content, Grant, Name, Role, Write, is_within};
 use super::routes::Routes;
 use super::state::{Cut, Id, Stamp, State, revision, text};
+use crate::exemptions::Excuses;
 
 /// A log entry with a write that its caller may make.
 pub struct Writing<'a> {
@@ -40,6 +41,7 @@ pub struct Writing<'a> {
     pub override_reason: Option<&'a str>,
     /// For a policy, a hook, a grant or a change request.
     pub condition: Condition,
+    pub excuses: &'a Excuses,
 }
 
 impl Writing<'_> {
@@ -328,7 +330,7 @@ impl Writing<'_> {
     fn put_key(&mut self, action: &'static str, row: Value) -> Expected {
         let id = Id::Key(text(&row["name"]).to_owned());
         self.state.change(self.stamp, action, &innermost(&row), id.clone(), Some(row));
-        Expected::ok(json!({ "apiKey": self.state.latest(&id), "secret": any() }))
+        Expected::ok(json!({ "apiKey": self.state.latest(&id), "secret": some_text() }))
     }
 }
 

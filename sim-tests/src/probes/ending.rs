@@ -21,6 +21,7 @@ pub fn ending_of(cluster: &Cluster, events: &[Value]) -> Ending {
         boots: world.nodes().into_iter().map(|node| (node, world.boots(node))).collect(),
         drift: world.nodes().into_iter().map(|node| world.clock(node).largest_drift()).max().unwrap_or_default(),
         clock_error: world.nodes().into_iter().map(|node| world.clock(node).largest_error()).max().unwrap_or_default(),
+        clock_lag: world.nodes().into_iter().map(|node| world.clock(node).largest_lag()).max().unwrap_or_default(),
         latest_start: true_wall_at(world.clock_error()),
     };
     Ending {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::cluster::Cluster;
+use crate::cluster::leaders::newest_registry;
 use crate::confidential::ADMIN_KEY;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::laws::served;
@@ -33,4 +34,10 @@ pub async fn insist(onto: &Cluster, request: &Plain) -> Result<Answered, String>
         sleep(Duration::from_millis(50)).await;
     }
     Err(format!("the restored node does not serve {}", request.path))
+}
+
+/// The highest index up to which a group of a restored cluster has removed its history.
+pub fn highest_floor(onto: &Cluster) -> u64 {
+    let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
+    newest_registry(onto).ids().filter_map(floor_of).map(|floor| floor.index.0).max().unwrap_or(0)
 }

@@ -69,7 +69,7 @@ impl Course {
 
     async fn becomes_current(&self, program: &Program, scan: Scan<'_>, change: Option<&Plain>) -> Result<(), String> {
         let (leads, mut wanted) = (who_leads(scan.cluster), program.wanted(scan).await);
-        let (began, name) = (elapsed(), &program.name);
+        let (mut began, name) = (elapsed(), &program.name);
         let pauses = program.pauses();
         let after = change.map_or("the faults".to_owned(), |it| format!("{} {}", it.method, it.path));
         while wanted.is_some() && program.value() != wanted {
@@ -77,7 +77,8 @@ impl Course {
                 // A write whose client has given up can take effect late.
                 let newest = program.wanted(scan).await;
                 if std::mem::replace(&mut wanted, newest) != wanted {
-                    return Ok(());
+                    began = elapsed();
+                    continue;
                 }
                 let [held, wanted] = [program.value(), wanted].map(|it| shorten(&json!(it).to_string()));
                 return Err(format!(

@@ -46,8 +46,7 @@ impl Course {
         let members = cluster.members();
         let events =
             self.scans_audit(Scan { cluster, node: members[self.schedule.seed as usize % members.len()] }).await?;
-        self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
-        judge_rows(cluster, &self.laws)?;
+        self.checks_storage(cluster)?;
         for (process, _) in cluster.observe() {
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(cluster.world(), &process, true));
         }
@@ -64,6 +63,12 @@ impl Course {
         self.stop_if_violated()?;
         self.forgets(cluster, &erased).await?;
         Ok(events)
+    }
+
+    /// No node has stored or sent a secret in plain text, and the rows of each one are consistent.
+    pub(super) fn checks_storage(&self, cluster: &Cluster) -> Result<(), Stopped> {
+        self.laws.judge(elapsed(), plain_text::NAME, cluster.world().check_exposed());
+        judge_rows(cluster, &self.laws)
     }
 
     fn counts_rare_outcomes(&self, cluster: &Cluster, ending: &Ending) {

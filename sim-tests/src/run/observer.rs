@@ -63,9 +63,10 @@ impl Observer {
 
     fn look(&mut self) {
         let (seen, world) = (self.cluster.observe(), self.cluster.world().clone());
+        let gained = world.clock_gain();
         for (process, seen) in &seen {
             self.notices.observe(process, seen);
-            self.laws.observe(elapsed(), process, seen);
+            self.laws.observe(elapsed(), gained, process, seen);
             self.laws.judge(elapsed(), damage::NAME, damage::check_serving(&world, process, false));
             self.note_progress(process, seen);
             self.sample_node(process, seen);

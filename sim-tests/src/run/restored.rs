@@ -16,7 +16,7 @@ use crate::laws::rollouts::QUIET;
 use crate::laws::{restored, resumed, rows, served, sessions};
 use crate::model::Restored;
 use crate::plain::Plain;
-use crate::probes::restored::{insist, restart};
+use crate::probes::restored::{highest_floor, insist, restart};
 use crate::probes::{Stopped, check_rows};
 use crate::runtime::{elapsed, sleep};
 use crate::scenes::When;
@@ -56,8 +56,7 @@ impl Course {
         let (changes, hooks) = self.scans_reviews(scan).await?;
         self.gives_no_overlay(scan, &changes).await?;
         let events = self.scans_audit(scan).await?;
-        let floor_of = |group| onto.node(RESTORED)?.1.history(group, u64::MAX)?.floor;
-        let floor = newest_registry(&onto).ids().filter_map(floor_of).map(|it| it.index.0).max().unwrap_or(0);
+        let floor = highest_floor(&onto);
         let judged = resumes(cluster, &onto, revision, &events).await;
         self.laws.judge(elapsed(), resumed::NAME, judged);
         let judged = self.has_new_tokens(&onto, revision).await;

@@ -11,7 +11,7 @@ use crate::cluster::leaders::{group_now, newest_registry};
 use crate::laws::resumed;
 use crate::model::{Answered, Credential, Op, Read};
 use crate::plain::Plain;
-use crate::probes::restored::insist;
+use crate::probes::restored::{highest_floor, insist};
 use crate::probes::revision;
 
 /// Of each kind, so many requests are sent again on each side of the backup, in each group.
@@ -88,7 +88,11 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: 
             if backup.group() != GroupId::MAIN {
                 old.world().trace.count("pages and watches of other groups resumed after a restore");
             }
-            resumed::check(backup, position, &before, &now).map_err(|what| format!("GET {}: {what}", plain.path))?;
+            // A split may have separated a namespace from the parents that it had.
+            let splits = newest_registry(onto).groups.values().map(|group| group.birth.index.0).max();
+            let floor = highest_floor(onto).max(splits.filter(|_| plain.path.contains("effective=true")).unwrap_or(0));
+            resumed::check(backup, floor, position, &before, &now)
+                .map_err(|what| format!("GET {}: {what}", plain.path))?;
         }
     }
     Ok(())

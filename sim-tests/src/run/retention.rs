@@ -34,7 +34,7 @@ pub(super) fn watch(cluster: &Cluster, limits: History, laws: &Laws) -> madsim::
                     }
                     let law = of_groups.get_mut(&group).expect("each group has its law");
                     if let Some(kept) = serving.history(group, law.unseen_from()) {
-                        let judged = law.observe(elapsed(), node, &kept);
+                        let judged = law.observe(elapsed(), cluster.world().clock_gain(), node, &kept);
                         laws.judge(elapsed(), retention::NAME, judged.map_err(|what| format!("group {group}: {what}")));
                     }
                 }

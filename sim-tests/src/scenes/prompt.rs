@@ -69,8 +69,10 @@ pub(super) async fn watches(stage: &mut Stage) -> Checked {
     };
     let written = stage.ask(stage.leader, write.within(PATIENCE)).await;
     let heard = try_join_all(listening).await?;
-    if written.is_none_or(|told| !told.status.is_success()) {
-        Err(Undecided::Needs("its two namespaces in one group"))?;
+    match written {
+        Some(told) if told.status.is_success() => {}
+        Some(told) if told.slug() == "different-groups" => Err(Undecided::Needs("its two namespaces in one group"))?,
+        told => stage.without_election(Err(format!("the write for the watches gets {told:?}")))?,
     }
     for (node, heard) in heard {
         stage.without_election(match heard {

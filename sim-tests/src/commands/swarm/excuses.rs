@@ -5,10 +5,24 @@ use std::fmt::{self, Write as _};
 use crate::commands::columns::grouped;
 use crate::exemptions::{Counts, Gap, TABLE};
 
-/// A kind of response is named if more than this percentage of its cases is excused.
-const EXCUSED_PERCENT_MAX: u64 = 1;
+/// A small swarm may have this many excuses of a row beyond its limit.
+const CHANCE: u64 = 3;
 
-/// Writes how many responses each row has excused, and the kinds of responses that are excused too often.
+/// Each row for responses, with the number that it has excused, and the most that it may.
+fn uses(counts: &Counts) -> impl Iterator<Item = (&'static str, u64, u64)> {
+    TABLE.iter().filter_map(|row| {
+        let Gap::Responses { of, per_100k_max } = row.gap else { return None };
+        let cases: u64 = counts.0.iter().filter(|(kind, _)| kind.starts_with(of)).map(|(_, cases)| cases.all).sum();
+        Some((row.name, counts.of_row(row), CHANCE + cases * per_100k_max / 100_000))
+    })
+}
+
+/// The rows that have excused more responses than they may.
+pub fn overused(counts: &Counts) -> Vec<&'static str> {
+    uses(counts).filter(|(_, excused, limit)| excused > limit).map(|(name, ..)| name).collect()
+}
+
+/// Writes how many responses each row has excused.
 pub fn write(text: &mut String, counts: &Counts) -> fmt::Result {
     if counts.0.is_empty() {
         return Ok(());
@@ -16,15 +30,8 @@ pub fn write(text: &mut String, counts: &Counts) -> fmt::Result {
     let all = counts.0.values().map(|cases| cases.all).sum();
     let excused = counts.0.values().map(|cases| cases.excused).sum();
     writeln!(text, "  excused    {} of {} responses, by the rows of exemptions.rs:", grouped(excused), grouped(all))?;
-    for row in TABLE.iter().filter(|row| matches!(row.gap, Gap::Responses)) {
-        writeln!(text, "  {:>10}  {}", grouped(counts.of_row(row)), row.name)?;
-    }
-    for (kind, cases) in &counts.0 {
-        if cases.excused * 100 > cases.all * EXCUSED_PERCENT_MAX {
-            let percent = cases.excused as f64 * 100.0 / cases.all as f64;
-            let rows = Vec::from_iter(cases.rows.iter().map(|(row, count)| format!("{row} {}", grouped(*count))));
-            writeln!(text, "    often    {kind}: {percent:.1} % of {} ({})", grouped(cases.all), rows.join(", "))?;
-        }
+    for (name, excused, limit) in uses(counts) {
+        writeln!(text, "  {:>10}  {name}, of at most {}", grouped(excused), grouped(limit))?;
     }
     Ok(())
 }
@@ -35,22 +42,21 @@ mod tests {
     use crate::exemptions::Exemption;
 
     #[test]
-    fn rows_are_summed_over_runs_and_a_kind_is_named_above_one_percent() {
+    fn a_row_is_overused_beyond_its_share_of_its_kind_in_all_runs() {
         let mut run = Counts::default();
-        for _ in 0..99 {
+        for _ in 0..98 {
+            run.count("harmless rollout".to_owned(), &[].into());
             run.count("read Entry".to_owned(), &[].into());
         }
-        run.count("read Entry".to_owned(), &[Exemption::Damage].into());
-        run.count("read List".to_owned(), &[].into());
-        run.count("read List".to_owned(), &[Exemption::Damage, Exemption::ClockOfNode].into());
-        let mut counts = run.clone();
-        counts.add(&run);
-
+        for _ in 0..2 {
+            run.count("harmless rollout".to_owned(), &[Exemption::FalseAlarm].into());
+        }
+        let mut counts = Counts::default();
+        (0..3).for_each(|_| counts.add(&run));
         let mut text = String::new();
         write(&mut text, &counts).unwrap();
-        assert!(text.starts_with("  excused    4 of 204 responses"), "{text}");
-        assert!(text.contains(" 4  Damage\n") && text.contains(" 0  Unavailable\n"), "{text}");
-        assert!(text.ends_with("    often    read List: 50.0 % of 4 (ClockOfNode 2, Damage 2)\n"), "{text}");
-        assert!(!text.contains("read Entry"), "{text}");
+        assert!(text.contains(" 6  FalseAlarm, of at most 6\n") && overused(&counts).is_empty(), "{text}");
+        counts.add(&run);
+        assert_eq!(overused(&counts), ["FalseAlarm"]);
     }
 }

@@ -27,6 +27,8 @@ use crate::schedule::{GROUP_SEEDS, LIVENESS_SEEDS, Schedule};
 
 /// The maximum number of seeds to keep as files for each law or other failure.
 const KEPT_EACH: u64 = 3;
+/// The limits of the exemptions are for the usual mix, which takes this many seeds.
+const PLAIN_SEEDS_MIN: u64 = 100;
 /// The number of events to keep from the trace of a seed that does not end, before and after the point where it
 /// stopped.
 const LAST_EVENTS: u64 = 100_000;
@@ -34,7 +36,7 @@ const LAST_EVENTS: u64 = 100_000;
 const EXIT_CODES: &str = "\
 Exit codes:
   0  all laws held in all seeds
-  1  a law was violated
+  1  a law was violated, or an exemption excuses too many responses
   2  the simulator itself failed
   3  nothing can be concluded: a seed did not end, or not all seeds that were asked for were run in the time given, or no
      seed tried anything, or (with --cold-fails) a coverage point stayed cold";
@@ -135,6 +137,12 @@ impl Arguments {
         }
         if let Some(seed) = tally.laws.values().filter_map(|seeds| seeds.first()).min() {
             println!("{}", self.forced.seed(*seed).next_steps());
+        }
+        let is_plain = self.forced.argument().is_none() && from < GROUP_SEEDS.start && tally.done >= PLAIN_SEEDS_MIN;
+        let overused = excuses::overused(&tally.responses);
+        if is_plain && !overused.is_empty() {
+            println!("VIOLATED: these exemptions excuse too many responses: {}", overused.join(", "));
+            return ExitCode::from(1);
         }
         ExitCode::from(tally.code(missing > 0, self.cold_fails))
     }

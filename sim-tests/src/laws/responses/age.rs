@@ -41,10 +41,13 @@ impl Acknowledgments {
         let Some((acknowledged, lacking)) = all.get(all.partition_point(|(_, it)| *it <= version)) else {
             return Ok(());
         };
-        // A node measures with its own clocks, and after a start with the times of others.
-        let clock_error = served.world.nodes().into_iter().map(|node| served.world.clock(node).largest_error()).sum();
         let timeout = Duration::from_millis(served.schedule.knobs.election_timeout_ms.1);
         let told = served.header("x-confman-stale-ms").and_then(|ms| ms.parse().ok()).map(Duration::from_millis);
+        // A replica of group 0 is current by its monotonic clock. After a start, it takes its age from wall clocks.
+        let clock_error = match told.is_none() && version.group() == GroupId::MAIN {
+            true => served.world.nodes().into_iter().map(|node| served.world.clock(node).largest_drift()).sum(),
+            false => served.world.clock_error(),
+        };
         let age = served.began.saturating_sub(*acknowledged);
         let checked = Staleness::new(timeout, PRECISION.saturating_add(clock_error)).check_read(age, told);
         checked.map_err(|what| format!("{what}: it has {version}, and not {lacking}"))

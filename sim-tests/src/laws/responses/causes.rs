@@ -1,9 +1,14 @@
 //! A node blames only what has happened.
 
-use serde_json::Value;
+use std::time::Duration;
+
+use serde_json::{Value, json};
 
 use super::Served;
 use crate::host::files::DiskFault;
+use crate::laws::Laws;
+use crate::model::items;
+use crate::runtime::elapsed;
 use crate::schedule::{Expect, Scene, Schedule};
 use crate::world::{RESTORED, World};
 
@@ -11,6 +16,10 @@ use crate::world::{RESTORED, World};
 pub const REFUSALS: &str = "a refusal names its true cause";
 /// Source: the guide on alarms.
 pub const ALARMS: &str = "an alarm names only what has happened";
+
+/// Whether these had a cause is known only at the end of a run, from the samples of all nodes.
+const OF_OUTAGES: [&str; 7] =
+    ["no-majority", "no-leader", "no-progress", "catching-up", "unreachable", "cut-off", "link-broken"];
 
 pub(super) fn check_refusal(served: &Served<'_>, slug: &str) -> Result<(), String> {
     let past = Past { world: served.world, schedule: served.schedule };
@@ -27,24 +36,63 @@ pub(super) fn check_refusal(served: &Served<'_>, slug: &str) -> Result<(), Strin
     if has_cause { Ok(()) } else { Err(format!("it is refused with {slug}, and {missing}")) }
 }
 
-pub(super) fn check_response(served: &Served<'_>) -> Result<(), String> {
-    if served.path() != "/api/v1/cluster" {
-        return Ok(());
+impl Laws {
+    /// Checks the alarms and the warnings in a response to `GET /cluster`, which was requested at `began`.
+    pub fn report(&self, world: &World, schedule: &Schedule, began: Duration, report: &Value) {
+        let past = Past { world, schedule };
+        for alarm in alarms(report) {
+            let kind = alarm["kind"].as_str().unwrap_or_default();
+            if OF_OUTAGES.contains(&kind) {
+                self.lock().circumstances.outages.push((began..elapsed(), alarm.to_string()));
+            } else if !past.explains(kind, &numbers(&alarm["nodes"])) {
+                self.judge(elapsed(), ALARMS, Err(format!("nothing has happened that explains {alarm}")));
+            }
+        }
+        self.judge(elapsed(), ALARMS, check_leaders(report));
     }
-    let report = serde_json::from_slice(served.response.body()).unwrap_or_default();
-    check_alarms(served.world, served.schedule, &report)
 }
 
-/// Checks the alarms and the warnings in a response to `GET /cluster`.
-pub fn check_alarms(world: &World, schedule: &Schedule, report: &Value) -> Result<(), String> {
-    let past = Past { world, schedule };
-    for alarm in ["alarms", "warnings"].into_iter().filter_map(|list| report[list].as_array()).flatten() {
-        let named = Vec::from_iter(alarm["nodes"].as_array().into_iter().flatten().filter_map(Value::as_u64));
-        if !past.explains(alarm["kind"].as_str().unwrap_or_default(), &named) {
-            return Err(format!("nothing has happened that explains {alarm}"));
+fn alarms(report: &Value) -> impl Iterator<Item = &Value> {
+    items(&report["alarms"]).iter().chain(items(&report["warnings"]))
+}
+
+fn numbers(list: &Value) -> Vec<u64> {
+    items(list).iter().filter_map(Value::as_u64).collect()
+}
+
+/// A group without a leader has the alarm `no-leader` if a majority of its voters responds, and else `no-majority`.
+fn check_leaders(report: &Value) -> Result<(), String> {
+    let has = |kind: &str, node: &Value| {
+        alarms(report).any(|alarm| alarm["kind"] == kind && items(&alarm["nodes"]).contains(node))
+    };
+    // The members refuse such a node, so it knows nothing about them.
+    if has("not-a-member", &report["node"]) {
+        return Ok(());
+    }
+    let members = items(&report["nodes"]);
+    let voters: Vec<&Value> = members.iter().filter(|it| it["voter"] == true).map(|it| &it["node"]).collect();
+    let only_group = [json!({ "group": 0, "voters": voters })];
+    let groups = report["groups"].as_array().map_or(&only_group[..], Vec::as_slice);
+    let mut expected = Vec::new();
+    for group in groups.iter().filter(|group| group["state"] != "preparing") {
+        let replica_of = |node: &Value| {
+            let member = members.iter().find(|member| member["node"] == *node)?;
+            items(&member["groups"]).iter().find(|replica| replica["group"] == group["group"])
+        };
+        let has_leader = members.iter().filter_map(|it| replica_of(&it["node"])).any(|it| it["leader"].is_u64());
+        let voters = items(&group["voters"]);
+        let responding = voters.iter().filter(|voter| replica_of(voter).is_some() && !has("state-damaged", voter));
+        if !has_leader && !voters.is_empty() {
+            expected.push(if 2 * responding.count() > voters.len() { "no-leader" } else { "no-majority" });
         }
     }
-    Ok(())
+    let kinds = alarms(report).filter_map(|alarm| alarm["kind"].as_str());
+    let found: Vec<&str> = kinds.filter(|kind| ["no-leader", "no-majority"].contains(kind)).collect();
+    if found == expected {
+        Ok(())
+    } else {
+        Err(format!("its alarms must be {expected:?}, and are {found:?}: {report}"))
+    }
 }
 
 /// What has happened to the machines so far, and what the schedule does to them.
@@ -80,9 +128,7 @@ impl Past<'_> {
             "upgrade-unfinished" => self.is_upgraded(),
             "not-a-member" => self.has_outsiders(),
             "hooks-paused" => self.world.incarnation(RESTORED) > 0,
-            // Any fault can lead to these. Liveness mode checks whom they name.
-            "no-majority" | "no-leader" | "no-progress" | "catching-up" | "unreachable" | "cut-off" => true,
-            "link-broken" | "link-unstable" | "link-mtu" | "slow-link" => true,
+            "link-unstable" | "link-mtu" | "slow-link" => self.had_trouble_between(named),
             "issuer-keys-missing" => each(&|node| self.world.issuer.has_ever_failed(node)),
             // The model checks the changes.
             "change-failed" | "change-overdue" => self.schedule.workload.has_reviews(),
@@ -114,7 +160,17 @@ impl Past<'_> {
             let was_hurt = (0..=self.world.incarnation(*node)).any(|number| disk.has_hurt(number));
             was_hurt || self.world.shelf(*node).has_changed_row()
         };
-        self.schedule.expect != Expect::Holds || nodes.iter().any(has_error)
+        matches!(self.schedule.expect, Expect::DetectAndStop { node } if nodes.contains(&node))
+            || nodes.iter().any(has_error)
+    }
+
+    /// Whether a fault has delayed or broken a link between two of these nodes.
+    fn had_trouble_between(&self, nodes: &[u64]) -> bool {
+        let (world, disturbed) = (self.world, self.world.net.disturbed());
+        let was_silent = |node: u64| world.boots(node).len() > 1 || world.paused_until(node).is_some();
+        let is_disturbed =
+            |node| nodes.iter().any(|other| disturbed.between(node, *other, &(Duration::ZERO..elapsed())));
+        nodes.iter().any(|node| was_silent(*node) || is_disturbed(*node))
     }
 
     fn has_outsiders(&self) -> bool {

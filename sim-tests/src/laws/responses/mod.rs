@@ -119,6 +119,10 @@ fn slug(problem: &Value) -> &str {
 impl Laws {
     /// Checks a response. `event` is its request in the trace.
     pub fn response(&self, served: &Served<'_>, event: Option<u64>) {
+        if served.path() == "/api/v1/cluster" && served.status() == 200 {
+            let report = serde_json::from_slice(served.response.body()).unwrap_or_default();
+            self.report(served.world, served.schedule, served.began, &report);
+        }
         let problem = served.problem();
         let mut inner = self.lock();
         inner.refusals.add(served.process, slug(&problem));
@@ -133,7 +137,6 @@ impl Laws {
             (form::NAME, form::check(served, &problem)),
             (privacy::NAME, privacy::check(served)),
             (causes::REFUSALS, causes::check_refusal(served, slug(&problem))),
-            (causes::ALARMS, causes::check_response(served)),
             (times::NAME, times::check(served, slug(&problem), &inner.credentials)),
             (age::NAME, inner.acknowledgments.check(served)),
         ];

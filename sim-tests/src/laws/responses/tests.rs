@@ -134,12 +134,25 @@ fn refusals_and_alarms_need_a_cause() {
 }
 
 #[test]
+fn the_voters_that_respond_decide_the_alarm_of_a_missing_leader() {
+    let report = |responding: u64, kind: &str| {
+        let groups = |node| if node <= responding { json!([{ "group": 0 }]) } else { json!([]) };
+        let nodes = [1, 2, 3].map(|node| json!({ "node": node, "voter": true, "groups": groups(node) }));
+        success("/api/v1/cluster", json!({ "nodes": nodes, "warnings": [{ "kind": kind }] }))
+    };
+    only_the_second_violates(causes::ALARMS, report(1, "no-majority"), report(2, "no-majority"));
+    only_the_second_violates(causes::ALARMS, report(2, "no-leader"), report(1, "no-leader"));
+    assert_eq!(report(1, "unreachable").violates(), [causes::ALARMS]);
+}
+
+#[test]
 fn a_wait_is_neither_too_short_nor_too_long() {
     let empty = |took_ms| {
         Case { took_ms, ..success("/api/v1/watch?wait=1s", r#"{"events":[]}"#) }
             .with("content-type", "application/json")
     };
     only_the_second_violates(times::NAME, empty(1_000), empty(500));
+    only_the_second_violates(times::NAME, empty(1_000), empty(7_000));
     let refused = |took_ms| Case { took_ms, ..problem("/api/v1/config/a?timeout=300ms", 503, "no-leader") };
     only_the_second_violates(times::NAME, refused(300), refused(900));
 }

@@ -85,8 +85,20 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let timeout = served.duration("timeout").unwrap_or(longest).min(longest);
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
     let limit = timeout + wait + held + gateway + clock_error + PRECISION;
-    if has_given_up && !was_paused && took > limit + credentials.allowance(served) {
+    let is_late = !was_paused && took > limit + credentials.allowance(served);
+    if has_given_up && is_late {
         return Err(format!("it is refused after {took:?}, with a timeout of {timeout:?}"));
+    }
+    let has_good_disk = served.world.disk(served.process.node).past_faults().is_empty();
+    if has_nothing_new(served) && has_good_disk && is_late {
+        return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
+    }
+    // The check of a credential and the search for a replica have shorter limits of their own.
+    let needs_only_a_version =
+        served.schedule.groups.is_none() && !served.has_cluster_key() && served.parameter("ticket").is_none();
+    let is_early = took + clock_error + PRECISION < timeout && !served.is_stopping;
+    if has_given_up && needs_only_a_version && served.says("has not applied version") && is_early {
+        return Err(format!("it is refused after {took:?}, before its timeout of {timeout:?}"));
     }
     Ok(())
 }

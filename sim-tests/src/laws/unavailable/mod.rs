@@ -72,6 +72,8 @@ pub struct Circumstances {
     pub failures: BTreeMap<String, Failure>,
     /// The node and the time of each verification of the audit log.
     pub verifications: Vec<(u64, Range<Duration>)>,
+    /// The alarms that say that a node or a leader is missing, each with the time of its report.
+    pub outages: Vec<(Range<Duration>, String)>,
 }
 
 /// What the law has found for a failure.
@@ -108,6 +110,16 @@ impl Circumstances {
             trace.count_response(format!("status {}", failure.status), &excuses.take());
         }
         Ok(())
+    }
+
+    /// Checks that no alarm of an outage is from a time in which all members were healthy and connected.
+    pub fn check_outages(&self) -> Result<(), String> {
+        match self.outages.iter().find(|(during, _)| !self.reachable(during.clone()).is_empty()) {
+            Some((during, alarm)) => {
+                Err(format!("at {during:.3?}, all members are healthy, and a node reports {alarm}"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Records a failure, unless nobody samples its cluster, as in a drill.

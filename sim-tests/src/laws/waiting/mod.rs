@@ -99,8 +99,12 @@ impl Abilities {
             let Some(needs) = needs.filter(|_| wait.until > wait.since + WITHIN) else { continue };
             let Some(last) = applied(wait.until + REPORTS_WITHIN) else { continue };
             let what = match self.judge(wait, &needs) {
-                Ok(kind) => {
-                    judged.extend(kind);
+                Ok(Some(kind)) => {
+                    judged.push(kind);
+                    continue;
+                }
+                Ok(None) => {
+                    model.excuses().grant(Exemption::WaitNearFault);
                     continue;
                 }
                 Err(what) => what,

@@ -9,6 +9,7 @@ use serde_json::json;
 
 use super::reach::is_of_node;
 use super::{items, warnings_of};
+use crate::exemptions::Exemption;
 use crate::model::pattern::Variables;
 use crate::model::pure;
 use crate::model::reads::Reading;
@@ -93,6 +94,10 @@ impl Reading<'_> {
             // A split is in its way.
             self.logs.has_groups()
         };
-        if is_possible { Ok(()) } else { Err(format!("it has no reason to say: {message}")) }
+        if !is_possible {
+            return Err(format!("it has no reason to say: {message}"));
+        }
+        self.learned.excuses.grant(Exemption::Unchecked);
+        Ok(())
     }
 }

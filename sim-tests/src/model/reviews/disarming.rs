@@ -99,9 +99,6 @@ impl Model {
         if let Some(id) = found.difference(&unconfirmed(state, &cut, is_earlier)).next() {
             return Err(format!("it must not warn of the revert of {id}"));
         }
-        if self.may_lack_warnings(exchange, found.len()) {
-            return Ok(());
-        }
         let is_disarmed =
             |it: &Value| is_earlier(it) && written.iter().any(|(name, is_set)| disarms(it, name, *is_set));
         for id in unconfirmed(state, &cut, is_disarmed).difference(&found) {
@@ -109,7 +106,9 @@ impl Model {
             let steps = state.changes(&Id::Change(id.clone())).filter(|it| !cut.has(it.stamp.at));
             let mut entries = steps.filter_map(|it| logs.entry(it.stamp.at));
             if !entries.any(|entry| entry.seen <= exchange.ended()) {
-                return Err(format!("it must warn that it disarms the revert of {id}"));
+                let names: Vec<&Name> = written.iter().map(|(name, _)| *name).collect();
+                let what = format!("it must warn that it disarms the revert of {id}");
+                return self.lacks_warning(exchange, header, &names, what);
             }
         }
         Ok(())

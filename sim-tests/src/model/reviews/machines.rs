@@ -21,6 +21,8 @@ pub struct Machines {
     pub drift: Duration,
     /// By how much a wall clock can be wrong.
     pub clock_error: Duration,
+    /// By how much a wall clock can be behind.
+    pub clock_lag: Duration,
     /// No clock has been ahead of one that showed this at the start of the run.
     pub latest_start: WallTime,
 }

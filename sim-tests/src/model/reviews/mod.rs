@@ -64,6 +64,6 @@ fn matches(pattern: &str, text: &str) -> bool {
 }
 
 /// The items of an array. Any other value has none.
-pub(super) fn items(value: &serde_json::Value) -> &[serde_json::Value] {
+pub fn items(value: &serde_json::Value) -> &[serde_json::Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -6,6 +6,8 @@ use serde_json::Value;
 
 use super::items;
 use super::policies::Policies;
+use super::warnings::WAIT_MIN;
+use crate::exemptions::Exemption;
 use crate::model::state::{Cut, Id, text};
 use crate::model::{Answered, Exchange, Model};
 
@@ -36,7 +38,13 @@ impl Model {
         }
         let cuts = self.states_of_request(path, exchange);
         let parent = path.rsplit_once('/').map(|(parent, _)| parent);
-        let is_complete = !self.may_lack_warnings(exchange, 0);
+        let lacks = |what: String| {
+            if !self.logs.has_groups() && exchange.ended() < exchange.began + WAIT_MIN {
+                return Err(what);
+            }
+            self.excuses().grant(Exemption::Unchecked);
+            Ok(())
+        };
 
         let is_below_stages = |cut: &Cut| {
             policy["rollout"].is_object() && Policies::above(&self.state, cut, parent).required_plan().is_some()
@@ -44,8 +52,8 @@ impl Model {
         if has(BELOW_STAGES) && !cuts.iter().any(is_below_stages) {
             return Err("it has no stages, or no policy above it requires stages".to_owned());
         }
-        if !has(BELOW_STAGES) && is_complete && cuts.iter().all(is_below_stages) {
-            return Err(format!("it must warn that a policy above it {BELOW_STAGES}"));
+        if !has(BELOW_STAGES) && cuts.iter().all(is_below_stages) {
+            return lacks(format!("it must warn that a policy above it {BELOW_STAGES}"));
         }
 
         let is_open = |source: &str, cut: &Cut| self.is_less_protected(source, policy, cut);
@@ -55,12 +63,12 @@ impl Model {
             return Err(format!("it warns of {source}, whose policies demand as much"));
         }
         let is_for_spring = policy["spring"] != false && !self.has_setting("protocols.spring", "off");
-        let Some(application) = parent.filter(|_| is_complete && is_for_spring) else {
+        let Some(application) = parent.filter(|_| is_for_spring) else {
             return Ok(());
         };
         let exists = |cut: &Cut| self.state.row(&Id::Namespace(application.to_owned()), cut).is_some();
         if !named.contains(&application) && cuts.iter().all(|cut| exists(cut) && is_open(application, cut)) {
-            return Err(format!("it must warn that Spring also reads {application}, whose policies demand less"));
+            return lacks(format!("it must warn that Spring also reads {application}, whose policies demand less"));
         }
         Ok(())
     }

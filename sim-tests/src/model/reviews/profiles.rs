@@ -7,6 +7,7 @@ use confman_core::model::{Findings, Protection, SpringMode};
 use serde_json::json;
 
 use super::policies::Policies;
+use crate::exemptions::Exemption;
 use crate::model::pattern::any;
 use crate::model::request::{Role, is_within};
 use crate::model::state::{Cut, State};
@@ -111,7 +112,7 @@ impl Writing<'_> {
             return Ok(overridden);
         }
         if self.stamp.is_dry_run {
-            // No log entry says what its node has found in the other groups.
+            self.excuses.grant(Exemption::DryRuns);
             let refusal = Expected::problem(409, "weak-source").with("policy", any());
             return if self.stamp.is_weak_source { Err(refusal) } else { Ok(overridden) };
         }

@@ -8,7 +8,9 @@ use confman_core::base::{GroupId, LogId};
 use serde_json::Value;
 
 use super::{changes, hooks};
+use crate::exemptions::Exemption;
 use crate::model::access::{Caller, key_id};
+use crate::model::environments::is_secret;
 use crate::model::pattern::{any, some_text};
 use crate::model::reads::Reading;
 use crate::model::request::{Op, Read, Write, is_within};
@@ -134,6 +136,9 @@ impl Reading<'_> {
         rows.retain(|(id, row)| {
             let group = group_of(state, logs, id);
             let is_optional = may_be_removed(logs, id, row, cut.index(group).max(cut.index(GroupId::MAIN)));
+            if is_optional {
+                self.learned.excuses.grant(Exemption::RemovedHistory);
+            }
             !is_optional && is_asked(id, row) || told.items().iter().any(|item| item["id"] == row["id"])
         });
         if told.items().len() > self.request.limit || after.is_some() && after == until {
@@ -158,17 +163,19 @@ impl Model {
         else {
             return false;
         };
-        let rows = |id: &Id| Vec::from_iter(self.state.changes(id).map(|change| change.after.as_deref()));
         match (write, told.status.as_u16()) {
             // Clients know only the ids of committed change requests.
             (Write::Step(id, _), 404) => {
                 let id = Id::Change(id.clone());
-                let floor = self.logs.floor_by(group_of(&self.state, &self.logs, &id), exchange.ended());
+                let group = group_of(&self.state, &self.logs, &id);
+                let floor = self.logs.floor_by(group, exchange.ended());
                 let is_gone = self.state.latest(&id).is_none_or(|row| changes::may_be_removed(row, floor));
-                is_gone || rows(&id).into_iter().flatten().any(|row| !is_visible(&id, row, caller))
+                let states = self.shown.since_shown(&self.state, &self.logs, group, exchange);
+                is_gone
+                    || states.iter().filter_map(|cut| self.state.row(&id, cut)).any(|row| !is_visible(&id, row, caller))
             }
             (Write::SetPolicy { is_forced: false, .. } | Write::SetNamespace { .. }, 422) => {
-                self.may_violate(exchange, write, told)
+                told.slug() == "schema-violation" && self.may_violate(exchange, write, told)
             }
             // `hooks/testing.rs` checks the result.
             (Write::TestHook(name), status @ (200 | 404)) if self.secrets.refusals(&exchange.request).is_empty() => {
@@ -221,10 +228,13 @@ impl Model {
             // The past of a secret is hidden for as long as the history has that secret.
             let found = restored.changes.iter().find(|change| change["id"] == row["id"]).unwrap_or(&Value::Null);
             for (n, item) in super::items(&row["diff"]).iter().enumerate() {
-                let since = revision(&item["base"]);
-                let is_kept = state.has_secret_above(&self.logs, &changes::name(item), since, cut, restored.floor);
+                let (name, since) = (changes::name(item), revision(&item["base"]));
+                let may_be_lost = !state.row(&Id::Entry(name.clone()), cut).is_some_and(is_secret)
+                    && state.has_secret_after(&self.logs, &name, since, cut)
+                    && !state.has_secret_above(&self.logs, &name, since, cut, restored.floor);
                 for member in ["base", "proposed"] {
-                    if !is_kept && item[member].is_object() && found["diff"][n][member]["secret"] != true {
+                    if may_be_lost && item[member].is_object() && found["diff"][n][member]["secret"] != true {
+                        self.learned.excuses.grant(Exemption::RemovedHistory);
                         shown["diff"][n][member] = item[member].clone();
                     }
                 }

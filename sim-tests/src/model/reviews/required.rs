@@ -15,6 +15,7 @@ use super::items;
 use super::policies::Policies;
 use super::rollouts::bake;
 use super::steps::require;
+use crate::exemptions::Exemption;
 use crate::model::pattern::any;
 use crate::model::request::{Draft, Name, Role};
 use crate::model::state::{Id, text};
@@ -143,6 +144,7 @@ impl Writing<'_> {
     /// The verdict of its node, unless a key was written after that.
     fn verdict<'n>(&self, names: impl IntoIterator<Item = &'n Name>) -> Option<Verdict> {
         if self.stamp.is_dry_run {
+            self.excuses.grant(Exemption::DryRuns);
             return (!self.stamp.is_forbidden).then_some(Verdict::Repair);
         }
         let Some(Hindsight::Judged { at, verdict }) = self.logs.entry(self.stamp.at)?.hindsight else { return None };

@@ -15,7 +15,7 @@ use super::policies::Policies;
 use super::required::{is_weaker, plan_of_policy};
 use super::steps::{Stepped, enter, push, require};
 use crate::model::Expected;
-use crate::model::pattern::{some_text, variable};
+use crate::model::pattern::variable;
 use crate::model::request::{Step, is_within};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::writes::Writing;
@@ -212,8 +212,8 @@ impl Writing<'_> {
     }
 
     fn must_roll_alone(&self, change: &Value) -> Result<(), Expected> {
-        require(self.blocker(change).is_null(), 409, "change-conflict")
-            .map_err(|it| it.with("blockingChange", some_text()))
+        let blocker = self.blocker(change);
+        require(blocker.is_null(), 409, "change-conflict").map_err(|refusal| refusal.with("blockingChange", blocker))
     }
 
     /// The id of the first rollout that is in the way.

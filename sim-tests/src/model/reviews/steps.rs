@@ -76,7 +76,7 @@ impl Writing<'_> {
         if changes::may_be_removed(&before, self.floor) {
             require(self.has_many_to_remove(), 404, "not-found")?;
             if !self.took_effect {
-                return Err(Expected::unsure(Exemption::ClosedChanges));
+                return Err(Expected::unsure(Exemption::RemovedHistory));
             }
         }
         require(changes::is_readable(&before, self.caller), 404, "not-found")?;

@@ -120,7 +120,15 @@ impl Reading<'_> {
         {
             return Err(format!("it must not have {}", brief(wrong)));
         }
-        let required = in_all(&states, |cut| of_policy(state, cut, self.caller, prefix, policy));
+        let required = in_all(&states, |cut| {
+            let mut all = of_policy(state, cut, self.caller, prefix, policy);
+            let exists = |path: &&str| state.row(&Id::Namespace((*path).to_owned()), cut).is_some();
+            for namespace in state.namespaces().filter(|path| is_within(path, prefix)).filter(exists) {
+                let missing = items(&policy["required"]).iter().filter(|key| lacks(namespace, key, cut));
+                all.extend(missing.map(|key| (namespace.to_owned(), text(key).to_owned())));
+            }
+            all
+        });
         match required.difference(&found.iter().map(changes::name).collect()).next() {
             Some(name) if self.told.body["hasMore"] == false => Err(format!("it lacks {name:?}")),
             _ if self.told.body["hasMore"] == true && found.len() < VIOLATIONS_MAX => {

@@ -5,15 +5,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::GroupId;
+
 use super::items;
 use super::policies::Policies;
+use crate::exemptions::Exemption;
 use crate::model::environments::is_secret;
 use crate::model::request::{Name, Op, Write};
 use crate::model::state::{Cut, Id, State, text};
 use crate::model::{Answered, Exchange, Model};
 
 /// A node waits a second for the warnings of a write, by a clock that may run fast.
-const WAIT_MIN: Duration = Duration::from_millis(500);
+pub(super) const WAIT_MIN: Duration = Duration::from_millis(500);
 /// A header has this many warnings at most.
 const SHOWN_MAX: usize = 3;
 const EXPOSES: &str = " is plain, and overrides a secret of ";
@@ -60,9 +63,23 @@ impl Model {
         self.check_disarming(exchange, header, at, &written)
     }
 
-    /// With groups, the node may have no replica. `shown` warnings have a place in the header before a missing one.
-    pub(super) fn may_lack_warnings(&self, exchange: &Exchange, shown: usize) -> bool {
-        self.logs.has_groups() || shown >= SHOWN_MAX || exchange.ended() >= exchange.began + WAIT_MIN
+    /// Accepts a missing warning about these entries if `header` is full, or if the node has not looked in time.
+    pub(super) fn lacks_warning(
+        &self,
+        exchange: &Exchange,
+        header: &str,
+        written: &[&Name],
+        what: String,
+    ) -> Result<(), String> {
+        let is_late = exchange.ended() >= exchange.began + WAIT_MIN && header.contains("did not find the warnings");
+        if is_late || header.split("; ").count() >= SHOWN_MAX {
+            return Ok(());
+        }
+        if written.iter().all(|(namespace, _)| self.logs.owner(namespace) == GroupId::MAIN) {
+            return Err(what);
+        }
+        self.excuses().grant(Exemption::Unchecked);
+        Ok(())
     }
 
     /// `cuts` are the states in which a node can have looked.
@@ -83,12 +100,9 @@ impl Model {
                 return Err(format!("it must not have the warning {warning:?}"));
             }
         }
-        if self.may_lack_warnings(exchange, header.split("; ").count()) {
-            return Ok(());
-        }
         let is_certain = |start: &&String| cuts.iter().all(|cut| exposures(cut).contains(*start));
         match true_ones.iter().filter(is_certain).find(|start| !header.contains(*start)) {
-            Some(start) => Err(format!("it must have the warning {start:?}")),
+            Some(start) => self.lacks_warning(exchange, header, written, format!("it must have the warning {start:?}")),
             None => Ok(()),
         }
     }
@@ -109,14 +123,14 @@ impl Model {
             return if is_true { Ok(()) } else { Err("it has not skipped the stages of that policy".to_owned()) };
         }
         let needed_none = exchange.request.uses_default_stages && self.raise_to_default_stages().is_some();
-        let may_lack = needed_none || self.may_lack_warnings(exchange, header.split("; ").count());
-        if !is_direct || may_lack {
+        if !is_direct || needed_none {
             return Ok(());
         }
         let namespaces = BTreeSet::from_iter(written.iter().map(|name| name.0.as_str()));
         let skipped = |cut| optional_stages(&self.state, &namespaces, cut);
         if cuts.iter().all(|cut| !skipped(cut).is_empty()) {
-            return Err(format!("it must warn that it has skipped the stages of one of {:?}", skipped(&cuts[0])));
+            let what = format!("it must warn that it has skipped the stages of one of {:?}", skipped(&cuts[0]));
+            return self.lacks_warning(exchange, header, written, what);
         }
         Ok(())
     }

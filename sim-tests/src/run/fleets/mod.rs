@@ -18,6 +18,7 @@ use super::Course;
 use crate::clients::Scan;
 use crate::cluster::Cluster;
 use crate::confidential::ADMIN_KEY;
+use crate::exemptions::Exemption;
 use crate::laws::culprit::Accident;
 use crate::laws::fleets::{BACK_WITHIN, NEVER, Outcome, PASSES, SHARE, STOPS, restart_time, time_limit};
 use crate::laws::rollouts::EVIDENCE;
@@ -35,7 +36,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 const DOWNTIME: Duration = Duration::from_secs(5);
 /// The cause of the leader's outage. No fault has this number.
 const CAUSE: u64 = 1 << 40;
-/// False alarms are too rare for one run to measure their rate. A swarm counts them.
+/// False alarms are too rare for one run to measure their rate. The table of exemptions limits it.
 const FALSE_ALARMS_MAX: usize = 1;
 
 /// Publishes the change of one fleet, and follows it.
@@ -71,6 +72,10 @@ impl Course {
         let outcomes: Vec<Outcome<'_>> = self.served(outcomes.into_iter().collect())?;
         for outcome in &outcomes {
             self.trace.count(outcome.class());
+            if outcome.fleet.effect.is_none() {
+                let excuses = outcome.is_false_alarm().then_some(Exemption::FalseAlarm).into_iter().collect();
+                self.trace.count_response("harmless rollout".to_owned(), &excuses);
+            }
             self.trace.of_run("fleet", &[], format_args!("{}{}", outcome.class(), outcome.describe()));
         }
         let is_chance = outcomes.iter().filter(|it| it.is_false_alarm()).count() <= FALSE_ALARMS_MAX;
@@ -150,6 +155,11 @@ impl<'a> Publisher<'a> {
         let ended_at = elapsed();
         stages.iter_mut().for_each(|stage| stage.end = stage.end.min(ended_at));
         let notice = (end["state"] == "draft").then(|| end["notice"].as_str().unwrap_or_default().to_owned());
+        let entry = Plain::get(format!("/api/v1/config/{}/-/k", self.site.namespace));
+        let value = &self.send(&entry.asking("consistency", ["linearizable"])).await?["value"];
+        if (value == NEW_VALUE) != notice.is_none() {
+            return Err(format!("the value is {value} after the change has ended as {end}"));
+        }
         if notice.is_some() {
             sleep(BACK_WITHIN * if has_faults { 3 } else { 1 } + 2 * restart_time(self.fleet)).await;
         }

@@ -100,7 +100,8 @@ impl Course {
             self.serves(cluster, &nobody).await?;
             self.converges(cluster, &nobody).await?;
         }
-        let events = self.served(Scan { cluster, node: cluster.leader().unwrap_or(1) }.audit().await)?;
+        let events = self.scans_audit(Scan { cluster, node: cluster.leader().unwrap_or(1) }).await?;
+        self.checks_storage(cluster)?;
         let mut ending = ending_of(cluster, &events);
         // The steady round trip does not count as a fault.
         ending.disturbed.forget(latency);

@@ -93,7 +93,8 @@ impl Model {
     pub(in crate::model) fn may_be_early_for_unchecked(&self, exchange: &Exchange) -> bool {
         let Op::Write(Write::SetPolicy { policy, .. }) = &exchange.request.op else { return false };
         // Another group follows the level of group 0 a moment later.
-        let may_be_early = self.logs.has_groups() || self.shown_with_default_stages(exchange).is_none();
+        let may_be_early = self.logs.has_served_without_kept_kinds()
+            && (self.logs.has_groups() || self.shown_with_default_stages(exchange).is_none());
         may_be_early && !(policy["rolloutAcceptUnchecked"].is_null() && policy["spring"].is_null())
     }
 
