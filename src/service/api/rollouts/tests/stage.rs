@@ -188,3 +188,16 @@ fn a_wait_follows_an_election_and_each_failure_or_start_of_a_node() {
     assert_eq!(waits_at(60, None, 900), [0, 30]);
     assert_eq!(waits_at(100, None, 2), [0, 28]);
 }
+
+#[test]
+fn a_node_that_is_still_missing_after_a_round_without_rollouts_causes_a_new_wait() {
+    let unreachable = [NodeId(2)].into();
+    let collected = CollectedReports { unreachable, uptime_min: seconds(900), ..CollectedReports::default() };
+    let waits = RolloutWaits { leader: seconds(10), node: seconds(30) };
+    let mut disruptions = Disruptions::new(at(0));
+    disruptions.observe(&collected, waits, at(20), None);
+    assert_eq!(disruptions.observe(&collected, waits, at(60), None).node_wait, Duration::ZERO);
+    // The node may have come back and failed again in the meantime.
+    disruptions.skip_round();
+    assert_eq!(disruptions.observe(&collected, waits, at(100), None).node_wait, waits.node);
+}

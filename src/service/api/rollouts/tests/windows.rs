@@ -78,3 +78,11 @@ fn one_failure_of_a_job_excuses_no_later_failures() {
     });
     assert!(findings.any(|finding| matches!(finding, Finding::Harmful { .. })));
 }
+
+#[test]
+fn a_canary_has_a_past_after_ten_requests_or_one_failure() {
+    let usual = Requests { ok: 990, failed: 10 };
+    for (ok, failed, expected) in [(9, 0, false), (10, 0, true), (0, 1, true)] {
+        assert_eq!(windows::past(Requests { ok, failed }, usual).is_some(), expected, "{ok} ok, {failed} failed");
+    }
+}
