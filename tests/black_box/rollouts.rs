@@ -156,6 +156,20 @@ fn reports_are_checked_and_cost_no_log_entry() {
 }
 
 #[test]
+fn a_process_whose_entries_grow_too_large_for_a_poll_is_forgotten() {
+    let cluster = one_node();
+    let admin = User::admin(&cluster);
+    admin.put("prod/small", "1");
+    admin.apply("prod");
+    assert_eq!(admin.get("instances/prod")["items"][0]["name"], "one");
+    for number in 0..9 {
+        admin.put(&format!("prod/large{number}"), &"x".repeat(1_000_000));
+    }
+    refused(admin.poll("prod", json!({ "sequence": 2 })), 413, "payload-too-large");
+    assert_eq!(admin.get("instances/prod")["items"], json!([]));
+}
+
+#[test]
 fn a_delta_has_only_what_has_changed_for_its_own_reader() {
     let cluster = one_node();
     let admin = User::admin(&cluster);
