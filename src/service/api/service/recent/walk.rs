@@ -260,6 +260,19 @@ mod tests {
     }
 
     #[test]
+    fn the_walk_of_many_services_changes_to_the_index_after_many_events_of_others() {
+        let services = FEW_NAMESPACES.get() + 1;
+        let [small, large] = [5, 10].map(|revisions| {
+            let state = FakeState::new();
+            write_to(&state, (0..services).map(|n| format!("prod/s{n}")));
+            (0..revisions).for_each(|_| write(&state, 0..100));
+            walk(&state, Some("prod"))
+        });
+        assert_eq!(small.0, [services]);
+        assert_eq!(small, large);
+    }
+
+    #[test]
     fn some_steps_without_a_write_do_not_cost_a_search_for_each_namespace() {
         let state = FakeState::new();
         write(&state, 0..200);
