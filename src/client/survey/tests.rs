@@ -56,6 +56,19 @@ fn a_node_that_is_cut_off_is_named_and_not_believed() {
 }
 
 #[test]
+fn a_survey_is_stale_unless_a_node_gets_the_changes_of_its_leader() {
+    let is_stale = |view: Cluster| {
+        let views = [("http://n1:1".to_owned(), Ok(view))];
+        Survey::of(views.into(), &[], &BTreeSet::new()).unwrap().staleness().is_some()
+    };
+    let mut follower = view(1, &[1, 2, 3], Some(2));
+    assert!(!is_stale(follower.clone()));
+    assert!(is_stale(view(1, &[1, 3], Some(2))));
+    follower.warnings.push(Warning::new("no-progress", [1], String::new()));
+    assert!(is_stale(follower));
+}
+
+#[test]
 fn an_error_without_a_known_cause_is_quoted() {
     let detail = |kind: serde_json::Value| {
         let mut view = json!(view(1, &[1, 2], Some(1)));

@@ -150,6 +150,22 @@ async fn a_process_that_starts_on_an_overlay_without_effect_says_so_and_rejects_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_process_warns_once_of_a_rollout_that_it_rejects() {
+    let nodes = Nodes::default();
+    nodes.cluster().has_overlay = true;
+    let selection = Selection { namespace: "n".to_owned(), ..Selection::default() };
+    let feed = Feed::new(&nodes.client(&NODES, 0), selection, None, false);
+    let mut feed = feed.reporting(InstanceName::default()).unwrap();
+    let mark = feed.start().await.unwrap().update.mark;
+    let reporter = feed.reporter();
+    reporter.rejects(&mark, None, "too small");
+    let Some(LiveError::Rejected { rollout, keys, reason }) = reporter.take_warning() else { panic!("no warning") };
+    assert_eq!([rollout, keys.join(" "), reason], ["1:6", "k", "too small"]);
+    reporter.rejects(&mark, None, "still too small");
+    assert!(reporter.take_warning().is_none());
+}
+
+#[tokio::test(start_paused = true)]
 async fn instances_spread_over_the_working_nodes_without_a_gap_in_their_reports() {
     let mut homes = BTreeSet::new();
     for seed in 0..12 {
