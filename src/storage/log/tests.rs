@@ -116,6 +116,20 @@ async fn writers_share_a_sync_and_a_committed_id_causes_none() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_log_measures_its_syncs() {
+    let host = fake::host();
+    let wal = open(&host).await;
+    assert_eq!(wal.last_sync_time(), Duration::ZERO);
+    wal.append(entries(1, 0..1, 10), Box::new(|outcome| outcome.unwrap()));
+    // Each call of the fake disk yields, so time passes during the sync.
+    let began = tokio::time::Instant::now();
+    while wal.synced().is_none() {
+        tokio::time::advance(Duration::from_millis(1)).await;
+    }
+    assert!(wal.last_sync_time() > Duration::ZERO && wal.last_sync_time() <= began.elapsed());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_committed_id_is_recorded_after_its_entry() {
     // Two batches, because the first entry fills one.
     let sizes = [LOG_BATCH_BYTES.get(), 10];

@@ -81,3 +81,25 @@ impl ApplyHandle {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apply::ApplySettings;
+    use crate::base::GroupId;
+    use crate::host::fake;
+
+    /// A compaction waits for the end of old views, and an idle actor would keep its published one for ever.
+    #[tokio::test(start_paused = true)]
+    async fn an_idle_actor_publishes_again_on_request() {
+        let host = fake::host().host;
+        let apply = ApplyHandle::start(&host, GroupId::MAIN, ApplySettings::OF_TESTS).await.unwrap();
+        let mut status = apply.subscribe();
+        let mut publishes =
+            async || host.until(host.clock.now().after(REPUBLISH_INTERVAL.get()), status.changed()).await.is_some();
+        // It also publishes when it has loaded its rows.
+        while publishes().await {}
+        assert!(apply.inbox.try_send(Msg::Republish).is_ok());
+        assert!(publishes().await);
+    }
+}
