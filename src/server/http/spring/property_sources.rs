@@ -153,3 +153,34 @@ impl<'a> Lists<'a> {
         lists.into_iter().filter_map(|list| self.0.get(&list)).flatten()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::http::spring::merge::winners;
+
+    #[test]
+    fn no_source_has_both_a_condition_and_properties_about_profiles() {
+        let address = Address::parse("/spring/-/shop/default").unwrap();
+        let value = || Scalar { value_type: ValueType::String, text: "x".to_owned(), is_null: false };
+        let layer = |name, is_of_profile, keys: &[&str]| Layer {
+            name,
+            origin: Origin { is_of_profile, ..Origin::default() },
+            properties: keys.iter().map(|key| (key.to_string(), value())).collect(),
+        };
+        let layers = [
+            layer("shop/default", true, &["pool", "spring.profiles.group.test"]),
+            layer("application/default", true, &["spring.profiles.include"]),
+            layer("shop", false, &[]),
+            layer("application", false, &[]),
+        ];
+        let sources = arrange(&address, Client::Boot, &layers, &winners(&layers));
+        let keys = |name: &str| -> Vec<&str> {
+            let source = sources.iter().find(|source| source.name == name).expect("it is sent");
+            source.properties.iter().map(|(key, _)| *key).collect()
+        };
+        assert_eq!(keys("shop/default (profiles)"), ["spring.profiles.group.test", "spring.profiles.include"]);
+        assert_eq!(keys("shop/default"), ["pool", "spring.config.activate.on-profile"]);
+        assert!(keys("application/default").is_empty());
+    }
+}
