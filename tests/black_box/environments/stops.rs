@@ -41,6 +41,10 @@ fn no_command_replaces_a_secret_with_what_is_no_password() {
     assert_eq!(admin.pairs("prod?effective=true"), "login=right");
     assert_eq!(admin.get("changes")["items"], json!([]));
 
+    assert_passes(&admin, "set prod pool 4 --propose why", "");
+    let edit = format!("change edit {} --file -", text(&admin.get("changes")["items"][0]["id"]));
+    assert_stopped(&admin, &edit, &json!({ "ops": [set("prod", "login", "changeme")] }).to_string(), "placeholder");
+
     assert_passes(&admin, "set prod login -", "piped\n");
     let override_of_prod = admin.get("config/prod/login");
     assert_eq!((&override_of_prod["value"], &override_of_prod["secret"]), (&json!("piped"), &json!(true)));

@@ -52,8 +52,21 @@ fn a_write_to_a_base_gets_the_stages_of_a_child_that_its_writer_may_not_read() {
     assert_eq!(pairs(&admin.overlay("prod?effective=true")["items"]), "a=0 host=b");
     admin.says(&format!("change advance {}", text(&admin.get("changes")["items"][0]["id"])), 0, "published");
     assert_eq!(admin.pairs("base"), "host=b");
-    writer.says("set base host c --propose later", 0, "created");
-    assert_eq!(admin.get("changes")["items"][0]["rollout"]["stages"], json!([{ "percent": 100 }]));
+
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("base.yaml"), "host: d\n").unwrap();
+    let apply = format!("apply {} --propose later", folder.path().display());
+    let txn = json!({ "ops": [set("base", "host", "e")] }).to_string();
+    for (words, input) in [
+        ("set base host c --propose later", ""),
+        ("delete base host --propose later", ""),
+        (&apply, ""),
+        ("change new --reason later --file -", &txn),
+    ] {
+        let (code, printed) = writer.run(words, input);
+        assert!(code == 0 && printed.contains("created"), "{words}: {printed}");
+        assert_eq!(admin.get("changes")["items"][0]["rollout"]["stages"], json!([{ "percent": 100 }]), "{words}");
+    }
 }
 
 #[test]
