@@ -382,9 +382,11 @@ fn a_login_saves_the_cluster_for_later_commands() {
     // A variable beats the login.
     run(with("CONFMAN_KEY", READER, &["delete", "app", "k"]), 3);
     run(with("CONFMAN_KEY_FILE", &reader, &["delete", "app", "k"]), 3);
+    run(with("CONFMAN_PROFILE", "reader", &["delete", "app", "k"]), 3);
     run(with("CONFMAN_ADDRESS", url, &["login", "third", "--key-file", &reader]), 0);
     assert!(run(with("CONFMAN_PROFILE", "default", &["logout"]), 0).contains("removed profile default"));
     // An option beats a variable.
+    run(with("CONFMAN_PROFILE", "nowhere", &["get", "app", "k", "--address", url, "--key-file", &reader]), 0);
     let mut with_other_key = command(&["get", "app", "k", "--profile", "reader"]);
     with_other_key.env("CONFMAN_KEY", "cm_of_another_cluster");
     assert_eq!(run(with_other_key, 0), "x");

@@ -121,6 +121,8 @@ fn a_second_dev_in_the_same_folder_is_refused() {
 fn a_folder_is_private_and_not_forgotten() {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let data = folder.path().join("mine");
+    fs::create_dir(&data).expect("a folder");
+    fs::set_permissions(&data, fs::Permissions::from_mode(0o755)).expect("a folder");
     let mut dev = Dev::spawn(&data, 30_600, &["--json", "--nodes", "1"]);
     dev.json();
     assert_eq!(data.metadata().expect("a folder").permissions().mode() & 0o777, 0o700);

@@ -182,10 +182,11 @@ fn a_pasted_secret_is_stored_whole_and_leaves_nothing_for_the_shell() {
     let cluster = cluster.run_all();
     let secret = format!("first\n\n{}\nlast\n", "long".repeat(2000));
     let paste = secret.replace('\n', "\r");
-    let script = r#"for key in marked plain cancelled; do $CONFMAN set app $key --secret; echo "code $?"; done
+    let script = r#"export TERM=xterm
+                    for key in marked plain cancelled; do $CONFMAN set app $key --secret; echo "code $?"; done
                     read line; echo "the shell got $line.""#;
     let mut screen = Screen::start(&cluster, script);
-    screen.wait_for("Secret value: ");
+    assert!(screen.wait_for("Secret value: ").contains("\x1b[?2004h"), "the terminal is asked to mark pastes");
     screen.press(&format!("\x1b[200~{paste}\x1b[201~"));
     assert!(!screen.wait_for("code 0").contains("first"));
     screen.wait_for("Secret value: ");

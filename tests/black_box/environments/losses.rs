@@ -14,6 +14,7 @@ fn a_set_keeps_the_limits_that_it_does_not_name() {
     let hook = format!("hook set ci {}/health", cluster.url(1));
     for (command, limit, option) in [
         ("quota set app --entries 10", "--bytes 1MiB", "--bytes"),
+        ("quota set web --bytes 1MiB", "--entries 10", "--entries"),
         ("grant set ops --claim groups=ops --grant admin:app", "--expires 4h", "--expires"),
         (&hook, "--namespace never", "--namespace"),
         (&hook, "--action key.*", "--action"),
