@@ -228,8 +228,9 @@ impl Library {
             _ => self.violate(model::shorten(&format!("{id} ends with {result:?}, after {told:?}"))),
         }
         if let Some(version) = told.as_ref()?.version {
-            self.check_session(id, version);
             self.wire().seen.entry(version.group()).and_modify(|seen| *seen = version.max(*seen)).or_insert(version);
+            let all: Vec<LogId> = self.wire().seen.values().copied().collect();
+            all.into_iter().for_each(|seen| self.check_session(id, seen));
         }
         told
     }
@@ -240,12 +241,14 @@ impl Library {
         }
     }
 
-    /// Checks that the session includes the version of a result. The next read would show that only at a node that lags.
+    /// Checks that the session includes the version of an earlier result. A read would show that only at a node that lags.
     fn check_session(&self, id: &str, version: LogId) {
         let session = self.client.as_ref().and_then(|(_, client)| client.version()).unwrap_or_default();
         let seen = model::versions(session.split('@').next().unwrap_or_default());
         if !seen.iter().any(|seen| seen.group() == version.group() && *seen >= version) {
-            self.violate(format!("{id} has returned the state of {version}, and its session is {session:?}"));
+            self.violate(format!(
+                "the client has returned the state of {version}, and after {id} its session is {session:?}"
+            ));
         }
     }
 

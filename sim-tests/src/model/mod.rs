@@ -11,6 +11,7 @@
 //! | `routes.rs`, `splits.rs` | the groups of namespaces, and the splits that change them |
 //! | `state.rs` | all changes, and the rows at any revision |
 //! | `replay.rs`, `writes.rs` | the order of the writes with their idempotency keys, and the meaning of each |
+//! | `attempts.rs` | how often a leader may propose one write |
 //! | `access.rs` | secrets and grants, and what is refused before it is executed |
 //! | `tokens.rs` | the tokens of the identity provider |
 //! | `real_time.rs` | which states a request may have seen |
@@ -34,6 +35,7 @@
 
 mod access;
 mod applications;
+mod attempts;
 mod audit;
 mod causes;
 mod consul;

@@ -8,6 +8,7 @@ use confman_core::model::Action;
 use serde_json::Value;
 
 use super::access::{Caller, Secrets};
+use super::attempts::Attempts;
 use super::environments::is_secret;
 use super::logs::{Checked, Does, Logged, Logs};
 use super::members::MemberAudit;
@@ -140,6 +141,7 @@ impl Model {
         // No write of a group depends on one of another group after its split.
         for (group, entries) in &logs.entries {
             let mut time: WallTime = born_at.get(group).copied().unwrap_or_default();
+            let mut attempts = Attempts::default();
             for (at, logged) in entries {
                 time = time.max(logged.stamp);
                 let stamp = |request: &str| Stamp {
@@ -173,6 +175,7 @@ impl Model {
                         if time == WallTime::default() {
                             return Err(failed(format!("its entry {at} has the time {time}")));
                         }
+                        attempts.add(id, *at, replay.state.changes.len()).map_err(failed)?;
                         replay.execute(exchange, stamp(id), logged).map_err(failed)?;
                         // An erasure changes the receipts of change requests. A repeat may have a new credential.
                         let concerns_all = matches!(

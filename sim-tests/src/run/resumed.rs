@@ -88,14 +88,23 @@ pub(super) async fn resumes(old: &Cluster, onto: &Cluster, main: LogId, events: 
             if backup.group() != GroupId::MAIN {
                 old.world().trace.count("pages and watches of other groups resumed after a restore");
             }
-            // A split may have separated a namespace from the parents that it had.
-            let splits = newest_registry(onto).groups.values().map(|group| group.birth.index.0).max();
-            let floor = highest_floor(onto).max(splits.filter(|_| plain.path.contains("effective=true")).unwrap_or(0));
+            let floor = oldest_position(onto, events, &plain);
             resumed::check(backup, floor, position, &before, &now)
                 .map_err(|what| format!("GET {}: {what}", plain.path))?;
         }
     }
     Ok(())
+}
+
+/// The index up to which a restored cluster with these audit events may refuse to continue a read.
+fn oldest_position(onto: &Cluster, events: &[Value], read: &Plain) -> u64 {
+    let erasures = events.iter().filter(|event| event["action"] == "config.erase").filter_map(revision);
+    let mut breaks: Vec<LogId> = erasures.collect();
+    // A split may have separated a namespace from the parents that it had.
+    if read.path.contains("effective=true") {
+        breaks.extend(newest_registry(onto).groups.values().map(|group| group.birth));
+    }
+    breaks.iter().map(|at| at.index.0).fold(highest_floor(onto), u64::max)
 }
 
 /// A read of the same URI without these parameters, and without what its session has required.

@@ -129,7 +129,12 @@ impl Draw<'_> {
         }
         let mut least = session.version.filter(|_| self.has(Share::Session));
         if let Some(token) = session.token.as_ref().filter(|_| least.is_some() && !self.one_in(4)) {
-            (plain, least) = (plain.with("x-confman-session", token), None);
+            plain = plain.with("x-confman-session", token);
+            // An older version must not replace the session.
+            if plain.method == Method::GET && least.is_some_and(|version| version.index.0.is_multiple_of(2)) {
+                plain = plain.asking("minVersion", session.first);
+            }
+            least = None;
         }
         if plain.method != Method::GET {
             return plain;

@@ -75,6 +75,8 @@ fn text(value: &Value) -> String {
 pub struct Session {
     /// The last version of any group, as a client of version 0.1.0 keeps it.
     pub version: Option<LogId>,
+    /// The first version that it has seen.
+    pub first: Option<LogId>,
     /// The last `X-Confman-Session`.
     pub token: Option<String>,
 }
@@ -168,6 +170,7 @@ impl Memory {
 impl Session {
     pub fn learn(&mut self, told: &Answered) {
         if let Some(version) = told.version {
+            self.first.get_or_insert(version);
             self.version = self.version.filter(|known| known.group() == version.group()).max(Some(version));
         }
         if told.session.is_some() {

@@ -40,7 +40,7 @@ fn drawn() -> Vec<Plain> {
     memory.learn(&Default::default(), &Answered::of(1, &Response::new(change.to_string().into())));
     memory.times.push(WallTime(1_000));
     memory.tickets.push("1.ticket".to_owned());
-    let session = Session { version: Some(LogId::new(1, 1)), token: Some("1:1@0".to_owned()) };
+    let session = Session { version: Some(LogId::new(1, 1)), first: None, token: Some("1:1@0".to_owned()) };
     for workload in &Vec::from_iter((0..350).map(|seed| generate(seed).workload)) {
         for kind in workload.mix.keys().filter(|kind| !is_executed_plan(kind)).flat_map(|kind| [kind; 12]) {
             let mut draw = Draw { rng, workload, memory, id: "id", name: ("a".to_owned(), "k".to_owned()) };

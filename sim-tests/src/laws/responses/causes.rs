@@ -164,10 +164,13 @@ impl Past<'_> {
             || nodes.iter().any(has_error)
     }
 
-    /// Whether a fault has delayed or broken a link between two of these nodes.
+    /// Whether a fault or a removal has delayed or broken a link between two of these nodes.
     fn had_trouble_between(&self, nodes: &[u64]) -> bool {
         let (world, disturbed) = (self.world, self.world.net.disturbed());
-        let was_silent = |node: u64| world.boots(node).len() > 1 || world.paused_until(node).is_some();
+        let was_silent = |node: u64| {
+            let has_stopped = world.boots(node).len() > 1 || world.running(node).is_none();
+            has_stopped || world.paused_until(node).is_some() || world.logged("was removed from the cluster") > 0
+        };
         let is_disturbed =
             |node| nodes.iter().any(|other| disturbed.between(node, *other, &(Duration::ZERO..elapsed())));
         nodes.iter().any(|node| was_silent(*node) || is_disturbed(*node))

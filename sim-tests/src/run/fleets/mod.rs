@@ -33,6 +33,8 @@ const NEW_VALUE: &str = "2";
 /// How long a fleet runs before its rollout, so that it has a past.
 const WARM_UP: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// A slow minority must not delay the start of a rollout.
+const PUBLISHES_WITHIN: Duration = Duration::from_secs(5);
 const DOWNTIME: Duration = Duration::from_secs(5);
 /// The cause of the leader's outage. No fault has this number.
 const CAUSE: u64 = 1 << 40;
@@ -131,7 +133,12 @@ impl<'a> Publisher<'a> {
         let path = format!("/api/v1/changes/{}", draft["id"].as_str().unwrap_or_default());
         self.site.begin_incidents();
         sleep(LOOK_EVERY).await;
+        let began = elapsed();
         self.write(Plain::post(format!("{path}/publish"), Some(json!({ "digest": draft["digest"] })))).await?;
+        let keeps_leader = self.scan.cluster.schedule().fleets.iter().all(|fleets| fleets.leader_crashes_at.is_none());
+        if keeps_leader && elapsed() > began + PUBLISHES_WITHIN {
+            return Err(format!("the healthy nodes have needed {:?} to publish {path}", elapsed() - began));
+        }
 
         let limit = time_limit(self.fleet, has_faults);
         let (give_up_at, mut stages) = (elapsed() + limit, Vec::<Range<Duration>>::new());
