@@ -140,6 +140,12 @@ table! {
         file: "tests/black_box/environments/secrets.rs",
         test: "only_the_right_shows_a_secret_and_no_file_has_it",
     }
+    UnreadClocks {
+        gap: Responses { of: "", per_100k_max: 20 },
+        reason: "Log time stands still until a leader that has just started has read the clocks of a majority.",
+        file: "src/consensus/peer/clocks.rs",
+        test: "only_the_first_writes_wait_for_readings_that_do_not_come",
+    }
     FalseAlarm {
         gap: Responses { of: "harmless rollout", per_100k_max: 1_000 },
         reason: "Requests fail by chance in some fleets, and can look like harm.",

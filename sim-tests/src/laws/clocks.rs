@@ -20,6 +20,8 @@ pub const PRESENT: &str = "log time keeps up with the clocks";
 
 /// Clocks agree within a second and a round trip, which counts up to three seconds. Ticks and backups add a little.
 const TOLERANCE: Duration = Duration::from_secs(5);
+/// Faults can keep a node from reading the clocks of the others for this long after its start.
+pub const READ_WITHIN: Duration = Duration::from_secs(30);
 /// That of a timestamp.
 const PRECISION: Duration = Duration::from_millis(2);
 /// A minute, and some tolerance.

@@ -17,6 +17,7 @@ use super::{
 };
 use crate::confidential::ADMIN_KEY;
 use crate::coverage::{self, FaultSpan};
+use crate::exemptions::Exemption;
 use crate::host::clock::true_wall_at;
 use crate::host::issuer::Fetch;
 use crate::host::net::Disturbed;
@@ -118,7 +119,14 @@ impl Laws {
             if let Some(time) = model.time_of_effect(exchange) {
                 let lag = (!machines.clock_error.is_zero()).then_some(machines.clock_lag);
                 let judged = clocks::check_present(time, true_wall_at(exchange.began), lag);
-                note(clocks::PRESENT, Some(exchange), judged);
+                let since = exchange.began.saturating_sub(clocks::READ_WITHIN);
+                if judged.is_err()
+                    && machines.boots.keys().any(|node| machines.has_restarted(*node, since, exchange.ended()))
+                {
+                    model.excuses().grant(Exemption::UnreadClocks);
+                } else {
+                    note(clocks::PRESENT, Some(exchange), judged);
+                }
             }
             if let Some(told) = &told {
                 trace.count("responses checked against the model");

@@ -29,7 +29,7 @@ pub struct Machines {
 
 impl Machines {
     /// Whether a node has lost its memory between two times.
-    pub(super) fn has_restarted(&self, node: u64, after: Duration, until: Duration) -> bool {
+    pub fn has_restarted(&self, node: u64, after: Duration, until: Duration) -> bool {
         self.boots.get(&node).into_iter().flatten().any(|at| after < *at && *at <= until)
     }
 }
