@@ -66,7 +66,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
 
 /// The problems of instances that inherit from a namespace, and are not in it or below it.
 async fn problems_of_heirs(client: &Client, top: &str) -> Result<Vec<RecentProblem>, Error> {
-    let relatives = Source::namespaces(client, &BTreeSet::from([top.to_owned()])).await?.unwrap_or_default();
+    let relatives = client.across_groups(client.relatives(&[top.to_owned()])).await?.unwrap_or_default();
     let mut heirs = BTreeSet::from([top]);
     loop {
         let known = heirs.len();
