@@ -12,7 +12,7 @@ QUICK_SIM = '"$TARGET/debug/examples/sim"'
 SIM = '"$PWD/target/planted/release/examples/sim"'
 # At a low priority, a run can wait long for a processor.
 PATIENT = "--limit-s 1800"
-# About 200 s of CPU. They are fixed, so that a commit has one verdict. Advance them with each piece of work.
+# At least 200 s of CPU. They are fixed, so that a commit has one verdict. Advance them with each piece of work.
 PLAIN_SEEDS = "--from 116000 --seeds 135"
 
 BUILDS = [
