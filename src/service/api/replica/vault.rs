@@ -55,7 +55,7 @@ impl Keys {
     pub(in crate::api) fn know(&self, secret: &Content) -> bool {
         match self {
             Keys::Unused => false,
-            Keys::Open(_) if secret.unveiled().is_some() => true,
+            Keys::Open(_) if secret.unveiled().or(secret.resolved_secret()).is_some() => true,
             Keys::Locked(_) => true,
             Keys::Open(keys) => keys.has_key_of(&secret.value),
         }
