@@ -178,6 +178,13 @@ impl Logs {
         self.routes.group_of(namespace)
     }
 
+    /// Whether a split up to a state has put two namespaces into different groups.
+    pub(super) fn separates(&self, one: &str, other: &str, cut: &Cut) -> bool {
+        let groups = [self.owner(one), self.owner(other)];
+        groups[0] != groups[1]
+            && groups.iter().any(|group| *group != GroupId::MAIN && self.birth(*group) <= cut.index(GroupId::MAIN))
+    }
+
     /// The groups that have a namespace, and with `below` all below it, when a log entry is applied.
     pub(super) fn owners(&self, namespace: &str, below: bool, at: LogId) -> Vec<GroupId> {
         let all = if below { Vec::from_iter(self.routes.groups_under(namespace)) } else { vec![self.owner(namespace)] };

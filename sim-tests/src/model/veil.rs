@@ -14,7 +14,7 @@ use super::logs::{Does, Logged, Logs};
 use super::pattern::{any, optional};
 use super::reads::Reading;
 use super::request::{Content, Name, Role};
-use super::reviews::changes::{is_in, is_open};
+use super::reviews::changes::is_in;
 use super::reviews::items;
 use super::state::{Change, Cut, Id, State, revision, text};
 use super::writes::Writing;
@@ -145,16 +145,22 @@ impl State {
         items(&change["diff"]).iter().filter(is_hidden).map(|item| text(&item["namespace"])).collect()
     }
 
-    /// The digest of a change request as a caller gets it.
-    pub(super) fn digest_for(&self, logs: &Logs, change: &Value, caller: &Caller, cut: &Cut) -> Value {
+    /// The digest of a change request as a caller gets it. A split has taken the namespaces `apart` away from it.
+    pub(super) fn digest_for(&self, logs: &Logs, change: &Value, caller: &Caller, cut: &Cut, apart: &[&str]) -> Value {
         let lacks_right = |namespace: &str| !caller.has(Role::Secrets, Some(namespace));
         let home = logs.owner(text(&change["home"]));
-        let mut namespaces = items(&change["diff"]).iter().map(|item| text(&item["namespace"]));
-        // A split may have taken the entry away, and with it what has become of it.
-        if !is_open(change) && namespaces.any(|namespace| logs.owner(namespace) != home && lacks_right(namespace)) {
-            return any();
+        let mut hidden = self.hidden_proposals(logs, change, cut);
+        for item in items(&change["diff"]).iter().filter(|item| item["proposed"].is_object()) {
+            let namespace = text(&item["namespace"]);
+            if apart.contains(&namespace) && lacks_right(namespace) {
+                // The model does not know whether this copy of a secret is erased.
+                if is_secret(&item["proposed"]) {
+                    return any();
+                }
+                hidden.push(namespace);
+            }
         }
-        if !self.hidden_proposals(logs, change, cut).into_iter().any(lacks_right) {
+        if !hidden.into_iter().any(lacks_right) {
             return change["digest"].clone();
         }
         // The node of the request decides, by its replica of group 0.

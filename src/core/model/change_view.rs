@@ -159,13 +159,18 @@ impl ChangeView {
             _ => None,
         });
         let secrets: BTreeSet<(&Namespace, &Key)> = written.map(|entry| (&entry.namespace, &entry.key)).collect();
+        self.veil_entries(|namespace, key| secrets.contains(&(namespace, key)));
+    }
+
+    /// Hides the earlier and the proposed plain values of some entries.
+    pub fn veil_entries(&mut self, is_hidden: impl Fn(&Namespace, &Key) -> bool) {
         for Entry { namespace, key, content, .. } in self.change.base.iter_mut().flatten() {
-            if secrets.contains(&(&*namespace, &*key)) {
+            if is_hidden(namespace, key) {
                 content.veil();
             }
         }
         for (namespace, key, content) in self.change.draft.txn.contents_mut() {
-            if secrets.contains(&(namespace, key)) {
+            if is_hidden(namespace, key) {
                 content.veil();
             }
         }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::with_keys;
+use crate::groups::run;
 use crate::user::{User, draft, refused, set, text};
 
 const PASSWORD: &str = "otter-8834";
@@ -123,4 +124,20 @@ fn no_digest_or_hash_lets_a_reader_test_a_guess() {
     let state_hash = |user: &User<'_>| user.get("cluster")["nodes"][0]["groups"][0]["stateHash"].clone();
     assert_eq!(state_hash(&reader), "");
     assert_ne!(state_hash(&admin), "");
+}
+
+#[test]
+fn a_closed_change_does_not_show_the_past_of_a_secret_in_another_group() {
+    let cluster = with_keys(1);
+    let (admin, writer) = (User::admin(&cluster), User::create(&cluster, "writer", "writer"));
+    admin.put("far/password", &format!("{PASSWORD} before"));
+    let change = admin.propose(draft(&[set("app", "user", "otto"), set("far", "password", PASSWORD)]));
+    admin.step("publish", &change).expect(200);
+    run(&cluster, "group split far");
+    admin.put_secret("far/password", PASSWORD);
+
+    let shown = writer.show(&change);
+    assert!(!shown.to_string().contains(PASSWORD) && !writer.ask("GET changes").body.contains(PASSWORD), "{shown}");
+    assert_eq!(shown["digest"], "withheld");
+    assert_eq!(shown["diff"][0]["proposed"]["value"], "otto");
 }

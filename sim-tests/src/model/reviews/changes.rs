@@ -168,10 +168,8 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
         let is_veiled = state.row(&Id::Entry(name(item)), cut).is_some_and(is_secret);
         let is_base_veiled = item["base"].is_object() && state.is_veiled_in(logs, &item["base"], cut);
         let is_proposal_veiled = state.veils_proposal(logs, change, item, cut);
-        let is_apart = !is_open(change) && logs.owner(&name(item).0) != logs.owner(text(&change["home"]));
         for member in ["base", "live", "proposed", "inherited"] {
             match item[member].is_object() && member != "inherited" {
-                true if is_apart => (item[member]["secret"], item[member]["value"]) = (any(), any()),
                 true if is_veiled => item[member]["secret"] = true.into(),
                 true if member == "base" && is_base_veiled => item[member]["secret"] = true.into(),
                 true if member == "proposed" && is_proposal_veiled => item[member]["secret"] = true.into(),
@@ -181,23 +179,15 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
                 item[member]["value"] = Value::Null;
             }
         }
-        if is_apart {
-            item["erased"] = any();
-        }
         if is_open(change) {
             let all = reached(change, &name(item), state, cut);
             show_reach(item, all, caller);
         }
     }
-    // A split may separate a closed one from the policies of its namespaces.
-    let is_apart = changed(change).iter().any(|it| logs.owner(it) != logs.owner(text(&change["home"])));
-    shown["approvalsNeeded"] = match is_apart && !is_open(change) {
-        true => any(),
-        false => Policies::above(state, cut, changed(change)).approvals().into(),
-    };
+    shown["approvalsNeeded"] = Policies::above(state, cut, changed(change)).approvals().into();
     shown["approvalsMissing"] = Some(missing(change, state, cut)).filter(|all| is_pending && !all.is_empty()).into();
     rollouts::show(&mut shown, state, cut);
-    shown["digest"] = state.digest_for(logs, change, caller, cut);
+    shown["digest"] = state.digest_for(logs, change, caller, cut, &[]);
     let editors = BTreeSet::from_iter(items(&change["writers"]).iter().filter(|it| **it != change["author"]).map(text));
     shown["editors"] = json!(Some(editors).filter(|all| !all.is_empty()));
     shown["parties"] = Value::Null;
@@ -218,6 +208,12 @@ pub fn shown(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &
 /// What a read shows of it. That is more than the response to a step has.
 pub fn read(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &Cut) -> Value {
     let mut shown = shown(change, caller, state, logs, cut);
+    let mut apart: Vec<&str> = changed(change).into_iter().collect();
+    apart.retain(|namespace| logs.separates(namespace, text(&change["home"]), cut));
+    if !apart.is_empty() {
+        hide_namespaces(&mut shown, &apart);
+        shown["digest"] = state.digest_for(logs, change, caller, cut, &apart);
+    }
     let mut lenient = changed(change);
     lenient.retain(|it| Policies::above(state, cut, [*it]).allow_self_approval());
     if is_in(change, &["draft"]) && !lenient.is_empty() {
@@ -243,15 +239,25 @@ pub fn read(change: &Value, caller: &Caller, state: &State, logs: &Logs, cut: &C
         let mut entries =
             sources.iter().skip(1).filter_map(|it| state.row(&Id::Entry((it.clone(), key.clone())), &then));
         let Some(entry) = entries.next() else { continue };
-        if sources.iter().all(|it| logs.owner(it) == logs.owner(home)) {
+        if !sources.iter().any(|it| logs.separates(it, home, cut)) {
             show_once_inherited(item, entry, state, logs, cut);
-        } else {
-            // It is shown until the split that separates them.
-            item["inherited"] = any();
-            item["erased"] = any();
         }
     }
     shown
+}
+
+/// Hides the values of a closed change in the namespaces that a split has taken away, with their policies and erasures.
+fn hide_namespaces(shown: &mut Value, apart: &[&str]) {
+    shown["approvalsNeeded"] = any();
+    for item in shown["diff"].as_array_mut().into_iter().flatten().filter(|it| apart.contains(&text(&it["namespace"])))
+    {
+        item["erased"] = any();
+        for member in ["base", "proposed"] {
+            if item[member].is_object() {
+                (item[member]["secret"], item[member]["value"]) = (true.into(), Value::Null);
+            }
+        }
+    }
 }
 
 /// Adds an earlier entry of an ancestor to an item. Its value may have become a secret, or may be erased.
