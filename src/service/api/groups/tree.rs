@@ -199,7 +199,8 @@ impl Trees {
             if readers.is_closed() {
                 return;
             }
-            let is_stopping = matches!(woken, Woken::Failed(ReadError::Stopping));
+            // A replica that moves away stops too, and the wait goes on at another node.
+            let is_stopping = trees.watches.have_ended();
             if matches!(woken, Woken::Failed(_)) && !is_stopping {
                 trees.groups.host().sleep(RETRY_PAUSE.get()).await;
             }
