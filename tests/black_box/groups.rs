@@ -11,6 +11,7 @@ use std::process::{Command, Output, Stdio};
 use serde_json::{Value, json};
 
 use crate::support::http::Answer;
+use crate::support::node::pause;
 use crate::support::{ADMIN, Cluster, PATIENCE, SuchThat, binary, confman, printed, wait_for};
 
 /// A command of a program against all running nodes. Its words are separated by spaces.
@@ -303,6 +304,21 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
     assert!(note.starts_with("group 1 has no leader, and 2 of 3 voters down: 2,3"), "{note}");
     cluster.node(2).run();
     wait_voters(&cluster, 1, json!([[1], [1, 4, 5]]));
+}
+
+#[test]
+fn a_gateway_turns_from_a_frozen_replica_to_the_next_one() {
+    let mut cluster = Cluster::start(1, "[requests]\nreadTimeout = \"20s\"\n");
+    put(&cluster, 1, "pay/url", "up");
+    run(&cluster, "group split pay");
+    [2, 3, 4].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
+    run(&cluster, "group move 1 2 3 4");
+    get(&cluster, 1, "config/pay/url").expect(200);
+    let leader = wait_for("a leader", || get(&cluster, 1, "groups/1").json()["leader"].as_u64().filter(|id| *id != 1));
+    pause(cluster.node(leader).pid());
+    let read = cluster.http.stale().get(&format!("{}/api/v1/config/pay/url", cluster.url(1)), Some(ADMIN));
+    cluster.node(leader).kill();
+    assert_eq!(read.expect("a response").expect(200).json()["value"], "up");
 }
 
 #[test]
