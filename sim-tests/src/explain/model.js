@@ -36,6 +36,7 @@ class Model {
     this.struck = [];
     this.phases = [];
     this.violations = [];
+    this.difference = null;
     this.verdict = null;
     this.openSyncs = new Map();
     /** By the event at the end of a sync. */
@@ -265,6 +266,13 @@ Model.handlers = {
       expected: get("expected"), seen, detail: get("detail"),
     });
     about.forEach((n) => this.alsoCausedBy(e, n));
+  },
+  difference(e, lane, get) {
+    // The report on the stores: a sentence, and headings with lines that are indented further.
+    const [[first], ...lists] = (get("detail") || "").trim().split(/\n {2}(?! )/).map((text) => text.split(/\n +/));
+    if (!/^(the first difference|at \d+:\d+)/.test(first)) return;
+    const lines = lists.filter(([heading]) => !heading.startsWith("the rules")).flatMap(([, ...lines]) => lines);
+    this.difference = { heading: "the first difference", lines: [first, ...lines] };
   },
   end(e, lane, get) {
     this.verdict = get("verdict");

@@ -18,6 +18,8 @@ const LAST_TEXT_MAX = 180;
 /** The heading of the requests that have shared something with the one whose response is wrong. */
 const RELATED = "related requests";
 
+const ABOUT_DISKS = /\b(disks?|durable|synced)\b/;
+
 /** Kinds that change the course of a run. */
 const TURNS = new Set(["fault", "stop", "boot", "pause", "resume", "fatal", "ask", "told", "lost", "held", "operator"]);
 
@@ -45,6 +47,7 @@ class Story {
     if (violation) {
       if (!parts.length) parts.push({ title: "", steps: [] });
       parts.at(-1).steps.push(this.step(start, "violation"));
+      parts.unshift(...this.origins(violation));
     }
     const marks = new Uint8Array(this.events.size);
     for (const { steps } of parts) steps.forEach((step) => step.events.forEach((e) => (marks[e] = 1)));
@@ -65,9 +68,49 @@ class Story {
     parts.push(...others.slice(-WAYS_MAX).map((e) => this.wayTo(e, violation)));
     if (parts.length > 1) parts.forEach((part) => (part.title ||= `On ${this.words.who(part.target)}`));
     if (parts.length) return parts.sort((a, b) => a.target - b.target);
-    const texts = [violation.seen, violation.detail].join(" ");
-    const named = [...texts.matchAll(/\bnodes? (\d+)/g)].map(([, number]) => "n" + number);
-    return [...new Set(named)].slice(0, WAYS_MAX).map((name) => this.lastOn(name, violation.e));
+    return Story.nodesOf(violation).map((name) => this.lastOn(name, violation.e));
+  }
+
+  /** The first nodes that a violation names. */
+  static nodesOf({ seen, detail }) {
+    const named = [...[seen, detail].join(" ").matchAll(/\bnodes? (\d+)/g)].map(([, number]) => "n" + number);
+    return [...new Set(named)].slice(0, WAYS_MAX);
+  }
+
+  /** What has gone wrong at any time before a violation: the first difference of the stores, and missing syncs. */
+  origins(violation) {
+    const parts = this.model.difference ? [this.section(this.model.difference, violation)] : [];
+    if (parts.length) parts[0].steps[0].kind = "missing";
+    const steps = Story.nodesOf(violation).flatMap((name) => this.skippedSyncs(name, violation));
+    return steps.length ? [...parts, { title: "Changes that were not synced", steps }] : parts;
+  }
+
+  /**
+   * The changes of files that a node had not synced at a power loss, or at a violation about its disk, although it had
+   * synced other files since.
+   */
+  skippedSyncs(name, violation) {
+    const { events, model } = this;
+    const [unsynced, steps] = [new Map(), []];
+    const conclude = (moment) => {
+      for (const [file, { e, others }] of unsynced) {
+        const text = `${this.words.say(e)}. It synced others ${count(others, "time")}, and not ${file}, before ${moment}`;
+        if (others > 0) steps.push({ ...this.step(e, "missing"), text });
+      }
+      unsynced.clear();
+    };
+    for (let e = 0; e < violation.e; e++) {
+      const kind = events.kind(e);
+      if (kind === "power-loss" && events.get(e, "nodes").includes(name)) conclude("its power loss");
+      if (model.laneOf[e] !== model.lane(name) || !["write", "rename", "sync", "remove"].includes(kind)) continue;
+      const words = events.get(e, "detail").split(" ");
+      const file = kind === "rename" ? words.at(-1).replace(/[^/]*$/, "") || "/" : words[0].replace(/\.tmp$/, "");
+      if (kind === "sync" || kind === "remove") unsynced.delete(file);
+      else if (!unsynced.has(file)) unsynced.set(file, { e, others: 0 });
+      if (kind === "sync") unsynced.forEach((change) => change.others++);
+    }
+    if (ABOUT_DISKS.test([violation.law, violation.expected, violation.seen].join(" "))) conclude("the violation");
+    return steps.slice(-WAYS_MAX);
   }
 
   /** What the model says about the causes of a wrong response. The way of a related request is folded. */
@@ -134,7 +177,7 @@ class Story {
     const { events, model } = this;
     const lane = model.lanes[model.laneOf[e]];
     const hasSaid = lane?.isNode && ["send", "commit", "apply"].includes(events.kind(e));
-    if (!hasSaid || !/\b(disks?|durable)\b/.test([law, expected, seen].join(" "))) return null;
+    if (!hasSaid || !ABOUT_DISKS.test([law, expected, seen].join(" "))) return null;
     // It may be the only node that has synced.
     const [, durable = ""] = /durable on nodes \[([^\]]*)\]/.exec(seen) || [];
     if (durable.split(", ").includes(lane.name.slice(1))) return null;

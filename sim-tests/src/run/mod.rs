@@ -163,7 +163,9 @@ impl Course {
         if let Some(mut violation) = self.laws.violations().into_iter().next() {
             // A task that spins may hold the locks of its node.
             if let Some(cluster) = self.cluster.get().filter(|_| violation.law != hangs::SPINS) {
-                violation.what += &probes::where_to_look(cluster, &violation.what);
+                let difference = probes::where_to_look(cluster, &violation.what);
+                self.trace.of_run("difference", &[], format_args!("{difference}"));
+                violation.what += &difference;
             }
             return Verdict::Violated(violation);
         }

@@ -154,6 +154,28 @@ fn the_steps_show_what_failed_and_what_is_missing() {
 }
 
 #[test]
+fn the_steps_begin_with_what_went_wrong_long_before() {
+    let events = [
+        r#""kind":"run","format":2,"schedule":{"seed":1,"nodes":2}"#,
+        r#""client":1,"kind":"ask","op":"c1-1","to":"n1","what":"set","detail":"set a/b""#,
+        r#""node":1,"kind":"write","detail":"log/1.seg 0 +46 ab""#,
+        r#""node":1,"kind":"write","detail":"log/2.seg 0 +12 ab""#,
+        r#""node":1,"kind":"sync","detail":"log/2.seg""#,
+        r#""node":1,"kind":"write","detail":"log/2.seg 12 +13 ab""#,
+        r#""kind":"power-loss","nodes":["n1"]"#,
+        r#""kind":"violation","law":"a law","about":[],"seen":"node 1 lacks an entry""#,
+        r#""kind":"difference","detail":"\n  the first difference is at 1:5\n  the entries:\n    1:5 PUT a/b (c1-1)""#,
+    ];
+    let line = |(n, event): (usize, &&str)| format!("{{\"n\":{n},\"t\":{n}.0,{event}}}\n");
+    let Some(seen) = look("origins", &events.iter().enumerate().map(line).collect::<String>()) else { return };
+    let steps = seen["stepTexts"].as_str().unwrap();
+    for text in ["the first difference is at 1:5", "1:5 PUT a/b", "and not log/1.seg, before its power loss"] {
+        assert!(steps.contains(text), "{text}: {steps}");
+    }
+    assert!(!steps.contains("not log/2.seg"), "{steps}");
+}
+
+#[test]
 fn a_hundred_thousand_events_are_drawn_with_bounded_work() {
     let made = made_up(100_000, 5, 8);
     let Some(seen) = look("big", &made.lines) else { return };
