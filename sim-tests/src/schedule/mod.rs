@@ -49,7 +49,8 @@ pub use point::Point;
 pub use rare::{Class, Milestone, Rare};
 pub use routine::{Routine, RoutineStep};
 pub use scene::Scene;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::json;
 pub use theme::Theme;
 pub use vary::{vary, vary_in_cluster};
 pub use workload::{Application, FAST_PAUSE_MS, NAMESPACES, Operation, Share, Workload};
@@ -79,11 +80,14 @@ pub struct Schedule {
     /// The number of initial voters, numbered from 1.
     pub nodes: u64,
     /// The number of spare machines for nodes that are added later. Their numbers follow those of the voters.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub spares: u64,
+    #[serde(default, serialize_with = "without_defaults")]
     pub knobs: Knobs,
     pub workload: Workload,
+    #[serde(default, serialize_with = "without_defaults")]
     pub network: NetSettings,
+    #[serde(default, serialize_with = "without_defaults")]
     pub disk: DiskSettings,
     /// The duration of the operations and faults.
     pub disturbed_ms: u64,
@@ -100,9 +104,10 @@ pub struct Schedule {
     /// The lost messages. `None` draws them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Vec<Lost>>,
+    #[serde(default, skip_serializing_if = "is_default")]
     pub expect: Expect,
     /// Whether it is a dense run, whose clients pause less.
-    #[serde(default, rename = "dense")]
+    #[serde(default, rename = "dense", skip_serializing_if = "is_default")]
     pub is_dense: bool,
     /// Whether it is a brief run, which does not let each voter lead after the faults.
     #[serde(default, rename = "brief", skip_serializing_if = "std::ops::Not::not")]
@@ -112,15 +117,22 @@ pub struct Schedule {
     pub scenes: BTreeSet<Scene>,
 }
 
-fn is_zero(count: &u64) -> bool {
-    *count == 0
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Writes only the unusual members, so that a shrunk schedule names its suspects. The defaults must never change.
+fn without_defaults<T: Default + Serialize, S: Serializer>(settings: &T, serializer: S) -> Result<S::Ok, S::Error> {
+    let (all, usual) = (json!(settings), json!(T::default()));
+    serializer.collect_map(all.as_object().into_iter().flatten().filter(|(name, value)| usual[name] != **value))
 }
 
 /// The expected result of the run on a correct system.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Expect {
     /// All nodes serve requests again, and no acknowledged write is lost.
+    #[default]
     Holds,
     /// The disk of this node is damaged. The node detects it and stops, or repairs it from its own data or from other
     /// nodes. The other nodes hold all laws and serve requests without it.
@@ -129,7 +141,7 @@ pub enum Expect {
 
 /// The settings of the nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct Knobs {
     pub heartbeat_ms: u64,
     pub election_timeout_ms: (u64, u64),
@@ -139,30 +151,22 @@ pub struct Knobs {
     pub snapshot_log_bytes: u64,
     pub follower_writes: FollowerWrites,
     /// How much of the history is kept.
-    #[serde(default, skip_serializing_if = "History::is_usual")]
     pub history: History,
     /// Starts the cluster with the previous release, whose nodes read [`Level::OLDEST_SERVED`]. It uses the newest level
     /// after all nodes have run the new version for this time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade_after_ms: Option<u64>,
     /// The upgrade starts from data of this older format level instead. All nodes are stopped, and start with the new
     /// version before the clients begin.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_level: Option<Level>,
     /// A member that is cut off from the others as soon as the cluster is formed, and for how many milliseconds.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub silent_at_start: Option<(u64, u64)>,
     /// `storage.memoryBytes`, if it is lower than the usual megabyte.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory_bytes: Option<u64>,
     /// `requests.writeTimeout`, if it is shorter than the usual 5 s.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub write_timeout_ms: Option<u64>,
     /// Low values for limits that only large loads reach. See `confman_core::base::limits::LIMITS`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub limits: BTreeMap<String, usize>,
     /// Other settings of the product, by their names. See [`settings`].
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<String, String>,
 }
 
@@ -208,12 +212,6 @@ impl Default for History {
     /// Much more than any run writes.
     fn default() -> History {
         History { retention_ms: 30 * 24 * 3_600_000, bytes: 1 << 30 }
-    }
-}
-
-impl History {
-    fn is_usual(&self) -> bool {
-        *self == History::default()
     }
 }
 

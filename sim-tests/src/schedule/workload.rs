@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use serde::{Deserialize, Serialize};
 
 use super::generate::pick;
-use super::{Routine, is_zero};
+use super::{Routine, is_default};
 use crate::seed::stream;
 use crate::workload::{KINDS, REVIEW_KINDS};
 
@@ -30,10 +30,10 @@ pub struct Workload {
     /// The timeout of a request.
     pub patience_ms: u64,
     /// The number of clients that use `confman_client::client`. They come before those that send their own HTTP requests.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub with_library: u64,
     /// The number of additional clients that only watch changes.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub watchers: u64,
     /// The longest wait of a watch, if that is not 2 s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,7 +45,7 @@ pub struct Workload {
     /// Per namespace.
     pub keys: u64,
     /// The number of entries that exist before the clients begin.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub first_entries: u64,
     /// Whether each of the first namespaces then inherits from the next one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -55,10 +55,10 @@ pub struct Workload {
     /// The maximum pause of a client between two operations.
     pub pause_ms: u64,
     /// The number of operations of each client after the faults, without pauses.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub calm_operations: u64,
     /// Meanwhile, one follower gets its frames up to this much later, so that clients know more than it does.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub calm_lag_ms: u64,
     /// The weight of each kind of request.
     pub mix: BTreeMap<String, u32>,
@@ -240,7 +240,7 @@ pub struct Operation {
     /// Its earliest time, from the start of the faults on. `None` if it comes when the cluster has recovered from them.
     pub at_ms: Option<u64>,
     /// The rest of that time. With it, a list of the drawn operations has the same run.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub and_ns: u64,
     /// The node that receives the request first.
     pub node: u64,

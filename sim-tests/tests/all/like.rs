@@ -162,7 +162,7 @@ fn the_report_names_all_that_the_schedule_lacks() {
         "segmentBytes": 64 << 10, "snapshotLogBytes": 128 << 10, "followerWrites": "forward", "memoryBytes": 0,
         "history": { "retentionMs": 3_600_000, "bytes": 4 << 10 },
     });
-    assert_eq!(json!(schedule.knobs), knobs);
+    assert_eq!(json!(schedule)["knobs"], knobs);
     let expected = "\
 voters: 3, learners: 1, groups: 3
 features: secrets, consul, files, groups

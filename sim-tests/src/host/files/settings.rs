@@ -2,7 +2,7 @@ use serde::{Deserialize, Serialize};
 
 /// The speed of a disk, and the risks of a power loss for its stores.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct DiskSettings {
     /// The minimum and maximum time of a read or write, in microseconds.
     pub access_us: (u64, u64),

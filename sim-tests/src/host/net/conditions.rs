@@ -9,27 +9,18 @@ use crate::host::points::has_role;
 
 /// The normal conditions of the network in a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
 pub struct NetSettings {
     /// The minimum and maximum time of a frame in one direction, in microseconds.
     pub delay_us: (u64, u64),
     /// The maximum number of unread bytes in one direction. A single frame may be longer.
-    #[serde(default = "usual_window", skip_serializing_if = "is_usual_window")]
     pub window_bytes: u64,
-}
-
-/// About the size of the buffers of a connection on Linux.
-fn usual_window() -> u64 {
-    4 << 20
-}
-
-fn is_usual_window(bytes: &u64) -> bool {
-    *bytes == usual_window()
 }
 
 impl Default for NetSettings {
     fn default() -> NetSettings {
-        NetSettings { delay_us: (100, 1_500), window_bytes: usual_window() }
+        // The window is about the size of the buffers of a connection on Linux.
+        NetSettings { delay_us: (100, 1_500), window_bytes: 4 << 20 }
     }
 }
 
