@@ -146,6 +146,18 @@ table! {
         file: "src/consensus/peer/clocks.rs",
         test: "only_the_first_writes_wait_for_readings_that_do_not_come",
     }
+    RememberedToken {
+        gap: Responses { of: "", per_100k_max: 100 },
+        reason: "A node remembers a verified token for some minutes, also if its key is withdrawn meanwhile.",
+        file: "src/service/oidc/tests.rs",
+        test: "new_keys_are_fetched_when_they_are_used",
+    }
+    LongSearch {
+        gap: Responses { of: "history of an entry", per_100k_max: 20 },
+        reason: "The search for a linearizable order has a budget. The model still checks each of these responses.",
+        file: "sim-tests/src/laws/linearizable/tests.rs",
+        test: "long_histories_are_judged_within_the_budget_and_one_wrong_answer_is_seen",
+    }
     FalseAlarm {
         gap: Responses { of: "harmless rollout", per_100k_max: 1_000 },
         reason: "Requests fail by chance in some fleets, and can look like harm.",
@@ -153,9 +165,9 @@ table! {
         test: "harm_is_found_and_noise_is_not",
     }
     OpaqueMembers {
-        gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages"]),
-        reason: "They are random, or the manual does not define their text. The model checks the other members of \
-                 these responses.",
+        gap: Members(&["secrets of keys and hooks", "ids and digests", "warnings", "messages", "of a cut change"]),
+        reason: "They are random, or the manual does not define their text, or `erased` and `approvalsNeeded` of a \
+                 closed change that a split has cut. The model checks the other members of these responses.",
         file: "tests/black_box/golden.rs",
         test: "the_contract_is_what_the_stories_say",
     }

@@ -111,8 +111,8 @@ pub struct World {
     deaths: Mutex<Vec<Death>>,
     /// Each node that has made a group from the rows of group 0, with its log line.
     pub births: Mutex<Vec<(u64, String)>>,
-    /// The log lines of all nodes.
-    lines: Mutex<Vec<String>>,
+    /// The log lines of all nodes, each with its node and incarnation.
+    lines: Mutex<Vec<((u64, u32), String)>>,
     /// The first secret whose plain text has left the memory of a node.
     exposed: Mutex<Option<String>>,
     processes: Mutex<BTreeMap<madsim::task::NodeId, Arc<Incarnation>>>,
@@ -161,7 +161,14 @@ impl World {
 
     /// The number of log lines with these words.
     pub fn logged(&self, words: &str) -> usize {
-        self.lines.lock().expect("no panic under this lock").iter().filter(|line| line.contains(words)).count()
+        self.lines.lock().expect("no panic under this lock").iter().filter(|(_, line)| line.contains(words)).count()
+    }
+
+    /// The same for the current process of one node.
+    pub fn logged_by(&self, node: u64, words: &str) -> usize {
+        let process = (node, self.incarnation(node));
+        let lines = self.lines.lock().expect("no panic under this lock");
+        lines.iter().filter(|(by, line)| *by == process && line.contains(words)).count()
     }
 
     /// Fails if a node has [exposed](Incarnation::exposes) a secret.
@@ -516,7 +523,11 @@ pub fn log_for_current_node(level: &'static str, what: &str) {
         process.record("log", &[("level", Member::Text(level))], format_args!("{what}"));
         process.note_exposure(confidential::check_report(process.node, "a log line", what.as_bytes()));
         if let Some(world) = process.world.upgrade() {
-            world.lines.lock().expect("no panic under this lock").push(what.to_owned());
+            world
+                .lines
+                .lock()
+                .expect("no panic under this lock")
+                .push(((process.node, process.number), what.to_owned()));
         }
         if what.contains("copying the rows of a new group") {
             process.reach(Point::CopyBegan);

@@ -59,6 +59,7 @@ impl IndexReader {
         let (process, sim_node) = self.cluster.node(node)?;
         let served = self.served.lock().expect("no panic under this lock").get(&group).copied();
         let floor = served.max(self.cluster.history().newest_acknowledged(group));
+        let began = elapsed();
         let (answer, answered) = oneshot::channel();
         let server = process.clone();
         process.tasks().spawn(Caused::new(async move {
@@ -77,6 +78,9 @@ impl IndexReader {
                 trace.count(if group == GroupId::MAIN { "read indexes told" } else { "read indexes told, of groups" });
                 process.event("read-index", format_args!("{at}"));
                 self.laws.judge(elapsed(), read_index::NAME, read_index::check(node, floor, *at, *applied));
+                if group == GroupId::MAIN && !self.cluster.schedule().changes_members() {
+                    self.laws.judge(elapsed(), read_index::NAME, self.check_confirmed(node, began));
+                }
                 let mut served = self.served.lock().expect("no panic under this lock");
                 let newest = served.entry(group).or_default();
                 *newest = applied.unwrap_or_default().max(*newest);
@@ -87,6 +91,11 @@ impl IndexReader {
             }
         }
         Some(told.map(|it| it.index))
+    }
+
+    fn check_confirmed(&self, node: u64, began: Duration) -> Result<(), String> {
+        let (disturbed, during) = (self.cluster.world().net.disturbed(), began..elapsed());
+        read_index::check_confirmed(node, &self.cluster.members(), |one, other| !disturbed.was_cut(one, other, &during))
     }
 
     /// Retries on every node until it returns a read index. Fails if a node returns none before `give_up_at`.

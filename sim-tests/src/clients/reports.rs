@@ -39,7 +39,7 @@ pub async fn check_reports(cluster: Cluster, laws: Laws, mut rng: StdRng, until:
 /// Checks the metrics of a node, if it runs.
 pub fn scrape(cluster: &Cluster, laws: &Laws, node: u64) {
     if let Some((process, serving)) = cluster.node(node) {
-        laws.scrape(&process, &serving.observe(), &serving.metrics());
+        laws.scrape(&process, &serving.observe(), cluster.schedule().groups.is_some(), &serving.metrics());
     }
 }
 
@@ -52,6 +52,7 @@ async fn after_next_entry(cluster: &Cluster, node: u64) -> Option<(Vec<Observati
     let next = LogId::new(applied.term.0, applied.index.0 + 1);
     let (answer, answered) = oneshot::channel();
     let server = process.clone();
+    cluster.history().laws().request_arrives(&process);
     process.tasks().spawn(Caused::new(async move {
         let asking = Guarded::new(async {
             let router = sim_node.router();

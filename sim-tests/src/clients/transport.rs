@@ -76,6 +76,7 @@ async fn deliver(cluster: &Cluster, client: Place, node: u64, attempt: &mut Atte
     let serving_actor = Actor::Node { node, incarnation: process.number };
     sent.received(serving_actor, client);
     let (request, number) = attempt.arrives();
+    cluster.history().laws().request_arrives(&process);
     // A dense run does not wait for the end of abandoned polls.
     let notices =
         cluster.schedule().is_dense && (request.method().is_safe() || request.uri().path().contains("/instances/"));

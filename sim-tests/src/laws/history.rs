@@ -7,7 +7,7 @@ use std::time::Duration;
 use confman_core::base::{GroupId, LogId};
 use confman_core::model::Registry;
 
-use super::linearizable::{self, Registers};
+use super::linearizable::{self, Registers, Searched};
 use super::responses::causes;
 use super::timers::{self, Timeline};
 use super::unavailable::{self, Circumstances};
@@ -137,7 +137,7 @@ impl Laws {
                     note(
                         tokens::NAME,
                         Some(exchange),
-                        tokens::check(exchange, told, token, &ending.fetches, &exchanges),
+                        tokens::check(exchange, told, token, &ending.fetches, &exchanges, model.excuses()),
                     );
                 }
                 let uses = tickets::check_use(exchange, told, &exchanges, model, &ending.abilities, machines.drift);
@@ -195,7 +195,8 @@ impl Laws {
         match registers.check() {
             Ok(searches) => {
                 for searched in searches {
-                    trace.count(searched.count());
+                    let excuse = (searched == Searched::Inconclusive).then_some(Exemption::LongSearch);
+                    trace.count_response("history of an entry".to_owned(), &excuse.into_iter().collect());
                     self.count(linearizable::NAME);
                 }
             }

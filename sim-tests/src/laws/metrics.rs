@@ -18,15 +18,26 @@ pub const NAME: &str = "the metrics of a node are true";
 /// A node and its incarnation.
 type Process = (u64, u32);
 
-/// The problems that the clients have got from each process.
+/// The requests that each process has got.
 #[derive(Default)]
-pub struct Refusals(BTreeMap<Process, BTreeMap<String, u64>>);
+pub struct Refusals(BTreeMap<Process, Refused>);
+
+#[derive(Default)]
+struct Refused {
+    by_slug: BTreeMap<String, u64>,
+    /// The requests without a complete response, or whose error names no problem. The node may have counted each.
+    unknown: u64,
+}
 
 impl Refusals {
-    /// `slug` is empty for a success.
-    pub fn add(&mut self, process: &Incarnation, slug: &str) {
+    /// Records a response. `slug` is empty unless its body is a problem.
+    pub fn add(&mut self, process: &Incarnation, status: u16, slug: &str) {
+        let refused = self.0.entry((process.node, process.number)).or_default();
         if !slug.is_empty() {
-            *self.0.entry((process.node, process.number)).or_default().entry(slug.to_owned()).or_default() += 1;
+            *refused.by_slug.entry(slug.to_owned()).or_default() += 1;
+        }
+        if status < 300 || !slug.is_empty() {
+            refused.unknown = refused.unknown.saturating_sub(1);
         }
     }
 }
@@ -36,13 +47,17 @@ impl Refusals {
 pub struct Scrapes(BTreeMap<Process, Value>);
 
 impl Laws {
-    /// Checks the metrics that a node has in this state.
-    pub fn scrape(&self, process: &Incarnation, seen: &Observation, text: &str) {
+    pub fn request_arrives(&self, process: &Incarnation) {
+        self.lock().refusals.0.entry((process.node, process.number)).or_default().unknown += 1;
+    }
+
+    /// Checks the metrics that a node has in this state of group 0.
+    pub fn scrape(&self, process: &Incarnation, seen: &Observation, has_groups: bool, text: &str) {
         let key = (process.node, process.number);
         let now = samples(text);
         let mut inner = self.lock();
         let before = inner.scrapes.0.insert(key, now.clone()).unwrap_or_default();
-        let checked = check_gauges(seen, &now)
+        let checked = check_gauges(seen, has_groups, &now)
             .and(check_counters(&before, &now))
             .and(inner.refusals.0.get(&key).map_or(Ok(()), |refused| check_refusals(refused, &now)))
             .and(confidential::check_report(process.node, "its metrics", text.as_bytes()));
@@ -52,7 +67,7 @@ impl Laws {
     }
 }
 
-fn check_gauges(seen: &Observation, samples: &Value) -> Result<(), String> {
+fn check_gauges(seen: &Observation, has_groups: bool, samples: &Value) -> Result<(), String> {
     let [committed, applied] = [seen.committed, seen.applied].map(|id| id.map_or(0, |id| id.index.0 + 1));
     let expected = json!({
         "confman_starting": 0,
@@ -65,10 +80,11 @@ fn check_gauges(seen: &Observation, samples: &Value) -> Result<(), String> {
     });
     check_has(&expected, samples)?;
     // Other groups can keep a node unready too.
-    if samples["confman_ready"] == 1 && !seen.ready {
-        return Err("confman_ready is 1, and the node is not ready".to_owned());
+    if has_groups && seen.ready {
+        Ok(())
+    } else {
+        check_has(&json!({ "confman_ready": u64::from(seen.ready) }), samples)
     }
-    Ok(())
 }
 
 fn check_counters(before: &Value, now: &Value) -> Result<(), String> {
@@ -84,9 +100,17 @@ fn check_counters(before: &Value, now: &Value) -> Result<(), String> {
     Ok(())
 }
 
-/// A node also counts the problems of requests whose clients have left.
-fn check_refusals(refused: &BTreeMap<String, u64>, samples: &Value) -> Result<(), String> {
-    for (slug, count) in refused {
+fn check_refusals(Refused { by_slug, unknown }: &Refused, samples: &Value) -> Result<(), String> {
+    let all = samples.as_object().into_iter().flatten();
+    let counted: u64 = all
+        .filter(|(name, _)| name.starts_with("confman_requests_refused_total"))
+        .filter_map(|(_, n)| n.as_u64())
+        .sum();
+    let most = unknown + by_slug.values().sum::<u64>();
+    if counted > most {
+        return Err(format!("it has refused at most {most} requests, and has counted {counted}"));
+    }
+    for (slug, count) in by_slug {
         // This problem is newer than the labels, and counts as the one that older clients see.
         let label = if slug == "rollout-required" { "change-required" } else { slug };
         let counted = &samples[format!("confman_requests_refused_total{{problem=\"{label}\"}}")];
@@ -107,8 +131,9 @@ mod tests {
         let counted = |count: u64| json!({ name: count, "confman_watchers": 5 - count });
         check_counters(&counted(1), &counted(2)).unwrap();
         assert!(check_counters(&counted(2), &counted(1)).is_err());
-        let refused = BTreeMap::from([("not-found".to_owned(), 2)]);
+        let refused = Refused { by_slug: [("not-found".to_owned(), 2)].into(), unknown: 1 };
         check_refusals(&refused, &counted(2)).unwrap();
         assert!(check_refusals(&refused, &counted(1)).is_err());
+        assert!(check_refusals(&refused, &counted(4)).is_err());
     }
 }

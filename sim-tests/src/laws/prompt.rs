@@ -23,7 +23,7 @@ pub const WITHIN: Duration = Duration::from_secs(1);
 pub const WITHIN_AT_HAND: Duration = Duration::from_millis(250);
 
 impl Prompt {
-    /// `None` if there was no response.
+    /// `None` if there was no response. The model checks whether an entry is absent, or gone from the history.
     pub fn judge(&self, told: Option<&Answered>) -> Result<(), String> {
         let is_outcome = |status: &StatusCode| [StatusCode::NOT_FOUND, StatusCode::GONE].contains(status);
         match told {

@@ -17,6 +17,16 @@ pub fn check(node: u64, floor: Option<LogId>, told: LogId, applied: Option<LogId
     }
 }
 
+/// A leader gives a read index only after a majority has confirmed it. `are_linked` says whether two nodes can have
+/// exchanged a frame during the request.
+pub fn check_confirmed(node: u64, voters: &[u64], are_linked: impl Fn(u64, u64) -> bool) -> Result<(), String> {
+    let has_majority = |leader| 2 * voters.iter().filter(|voter| are_linked(leader, **voter)).count() > voters.len();
+    if voters.iter().any(|leader| are_linked(node, *leader) && has_majority(*leader)) {
+        return Ok(());
+    }
+    Err(format!("node {node} has a read index, although it reaches no voter that reaches a majority"))
+}
+
 pub const NAME: &str = "a read index covers all acknowledged writes";
 
 #[cfg(test)]

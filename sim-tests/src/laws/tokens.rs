@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use crate::exemptions::{Excuses, Exemption};
 use crate::host::issuer::Fetch;
 use crate::model::{Answered, Exchange, Token};
 
@@ -16,12 +17,12 @@ pub fn check(
     token: &Token,
     fetches: &[Fetch],
     all: &[Exchange],
+    excuses: &Excuses,
 ) -> Result<(), String> {
     let fetches = &Vec::from_iter(fetches.iter().filter(|fetch| fetch.provider == token.provider).cloned());
     let keys = Keys::of(told.node, token.key, fetches, exchange.began, exchange.ended());
     let is_same =
         |other: &&Exchange| other.node == exchange.node && other.request.credential == exchange.request.credential;
-    // A node remembers a verified token for some minutes.
     let may_remember = || {
         let mut earlier = all.iter().filter(is_same).filter(|other| other.began < exchange.ended());
         earlier.any(|other| Keys::of(told.node, token.key, fetches, other.began, exchange.ended()).may_have_it)
@@ -29,6 +30,10 @@ pub fn check(
     let is_about_token = told.body["detail"].as_str().is_some_and(|detail| detail.contains("token"));
     let what = match told.status.as_u16() {
         200..300 if !keys.may_have_it && !may_remember() => "accepts a token without its key",
+        200..300 if !keys.may_have_it => {
+            excuses.grant(Exemption::RememberedToken);
+            return Ok(());
+        }
         401 if !token.may_have_expired(&exchange.request) && !keys.may_know_of_withdrawal => {
             "refuses a token whose key it has not seen withdrawn"
         }

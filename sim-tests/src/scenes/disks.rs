@@ -35,6 +35,8 @@ const REOPENED_WITHIN: Duration = Duration::from_millis(1_200);
 const WATCHES_WITHIN: Duration = Duration::from_secs(2);
 /// The time in which a node gets the few entries that it has missed.
 pub(super) const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(1);
+/// What a leader logs when it gives way.
+const GIVES_WAY: [&str; 2] = ["so that the others can elect a leader", "handing the leadership over"];
 /// The time in which a watch reaches a node and starts.
 const WATCH_STARTS_WITHIN: Duration = Duration::from_millis(500);
 
@@ -199,7 +201,7 @@ fn start_poll(stage: &Stage, node: u64, key: &'static str) -> madsim::task::Join
 }
 
 /// A leader hands over after four election timeouts, and checks that at intervals of one. After ten of them,
-/// another node must lead and accept writes.
+/// another node must lead and accept writes. Each time that the leader has given way before doubles its patience.
 async fn with_a_hanging_leader(stage: &Stage, followers: &[u64]) -> Result<(), String> {
     // With so few entries in memory, the leader would need its disk to send those that the followers lack.
     if stage.schedule().knobs.limits.contains_key("recentEntriesBytes") {
@@ -210,8 +212,10 @@ async fn with_a_hanging_leader(stage: &Stage, followers: &[u64]) -> Result<(), S
         }
     }
     let (terms, _) = who_leads(&stage.cluster).unwrap_or_default();
-    let until = elapsed() + stage.election_timeout_max() * 10 + Duration::from_secs(1);
-    let disk = stage.cluster.world().disk(stage.leader);
+    let world = stage.cluster.world();
+    let setbacks: usize = GIVES_WAY.iter().map(|words| world.logged_by(stage.leader, words)).sum();
+    let until = elapsed() + stage.election_timeout_max() * (6 + (4 << setbacks.min(5))) + Duration::from_secs(1);
+    let disk = world.disk(stage.leader);
     disk.disturb(CAUSE, DiskFault::Stall(until));
     // The outcome of a write that waits for this disk is unknown.
     let cluster = &stage.cluster;

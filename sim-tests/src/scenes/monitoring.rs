@@ -43,7 +43,7 @@ async fn needs_no_disk(stage: &Stage) -> Result<(), String> {
     disk.disturb(CAUSE, DiskFault::LateReads(prompt::WITHIN));
     let told = stage.ask(stage.follower, Plain::get(format!("/api/v1/config/probe/node.{}", stage.leader))).await;
     disk.mend(CAUSE);
-    let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge(told.as_ref());
+    let judged = Prompt { within: prompt::WITHIN, took: elapsed() - began }.judge_status(told.map(|told| told.status));
     judged.map_err(|why| format!("a read at node {}, whose disk is slow: {why}", stage.follower))
 }
 

@@ -30,6 +30,7 @@ pub(super) async fn play(stage: &mut Stage) -> Checked {
     };
     let path = if stage.rng.random_bool(0.5) { "/api/v1/config/slow" } else { "/api/v1/config/slow?format=json" };
     let request = Request::get(path).header("x-api-key", ADMIN_KEY).body(Body::empty()).expect("it is valid");
+    stage.laws.request_arrives(&process);
     let usual = RESPONSE_PART_BYTES.get();
     RESPONSE_PART_BYTES.set(1);
     let reading = process.tasks().spawn(Caused::new(async move {

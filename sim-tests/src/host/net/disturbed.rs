@@ -8,16 +8,30 @@ use super::Place;
 
 /// The disturbances of a run by their numbers, including those that have ended.
 #[derive(Clone, Default)]
-pub struct Disturbed(BTreeMap<u64, ([BTreeSet<Place>; 2], Range<Duration>)>);
+pub struct Disturbed(BTreeMap<u64, Record>);
+
+#[derive(Clone)]
+struct Record {
+    ends: [BTreeSet<Place>; 2],
+    is_cut: bool,
+    during: Range<Duration>,
+}
+
+impl Record {
+    fn affects(&self, one: Place, other: Place) -> bool {
+        let [from, to] = &self.ends;
+        one != other && ((from.contains(&one) && to.contains(&other)) || (from.contains(&other) && to.contains(&one)))
+    }
+}
 
 impl Disturbed {
     /// A disturbance of the links between two sets of places begins.
-    pub fn begin(&mut self, number: u64, ends: [BTreeSet<Place>; 2], at: Duration) {
-        self.0.insert(number, (ends, at..Duration::MAX));
+    pub fn begin(&mut self, number: u64, ends: [BTreeSet<Place>; 2], is_cut: bool, at: Duration) {
+        self.0.insert(number, Record { ends, is_cut, during: at..Duration::MAX });
     }
 
     pub fn end(&mut self, number: u64, at: Duration) {
-        if let Some((_, during)) = self.0.get_mut(&number) {
+        if let Some(Record { during, .. }) = self.0.get_mut(&number) {
             during.end = during.end.min(at);
         }
     }
@@ -29,8 +43,12 @@ impl Disturbed {
 
     /// Whether a link was disturbed in either direction, at any of these times.
     pub fn between(&self, one: Place, other: Place, times: &Range<Duration>) -> bool {
-        let mut then = self.0.values().filter(|(_, during)| during.start <= times.end && times.start <= during.end);
-        let links = |from: &BTreeSet<Place>, to: &BTreeSet<Place>| from.contains(&one) && to.contains(&other);
-        one != other && then.any(|([from, to], _)| links(from, to) || links(to, from))
+        self.0.values().any(|it| it.during.start <= times.end && times.start <= it.during.end && it.affects(one, other))
+    }
+
+    /// Whether a link was cut in either direction, at all of these times.
+    pub fn was_cut(&self, one: Place, other: Place, times: &Range<Duration>) -> bool {
+        let mut cuts = self.0.values().filter(|it| it.is_cut && it.affects(one, other));
+        cuts.any(|it| it.during.start < times.start && times.end < it.during.end)
     }
 }

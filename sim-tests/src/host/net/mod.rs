@@ -157,7 +157,8 @@ impl Net {
         let mut inner = self.lock();
         inner.next_disturbance += 1;
         let number = inner.next_disturbance;
-        inner.disturbed.begin(number, [disturbance.from.clone(), disturbance.to.clone()], elapsed());
+        let is_cut = matches!(disturbance.effect, Effect::Cut { .. });
+        inner.disturbed.begin(number, [disturbance.from.clone(), disturbance.to.clone()], is_cut, elapsed());
         if let Effect::Thin { .. } = disturbance.effect {
             for (from, to) in disturbance.from.iter().flat_map(|from| disturbance.to.iter().map(|to| (*from, *to))) {
                 inner.wires.entry((from, to)).or_insert_with(|| wire::lay(self.clone(), from, to));
@@ -189,7 +190,7 @@ impl Net {
     fn note_disturbed(&self, ends: [BTreeSet<Place>; 2]) {
         let inner = &mut *self.lock();
         inner.next_disturbance += 1;
-        inner.disturbed.begin(inner.next_disturbance, ends, elapsed());
+        inner.disturbed.begin(inner.next_disturbance, ends, false, elapsed());
         inner.disturbed.end(inner.next_disturbance, elapsed());
     }
 

@@ -51,21 +51,18 @@ impl Frames {
 
     /// A node sends a frame.
     pub fn sent(&self, link: u64, from: Place, frame: &Bytes) {
+        // Handshakes have another form.
         let Ok(Frame { kind, role, call, body, .. }) = Frame::decode(frame.clone()) else { return };
+        let vote_leaves = |vote: Vote| self.laws.vote_leaves(from, vote.leader_id.term, vote.leader_id.voted_for.0);
         match (kind, role) {
             (FrameKind::Append, FrameRole::Request) => self.append(from, (link, call), &body),
             (FrameKind::Append, FrameRole::Response) => self.append_answer(from, (link, call), &body),
-            (FrameKind::Vote, FrameRole::Request) => {
-                // A candidate has voted for itself.
-                let request: Option<VoteRequest> = read(&body);
-                if let Some(vote) = request.map(|request| request.vote) {
-                    self.laws.vote_leaves(from, vote.leader_id.term, vote.leader_id.voted_for.0);
-                }
-            }
+            // A candidate has voted for itself.
+            (FrameKind::Vote, FrameRole::Request) => vote_leaves(read::<VoteRequest>(&body).vote),
             (FrameKind::Vote, FrameRole::Response) => {
-                let answer: Option<VoteResponse<Types<MadRuntime>>> = read(&body);
-                if let Some(vote) = answer.filter(|answer| answer.vote_granted).map(|answer| answer.vote) {
-                    self.laws.vote_leaves(from, vote.leader_id.term, vote.leader_id.voted_for.0);
+                let response: VoteResponse<Types<MadRuntime>> = read(&body);
+                if response.vote_granted {
+                    vote_leaves(response.vote);
                 }
             }
             _ => {}
@@ -73,7 +70,7 @@ impl Frames {
     }
 
     fn append(&self, leader: Place, call: (u64, u64), body: &Bytes) {
-        let Some(request): Option<AppendEntriesRequest<Types<MadRuntime>>> = read(body) else { return };
+        let request: AppendEntriesRequest<Types<MadRuntime>> = read(body);
         let term = request.vote.leader_id.term;
         let last = request.entries.last().map(|entry| &entry.log_id).or(request.prev_log_id.as_ref());
         if let Some(last) = last {
@@ -89,11 +86,8 @@ impl Frames {
     }
 
     fn append_answer(&self, follower: Place, call: (u64, u64), body: &Bytes) {
-        let asked = self.asked.lock().expect("no panic under this lock").remove(&call);
-        let (Some(asked), Some(answer)) = (asked, read::<AppendResponse>(body)) else {
-            return;
-        };
-        let upto = match answer {
+        let Some(asked) = self.asked.lock().expect("no panic under this lock").remove(&call) else { return };
+        let upto = match read(body) {
             AppendResponse::Success => Some(asked.upto),
             AppendResponse::PartialSuccess(upto) => upto,
             AppendResponse::Conflict | AppendResponse::HigherVote(_) => None,
@@ -105,6 +99,6 @@ impl Frames {
 }
 
 /// The first byte is the version of the encoding. The node itself checks it.
-fn read<T: DeserializeOwned>(body: &Bytes) -> Option<T> {
-    postcard::from_bytes(body.get(1..)?).ok()
+fn read<T: DeserializeOwned>(body: &Bytes) -> T {
+    postcard::from_bytes(&body[1..]).expect("the laws know the encoding of votes and appends")
 }

@@ -31,16 +31,6 @@ pub enum Searched {
     Inconclusive,
 }
 
-impl Searched {
-    /// The name under which the summary of the run counts it.
-    pub fn count(self) -> &'static str {
-        match self {
-            Searched::Holds => "entries linearizable",
-            Searched::Inconclusive => "entries of which nothing can be said",
-        }
-    }
-}
-
 /// An operation on one entry.
 #[derive(Clone, Debug)]
 struct Step {

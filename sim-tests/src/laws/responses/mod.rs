@@ -125,7 +125,7 @@ impl Laws {
         }
         let problem = served.problem();
         let mut inner = self.lock();
-        inner.refusals.add(served.process, slug(&problem));
+        inner.refusals.add(served.process, served.status(), slug(&problem));
         inner.credentials.add(served);
         if let Some(failure) = failures::describe(served, slug(&problem)) {
             inner.circumstances.add(served.asks("x-request-id").unwrap_or_default(), failure);

@@ -12,6 +12,8 @@ pub const NAME: &str = "a request waits as long as it has asked for";
 
 /// The default of `requests.readTimeout`.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+/// The default of `requests.writeTimeout`.
+const WRITE_TIMEOUT_MS: u64 = 5_000;
 /// The default of a long poll.
 const WAIT: Duration = Duration::from_secs(25);
 /// The precision of a timer.
@@ -74,7 +76,10 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let took = elapsed() - served.began;
     let clock_error = served.world.clock(served.process.node).largest_drift();
     let wait = served.duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
-    if has_nothing_new(served) && !served.is_stopping && took + clock_error + PRECISION < wait {
+    // Spring's queries of folders end when another folder changes, and stale ones when their node stalls.
+    let is_stale = served.request.uri().query().is_some_and(|query| query.contains("stale"));
+    let may_end_early = served.is_stopping || served.path().ends_with('/') || is_stale;
+    if has_nothing_new(served) && !may_end_early && took + clock_error + PRECISION < wait {
         return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
     }
 
@@ -82,7 +87,10 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
-    let timeout = served.duration("timeout").unwrap_or(longest).min(longest);
+    let timeout = match writes_entries(served) {
+        true => Duration::from_millis(served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS)),
+        false => served.duration("timeout").unwrap_or(longest).min(longest),
+    };
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
     let limit = timeout + wait + held + gateway + clock_error + PRECISION;
     let is_late = !was_paused && took > limit + credentials.allowance(served);
@@ -92,6 +100,9 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let has_good_disk = served.world.disk(served.process.node).past_faults().is_empty();
     if has_nothing_new(served) && has_good_disk && is_late {
         return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
+    }
+    if writes_entries(served) && has_good_disk && is_late {
+        return Err(format!("a write ends after {took:?}, with a timeout of {timeout:?}"));
     }
     // The check of a credential and the search for a replica have shorter limits of their own.
     let needs_only_a_version =
@@ -103,8 +114,17 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     Ok(())
 }
 
-/// Whether it is a long poll without events, or the poll of a running instance that has the current entries.
+fn writes_entries(served: &Served<'_>) -> bool {
+    let paths = ["/api/v1/config/", "/api/v1/txn", "/v1/kv/"];
+    !served.is_read() && paths.iter().any(|path| served.path().starts_with(path))
+}
+
+/// Whether it is a long poll without events, a blocking query with the same index, or the poll of a running instance that
+/// has the current entries.
 fn has_nothing_new(served: &Served<'_>) -> bool {
+    if let Some(index) = served.parameter("index") {
+        return served.header("x-consul-index") == Some(index);
+    }
     let has = |body: &[u8], text: &str| memchr::memmem::find(body, text.as_bytes()).is_some();
     if served.path().starts_with("/api/v1/instances/") {
         let report = served.request.body();

@@ -38,7 +38,7 @@ fn healthy() -> Circumstances {
 /// The link between node 2 and the leader is cut until this time.
 fn cut_until(end_ms: u64) -> Circumstances {
     let mut run = healthy();
-    run.disturbed.begin(1, [[1].into(), [2].into()], ms(1_000));
+    run.disturbed.begin(1, [[1].into(), [2].into()], true, ms(1_000));
     run.disturbed.end(1, ms(end_ms));
     run
 }

@@ -58,7 +58,7 @@ fn a_fault_of_a_minority_is_no_reason_to_wait_for_the_leader() {
     assert_eq!(is_late(&cluster(&[1], 0..6_000), 2, &leader(), 14_000), None);
 
     let mut cut = cluster(&[], 0..0);
-    cut.disturbed.begin(1, [[3].into(), [1].into()], ms(2_000));
+    cut.disturbed.begin(1, [[3].into(), [1].into()], true, ms(2_000));
     assert_eq!([2, 3].map(|node| is_late(&cut, node, &leader(), 14_000)), [Some(true), None]);
     cut.disturbed.end(1, ms(4_000));
     assert_eq!(is_late(&cut, 3, &leader(), 14_000), Some(true));
