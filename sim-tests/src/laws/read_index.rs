@@ -7,11 +7,11 @@ use confman_core::base::LogId;
 pub fn check(node: u64, floor: Option<LogId>, told: LogId, applied: Option<LogId>) -> Result<(), String> {
     match (floor, applied) {
         (Some(floor), _) if told < floor => {
-            Err(format!("node {node} told {told}, though {floor} was known before it was asked"))
+            Err(format!("node {node} gives the read index {told}, though {floor} was known before it was asked"))
         }
-        (_, None) => Err(format!("node {node} told {told}, and has applied nothing")),
+        (_, None) => Err(format!("node {node} gives the read index {told}, and has applied nothing")),
         (_, Some(applied)) if applied < told => {
-            Err(format!("node {node} told {told}, and has applied no more than {applied}"))
+            Err(format!("node {node} gives the read index {told}, and has applied no more than {applied}"))
         }
         _ => Ok(()),
     }

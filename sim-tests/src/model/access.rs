@@ -330,7 +330,10 @@ impl Model {
             self.excuses().grant(*excuse);
             return Ok(true);
         }
-        if required.is_empty() { Ok(false) } else { Err(format!("it must be refused: {required:?}")) }
+        match required.first() {
+            Some((status, slug)) => Err(format!("it must be refused with {status} {slug}")),
+            None => Ok(false),
+        }
     }
 
     /// Whether a request can have seen the end of its API key or grant, and no new beginning.

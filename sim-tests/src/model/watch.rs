@@ -112,7 +112,7 @@ impl<'a> Reading<'a> {
                     "action": if after.is_some() { "set" } else { "delete" }, "namespace": of, "key": key,
                     "revision": at.to_string(), "entry": entry, "previous": previous,
                 });
-                let event = found.next().ok_or_else(|| format!("it lacks {}", brief(&expected)))?;
+                let event = found.next().ok_or_else(|| format!("it lacks the event of {of}/-/{key} at {at}"))?;
                 self.learned.variables.check(format_args!("the event of {of}/-/{key} at {at}"), &expected, event)?;
             }
             if let Some(event) = found.next() {

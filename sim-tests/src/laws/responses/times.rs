@@ -87,8 +87,11 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
+    let of_write = Duration::from_millis(served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS));
     let timeout = match writes_entries(served) {
-        true => Duration::from_millis(served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS)),
+        true if served.is_rest() => of_write,
+        // A write of Consul may read first.
+        true => longest + of_write,
         false => served.duration("timeout").unwrap_or(longest).min(longest),
     };
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());

@@ -126,15 +126,18 @@ fn in_memory(cluster: &Cluster, pasts: &Pasts) -> Option<String> {
 /// The log entries after a state, and the rules that they have met.
 fn circumstances(cluster: &Cluster, before: &State, until: LogId) -> String {
     let (exchanges, _) = cluster.history().end();
-    let mut entries = Vec::new();
+    let (mut entries, mut rules) = (Vec::new(), Vec::new());
     for (at, logged) in cluster.history().laws().log_up_to(until).into_iter().filter(|(at, _)| *at > before.at) {
+        if logged.does != Does::Nothing {
+            rules = before.rules();
+        }
         entries.push(match exchanges.iter().find(|it| matches!(&logged.does, Does::Request(id) if *id == it.id)) {
             Some(exchange) => format!("{at} {} ({})", exchange.text, exchange.id),
             None if logged.does == Does::Nothing => format!("{at} an entry of the leader itself"),
             None => format!("{at} {}", shorten(&format!("{:?}", logged.does))),
         });
     }
-    list(&format!("the log entries up to {until}"), entries) + &list("the rules in force before them", before.rules())
+    list(&format!("the log entries up to {until}"), entries) + &list("the rules in force before them", rules)
 }
 
 fn list(heading: &str, mut lines: Vec<String>) -> String {

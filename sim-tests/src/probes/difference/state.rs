@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use confman_core::base::{GroupId, LogId};
 use confman_core::host::Row;
-use confman_core::model::{Entry, Policy, Resource};
+use confman_core::model::{Entry, Policy, QuotaState, Resource};
 use confman_server::inspect::name_row;
 use confman_storage::keys::meta::{self, Summary};
 use confman_storage::keys::{Space, audit, config, namespaces, quotas, resources, space_of};
@@ -69,7 +69,11 @@ impl State {
                 let parents = Vec::from_iter(state.parents.iter().map(|parent| parent.as_str()));
                 format!("{} entries, parents {parents:?}", state.entries)
             }
-            Space::Quotas => format!("{:?}", quotas::decode(value).ok()?),
+            Space::Quotas => {
+                let QuotaState { limits, used, .. } = quotas::decode(value).ok()?;
+                let of = |limit: Option<u64>| limit.map(|limit| format!(" of {limit}")).unwrap_or_default();
+                format!("{}{} entries, {}{} bytes", used.entries, of(limits.entries), used.bytes, of(limits.bytes))
+            }
             Space::Audit => {
                 let event = audit::decode(audit::decode_key(self.group, key).ok()?, value).ok()?;
                 format!("{} by {} at {}", event.action, event.actor, event.timestamp)
