@@ -89,6 +89,10 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
     let of_write = Duration::from_millis(served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS));
     let timeout = match writes_entries(served) {
+        // An erasure reads first. With groups, it has a dry run, and an entry in each group.
+        true if served.path().ends_with("/erase") => {
+            longest + of_write * served.schedule.groups.as_ref().map_or(1, |plan| 2 + plan.steps.len() as u32)
+        }
         true if served.is_rest() => of_write,
         // A write of Consul may read first.
         true => longest + of_write,

@@ -82,7 +82,9 @@ impl State {
                 if let Ok(record) = resources::decode(value)
                     && record.id.kind == Policy::KIND.byte =>
             {
-                shorten(&format!("{:?}", record.body::<Policy>()))
+                let all = format!("{:?}", record.body::<Policy>());
+                let set: Vec<&str> = all.split(", ").filter(|member| !member.contains(": None")).collect();
+                shorten(set.join(", ").trim_start_matches("Policy { ").trim_end_matches(" }"))
             }
             _ => format!("{} bytes", value.len()),
         })
