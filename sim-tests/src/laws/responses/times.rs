@@ -87,15 +87,9 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
     let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
-    let of_write = Duration::from_millis(served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS));
     let timeout = match writes_entries(served) {
-        // An erasure reads first. With groups, it has a dry run, and an entry in each group.
-        true if served.path().ends_with("/erase") => {
-            longest + of_write * served.schedule.groups.as_ref().map_or(1, |plan| 2 + plan.steps.len() as u32)
-        }
-        true if served.is_rest() => of_write,
-        // A write of Consul may read first.
-        true => longest + of_write,
+        // It may read first.
+        true => longest + time_of_entries(served),
         false => served.duration("timeout").unwrap_or(longest).min(longest),
     };
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
@@ -119,6 +113,13 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
         return Err(format!("it is refused after {took:?}, before its timeout of {timeout:?}"));
     }
     Ok(())
+}
+
+/// How long the log entries of a write may take. With groups, an erasure has a dry run, and an entry in each group.
+fn time_of_entries(served: &Served<'_>) -> Duration {
+    let groups = served.schedule.groups.as_ref().filter(|_| served.path().ends_with("/erase"));
+    let entries = groups.map_or(1, |plan| 2 + plan.steps.len() as u64);
+    Duration::from_millis(entries * served.schedule.knobs.write_timeout_ms.unwrap_or(WRITE_TIMEOUT_MS))
 }
 
 fn writes_entries(served: &Served<'_>) -> bool {
