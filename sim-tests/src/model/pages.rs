@@ -72,8 +72,9 @@ impl Reading<'_> {
         matches!(&self.request.op, Op::Read(read) if *read == position.read).then(|| position.clone())
     }
 
+    /// Two spellings of one query get the same cursor.
     fn cursor_key(&self, cursor: &str) -> (String, String) {
-        (cursor.to_owned(), format!("{:?}", self.request.credential))
+        (cursor.to_owned(), format!("{:?} {:?}", self.request.credential, self.request.op))
     }
 
     /// Checks that a page has the next items, and says correctly whether more follow.

@@ -43,7 +43,8 @@ impl Laws {
         for alarm in alarms(report) {
             let kind = alarm["kind"].as_str().unwrap_or_default();
             if OF_OUTAGES.contains(&kind) {
-                self.lock().circumstances.outages.push((began..elapsed(), alarm.to_string()));
+                let node = report["node"].as_u64().unwrap_or_default();
+                self.lock().circumstances.outages.push((node, began..elapsed(), alarm.to_string()));
             } else if !past.explains(kind, &numbers(&alarm["nodes"])) {
                 self.judge(elapsed(), ALARMS, Err(format!("nothing has happened that explains {alarm}")));
             }

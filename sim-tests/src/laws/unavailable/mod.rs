@@ -73,7 +73,7 @@ pub struct Circumstances {
     /// The node and the time of each verification of the audit log.
     pub verifications: Vec<(u64, Range<Duration>)>,
     /// The alarms that say that a node or a leader is missing, each with the time of its report.
-    pub outages: Vec<(Range<Duration>, String)>,
+    pub outages: Vec<(u64, Range<Duration>, String)>,
 }
 
 /// What the law has found for a failure.
@@ -114,9 +114,9 @@ impl Circumstances {
 
     /// Checks that no alarm of an outage is from a time in which all members were healthy and connected.
     pub fn check_outages(&self) -> Result<(), String> {
-        match self.outages.iter().find(|(during, _)| !self.reachable(during.clone()).is_empty()) {
-            Some((during, alarm)) => {
-                Err(format!("at {during:.3?}, all members are healthy, and a node reports {alarm}"))
+        match self.outages.iter().find(|(node, during, _)| self.reachable(during.clone()).contains(node)) {
+            Some((node, during, alarm)) => {
+                Err(format!("at {during:.3?}, all members are healthy, and node {node} reports {alarm}"))
             }
             None => Ok(()),
         }
