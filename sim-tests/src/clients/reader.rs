@@ -95,7 +95,8 @@ impl IndexReader {
 
     fn check_confirmed(&self, node: u64, began: Duration) -> Result<(), String> {
         let (disturbed, during) = (self.cluster.world().net.disturbed(), began..elapsed());
-        read_index::check_confirmed(node, &self.cluster.members(), |one, other| !disturbed.was_cut(one, other, &during))
+        let voters: Vec<u64> = (1..=self.cluster.schedule().nodes).collect();
+        read_index::check_confirmed(node, &voters, |one, other| !disturbed.was_cut(one, other, &during))
     }
 
     /// Retries on every node until it returns a read index. Fails if a node returns none before `give_up_at`.

@@ -72,7 +72,7 @@ pub struct Circumstances {
     pub failures: BTreeMap<String, Failure>,
     /// The node and the time of each verification of the audit log.
     pub verifications: Vec<(u64, Range<Duration>)>,
-    /// The alarms that say that a node or a leader is missing, each with the time of its report.
+    /// The alarms that say that a node or a leader is missing, each with the node and the time of its report.
     pub outages: Vec<(u64, Range<Duration>, String)>,
 }
 
