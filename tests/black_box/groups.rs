@@ -314,7 +314,10 @@ fn a_gateway_turns_from_a_frozen_replica_to_the_next_one() {
     [2, 3, 4].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
     run(&cluster, "group move 1 2 3 4");
     get(&cluster, 1, "config/pay/url").expect(200);
-    let leader = wait_for("a leader", || get(&cluster, 1, "groups/1").json()["leader"].as_u64().filter(|id| *id != 1));
+    let group = wait_for("another leader", || {
+        get(&cluster, 1, "groups/1").json().such_that(|group| group["leader"].as_u64() > Some(1))
+    });
+    let leader = group["leader"].as_u64().expect("a node");
     pause(cluster.node(leader).pid());
     let read = cluster.http.stale().get(&format!("{}/api/v1/config/pay/url", cluster.url(1)), Some(ADMIN));
     cluster.node(leader).kill();

@@ -63,7 +63,7 @@ type Ending = Result<(Arc<Tree>, bool), ReadError>;
 enum Woken {
     Changed,
     Late,
-    Failed(ReadError),
+    Failed,
 }
 
 /// Reads trees, and waits for their changes.
@@ -201,7 +201,7 @@ impl Trees {
             }
             // A replica that moves away stops too, and the wait goes on at another node.
             let is_stopping = trees.watches.have_ended();
-            if matches!(woken, Woken::Failed(_)) && !is_stopping {
+            if matches!(woken, Woken::Failed) && !is_stopping {
                 trees.groups.host().sleep(RETRY_PAUSE.get()).await;
             }
             let linearizable = is_linearizable && !matches!(woken, Woken::Changed);
@@ -268,7 +268,7 @@ impl Trees {
                     });
                     *position = watcher.position();
                     if is_changed || is_late {
-                        return Ok(if is_changed { Woken::Changed } else { Woken::Late });
+                        return Ok::<_, ReadError>(if is_changed { Woken::Changed } else { Woken::Late });
                     }
                 }
             })
@@ -278,7 +278,7 @@ impl Trees {
         while !waits.is_empty() {
             match select(select_all(waits), split.as_mut()).await {
                 Either::Left(((Ok(Woken::Late), _, others), _)) => waits = others,
-                Either::Left(((woken, ..), _)) => return woken.unwrap_or_else(Woken::Failed),
+                Either::Left(((woken, ..), _)) => return woken.unwrap_or(Woken::Failed),
                 Either::Right(_) => return Woken::Changed,
             }
         }
