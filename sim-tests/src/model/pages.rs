@@ -13,7 +13,7 @@ use crate::exemptions::Exemption;
 use crate::lookup::Lookup;
 
 /// What each cursor of a response stands for, by its text and principal.
-pub type Cursors = Lookup<(String, String), Position>;
+pub type Cursors = Lookup<(String, String), Vec<Position>>;
 /// The last complete list of each request, with its ETag.
 pub type Copies = Lookup<String, (String, Value)>;
 
@@ -68,13 +68,13 @@ pub fn pages_may_end_early() -> bool {
 impl Reading<'_> {
     /// Where the cursor of the request continues, if it is one of this query.
     pub(super) fn continued(&self) -> Option<Position> {
-        let position = self.learned.cursors.get(&self.cursor_key(self.request.cursor.as_ref()?))?;
-        matches!(&self.request.op, Op::Read(read) if *read == position.read).then(|| position.clone())
+        // Two spellings of one query get the same cursor.
+        let positions = self.learned.cursors.get(&self.cursor_key(self.request.cursor.as_ref()?))?;
+        positions.iter().rfind(|position| matches!(&self.request.op, Op::Read(read) if *read == position.read)).cloned()
     }
 
-    /// Two spellings of one query get the same cursor.
     fn cursor_key(&self, cursor: &str) -> (String, String) {
-        (cursor.to_owned(), format!("{:?} {:?}", self.request.credential, self.request.op))
+        (cursor.to_owned(), format!("{:?}", self.request.credential))
     }
 
     /// Checks that a page has the next items, and says correctly whether more follow.
@@ -134,7 +134,7 @@ impl Reading<'_> {
             _ => {}
         }
         match told.next_cursor() {
-            Some(cursor) => drop(self.learned.cursors.insert(self.cursor_key(cursor), position)),
+            Some(cursor) => self.learned.cursors.entry(self.cursor_key(cursor)).or_default().push(position),
             None if copy.is_none() => self.keep_copy(&told.body["items"])?,
             None => {}
         }
