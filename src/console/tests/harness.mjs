@@ -41,7 +41,9 @@ export class Cluster {
     const cluster = new Cluster();
     cluster.folder = mkdtempSync(join(tmpdir(), "console-"));
     process.on("exit", () => cluster.dev.kill());
-    const executablePath = spawnSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).stdout.trim();
+    // The shell is Chromium without its windows, and needs half the processor time.
+    const findBrowser = "command -v chromium-headless-shell || command -v chromium";
+    const executablePath = spawnSync("sh", ["-c", findBrowser], { encoding: "utf8" }).stdout.trim();
     // Without a graphics card, emulating one costs more than drawing directly.
     const args = ["--disable-gpu", "--disable-software-rasterizer"];
     [cluster.browser] = await Promise.all([
