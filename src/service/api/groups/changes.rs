@@ -59,9 +59,11 @@ impl Watches {
         filter: Filter,
         wanted: &Wanted,
     ) -> Result<Watcher, ReadError> {
+        let began = self.groups.host().clock.now();
         if let Some(replica) = self.watched_replica(group, &filter) {
             replica.fresh(&wanted.of(group)).await?;
-            replica.fresh(&Freshness { min_version: from, timeout: wanted.timeout, ..Freshness::default() }).await?;
+            let timeout = self.groups.with_time_left(wanted, began).timeout;
+            replica.fresh(&Freshness { min_version: from, timeout, ..Freshness::default() }).await?;
             return Ok(self.unless_stalled(group, replica.watch(from, filter)).await??.value);
         }
         if let Some(from) = from {
@@ -70,7 +72,7 @@ impl Watches {
                 .head(from.group(), &Wanted { versions: [from].into_iter().collect(), ..wanted.only_timeout() })
                 .await?;
         }
-        let head = self.gateway.head(group, wanted).await?;
+        let head = self.gateway.head(group, &self.groups.with_time_left(wanted, began)).await?;
         self.groups.note_seen(group, Some(head));
         let new_hub = || {
             Hub::new(self.groups.host(), Arc::new(RemoteChanges { watches: Arc::downgrade(self), group }), encode_event)

@@ -8,9 +8,10 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
+use super::Wanted;
 use crate::api::{ApiHandle, Filter, Freshness, ReadError};
 use crate::apply::ApplyHandle;
-use crate::base::{GroupId, HeardTime, LogId, NodeId, VersionVector};
+use crate::base::{GroupId, HeardTime, LogId, Monotonic, NodeId, VersionVector};
 use crate::host::Host;
 use crate::keys::Scope;
 use crate::keys::meta::Summary;
@@ -96,6 +97,13 @@ impl Locator {
     /// Completes at the first change of the registry after this call.
     pub fn registry_changed(&self) -> OwnedNotified {
         self.signals.registry_changed.clone().notified_owned()
+    }
+
+    /// For a later step of a read that has begun at `began`. All steps share one timeout.
+    pub(super) fn with_time_left(&self, wanted: &Wanted, began: Monotonic) -> Wanted {
+        let timeout = wanted.timeout.unwrap_or(Duration::MAX).min(self.main.shared.read_timeout);
+        let left = began.after(timeout).since(self.host().clock.now());
+        Wanted { timeout: Some(left), ..wanted.clone() }
     }
 
     /// Waits until this node knows the groups of these versions. Fails if one does not exist.

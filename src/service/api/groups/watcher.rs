@@ -69,6 +69,7 @@ impl Watches {
         filter: Filter,
         wanted: &Wanted,
     ) -> Result<ReadAnswer<GroupWatcher>, ReadError> {
+        let began = self.groups.host().clock.now();
         self.groups.learn(&from, wanted.timeout).await?;
         let (registry, in_main) = (self.groups.registry(), from.get(GroupId::MAIN));
         let mut watch = GroupWatcher {
@@ -94,11 +95,12 @@ impl Watches {
                         // A position from a history that a restore has ended must not pass for the present.
                         for version in watch.from.iter() {
                             let wanted = Wanted { versions: [version].into_iter().collect(), ..wanted.only_timeout() };
-                            self.gateway.head(version.group(), &wanted).await?;
+                            self.gateway.head(version.group(), &self.groups.with_time_left(&wanted, began)).await?;
                         }
                     }
                     let wanted = if from.is_some() && !wanted.linearizable { &wanted.only_timeout() } else { wanted };
-                    let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), wanted)).await?;
+                    let wanted = self.groups.with_time_left(wanted, began);
+                    let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), &wanted)).await?;
                     let position = watcher.position();
                     watch.start = position;
                     if watcher.starts_in_store() {
