@@ -36,6 +36,7 @@ pub mod search;
 pub mod seed;
 pub mod shrink;
 pub mod sometimes;
+mod strikes;
 pub mod tokens;
 pub mod trace;
 pub mod workload;

@@ -21,6 +21,7 @@ use crate::host::meter::Cost;
 use crate::host::net::{FIRST_CLIENT, Place};
 use crate::runtime::{cause, elapsed};
 use crate::sometimes::Point;
+use crate::strikes::Strike;
 
 /// The version of the format of the lines.
 pub const FORMAT: u32 = 2;
@@ -81,6 +82,7 @@ struct Inner {
     outcomes: BTreeSet<u64>,
     last_of_node: BTreeMap<u64, u64>,
     detector: Option<Detector>,
+    strikes: Vec<Strike>,
 }
 
 /// The hash of all events before the event number `events`.
@@ -155,6 +157,24 @@ impl Trace {
         drop(guard);
         cause::follow(number);
         number
+    }
+
+    /// A fault has begun. Not part of the hash.
+    pub fn note_strike(&self, strike: Strike) {
+        self.lock().strikes.push(strike);
+    }
+
+    /// Records that a fault has ended.
+    pub fn end_fault(&self, id: u64) {
+        self.of_run("fault-over", &[("fault", Member::Number(id))], format_args!(""));
+        if let Some(strike) = self.lock().strikes.iter_mut().rfind(|strike| strike.id == id) {
+            strike.end = Some(strike.end.map_or(elapsed(), |end| end.min(elapsed())));
+        }
+    }
+
+    /// The faults that have begun, in order.
+    pub fn strikes(&self) -> Vec<Strike> {
+        self.lock().strikes.clone()
     }
 
     /// Looks for a goal from now on. Not part of the hash.

@@ -146,6 +146,10 @@ fn describe(request: &Request<Bytes>) -> String {
             text += &format!(", {name}: {value}");
         }
     }
+    let ticket = request.uri().query().and_then(|query| query.split('&').find(|pair| pair.starts_with("ticket=")));
+    if let Some(ticket) = ticket {
+        text = text.replace(ticket, &format!("{ticket:.15}..."));
+    }
     let mut text: String = text.split_inclusive(SEPARATORS).map(without_credential).collect();
     if !request.body().is_empty() {
         text +=

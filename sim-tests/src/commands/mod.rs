@@ -30,7 +30,7 @@ const EXIT_CODES: &str = "\
 Exit codes:
   0  all laws held
   1  a law was violated
-  2  the simulator itself failed
+  2  a schedule is invalid, or the simulator itself failed
   3  nothing can be concluded: nothing was tried that could have failed, or a run did not end";
 
 /// The same for the commands that take `--goal`.
@@ -79,8 +79,8 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Reports a failure of the simulator.
+/// Reports an invalid input, or a failure of the simulator.
 fn failed(why: &str) -> ExitCode {
-    eprintln!("the harness failed: {why}");
+    eprintln!("error: {why}");
     ExitCode::from(2)
 }

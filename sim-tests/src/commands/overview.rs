@@ -1,7 +1,7 @@
 //! What a run was, on one screen: its kind, its faults, the work of its clients, and the laws that were checked.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::ValueEnum;
 
@@ -22,20 +22,22 @@ pub fn overview(report: &Report) -> String {
 fn cluster(Report { schedule, .. }: &Report) -> String {
     let features = Feature::value_variants().iter().rev().filter(|feature| feature.is_in(schedule));
     let mut lines = vec![features.map(|feature| feature.name()).collect::<Vec<_>>().join(", ")];
+    lines.extend(
+        (schedule.spares > 0).then(|| format!("spare machines up to node {}", schedule.nodes + schedule.spares)),
+    );
     lines.extend(schedule.unusual());
     lines.iter().filter(|line| !line.is_empty()).map(|line| format!("  with {line}\n")).collect()
 }
 
-fn faults(Report { schedule, played, .. }: &Report) -> String {
-    let mut heading = format!("faults: {}", played.strikes.len());
-    let missed = schedule.faults.len() - played.faults.len();
-    if missed > 0 {
-        heading += &format!(", and {missed} whose moment never came");
+fn faults(Report { schedule, played, trace, .. }: &Report) -> String {
+    let strikes = trace.strikes();
+    let mut heading = format!("faults: {}", strikes.len());
+    let missed = schedule.faults.iter().filter(|fault| !played.faults.contains(&fault.id));
+    let missed: BTreeSet<_> = missed.map(|fault| fault.what.name()).collect();
+    if !missed.is_empty() {
+        heading += &format!(". Their moment never came: {}", missed.into_iter().collect::<Vec<_>>().join(", "));
     }
-    let cells = played
-        .strikes
-        .iter()
-        .map(|strike| format!("{:>9}  {}: {}", moment(strike.at), strike.fault.what.name(), strike.extent()));
+    let cells = strikes.iter().map(|strike| format!("{:>9}  {}: {}", moment(strike.at), strike.name, strike.extent()));
     format!("{heading}\n{}", in_two_columns(cells.collect()))
 }
 
@@ -56,7 +58,10 @@ fn clients(report: &Report) -> String {
     }
     let frequent = most_frequent_first(&kinds).take(KINDS_NAMED).map(|(kind, count)| format!("{count} {kind}"));
     let scenes = report.scenes.iter().map(|scene| scene.name());
-    for (heading, names) in [("mostly", frequent.collect::<Vec<_>>()), ("scenes played", scenes.collect())] {
+    let fleets = counts.iter().filter_map(|(name, count)| Some(format!("{count} {}", name.strip_prefix("fleets: ")?)));
+    let lists: [(_, Vec<_>); _] =
+        [("mostly", frequent.collect()), ("fleets", fleets.collect()), ("scenes played", scenes.collect())];
+    for (heading, names) in lists {
         if !names.is_empty() {
             text += &format!("  {heading}: {}\n", names.join(", "));
         }

@@ -171,7 +171,8 @@ impl Arguments {
                 _ => println!("{report}\n{conclusion}"),
             }
             for violation in report.violations.iter().skip(1) {
-                println!("also {violation}");
+                let text = violation.to_string();
+                println!("also {}", if self.all_laws { &text } else { text.lines().next().unwrap_or_default() });
             }
             if let Some(symptom) = &symptom {
                 println!("{symptom}\n  shrink: {}", self.sought.add_to(self.origin.make("sim-shrink")));

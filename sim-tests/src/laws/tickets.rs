@@ -47,5 +47,5 @@ pub fn check_use(
         }
         _ => return Ok(()),
     };
-    Err(format!("node {} {what}\n  {}: {}", told.node, watch.id, watch.text))
+    Err(format!("node {} {what}\n  {}", told.node, watch.asked()))
 }

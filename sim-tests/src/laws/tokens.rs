@@ -40,7 +40,7 @@ pub fn check(
         503 if is_about_token && !keys.may_lack_it => "cannot verify a token whose key it has",
         _ => return Ok(()),
     };
-    Err(format!("node {} {what}, key {}\n  {}: {}", told.node, token.key, exchange.id, exchange.text))
+    Err(format!("node {} {what}, key {}\n  {}", told.node, token.key, exchange.asked()))
 }
 
 /// What a node can have known about a key at any time of a request.

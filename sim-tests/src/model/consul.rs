@@ -221,7 +221,7 @@ impl Model {
         if is_allowed {
             Ok(())
         } else {
-            Err(format!("it {done}, and no state of its entry allows that result. The last one was {}", last()))
+            Err(format!("it {done}, and no state of its entry allows that result\n  the last state: {}", last()))
         }
     }
 

@@ -37,14 +37,21 @@ impl Exchange {
         self.response.as_ref().map_or(self.began, |(at, _)| *at)
     }
 
+    /// The request with its ID and its time, in one line.
+    pub fn asked(&self) -> String {
+        format!("{}, received at {:.3} s: {}", self.id, self.began.as_secs_f64(), self.text)
+    }
+
     /// Adds the request and its response to the text of a violation.
     pub(super) fn describe(&self, told: &Answered, what: &str) -> String {
         let version = told.version.map(|version| format!(" at {version}")).unwrap_or_default();
         let by = self.node.map_or("the client library".to_owned(), |node| format!("node {node}"));
         let status = told.status.as_u16();
         let body = if told.body.is_null() { "without a body".to_owned() } else { brief(&told.body) };
-        let asked = format!("{}, received at {:.3} s: {}", self.id, self.began.as_secs_f64(), self.text);
-        format!("{what}\n  {asked}\n  {by} responds{version}: {status} {body}")
+        let target = self.text.split(['?', ',']).next().unwrap_or_default();
+        let outcome = format!("{status} {}", told.slug());
+        let title = format!("{target} gets {}, but {what}", outcome.trim_end());
+        format!("{title}\n  {}\n  {by} responds{version}: {status} {body}", self.asked())
     }
 }
 

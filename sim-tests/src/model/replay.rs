@@ -96,7 +96,8 @@ impl Executions {
         };
         let all =
             [&self.responses, &self.repeats].into_iter().filter_map(|all| all.get(&exchange.id)).flatten().map(check);
-        all.reduce(Result::or).unwrap_or_else(|| Err("no committed entry has this write".to_owned()))
+        all.reduce(Result::or)
+            .unwrap_or_else(|| Err("nothing explains that response, and no committed entry has this write".to_owned()))
     }
 }
 

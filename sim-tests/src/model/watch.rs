@@ -113,6 +113,15 @@ impl<'a> Reading<'a> {
                     "revision": at.to_string(), "entry": entry, "previous": previous,
                 });
                 let event = found.next().ok_or_else(|| format!("it lacks the event of {of}/-/{key} at {at}"))?;
+                if own.is_none() {
+                    let other = format!(
+                        "{}/-/{} at {}",
+                        text(&event["namespace"]),
+                        text(&event["key"]),
+                        text(&event["revision"])
+                    );
+                    return Err(format!("it has an event of {other}, where that of {of}/-/{key} at {at} is next"));
+                }
                 self.learned.variables.check(format_args!("the event of {of}/-/{key} at {at}"), &expected, event)?;
             }
             if let Some(event) = found.next() {

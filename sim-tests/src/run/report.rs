@@ -9,6 +9,7 @@ use crate::host::net::Lost;
 use crate::laws::Violation;
 use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::sometimes::Point;
+use crate::strikes::Strike;
 use crate::trace::{Trace, moment, short};
 
 /// A search keeps so many runs of each topic, because one takes only some choices of its routines. On a single node, one
@@ -16,6 +17,8 @@ use crate::trace::{Trace, moment, short};
 const RUNS_OF_A_TOPIC: u64 = 3;
 /// A report names so many of the last faults before its violation.
 const FAULTS_TOLD: usize = 4;
+/// A fault counts as recent for this long after its end.
+const FAULT_IS_RECENT: Duration = Duration::from_secs(10);
 
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -119,16 +122,25 @@ impl Report {
         named.chain(of_liveness).chain(of_topic).chain(harms).chain(incidents)
     }
 
+    /// The last faults before a violation, newest first. If there are only a few, as after shrinking, each may matter.
+    fn faults_before(&self, at: Duration) -> Vec<Strike> {
+        let mut strikes = self.trace.strikes();
+        strikes.retain(|strike| strike.at <= at);
+        if strikes.len() > FAULTS_TOLD {
+            strikes.retain(|strike| strike.end.is_none_or(|end| end + FAULT_IS_RECENT >= at));
+        }
+        strikes.into_iter().rev().take(FAULTS_TOLD).collect()
+    }
+
     /// The verdict, with the command that repeats the run.
     pub fn conclusion(&self, repeat: &str) -> String {
         match &self.verdict {
             Verdict::Holds => "holds".to_owned(),
             Verdict::Violated(violation) => {
                 let mut text = violation.to_string();
-                let earlier = self.played.strikes.iter().rev().filter(|strike| strike.at <= violation.at);
-                for strike in earlier.take(FAULTS_TOLD) {
-                    text +=
-                        &format!("\n  after {:?} on {}, at {}", strike.fault.what, strike.extent(), moment(strike.at));
+                for strike in self.faults_before(violation.at) {
+                    let fault = format!("{} {}", strike.name, strike.members);
+                    text += &format!("\n  after {}: {}, at {}", fault.trim_end(), strike.extent(), moment(strike.at));
                 }
                 for line in self.schedule.unusual() {
                     text += &format!("\n  with {line}");
@@ -145,12 +157,13 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Report { schedule, simulated, took, .. } = self;
         let (hash, events) = self.trace.identity();
+        let counted = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
         write!(
             f,
-            "seed {}: {} nodes, {} clients, {} simulated in {:.2} s ({:.0} times real time), {events} events, hash {}",
+            "seed {}: {}, {}, {} simulated in {:.2} s ({:.0} times real time), {events} events, hash {}",
             schedule.seed,
-            schedule.nodes,
-            schedule.workload.clients,
+            counted(schedule.nodes, "node"),
+            counted(schedule.workload.clients, "client"),
             moment(*simulated),
             took.as_secs_f64(),
             self.pace(),

@@ -152,7 +152,7 @@ fn fault_by_itself(schedule: &Schedule, fault: &Fault) -> Result<(), String> {
             Err("it is about one node".to_owned())
         }
         What::Loss { percent } | What::Duplication { percent } | What::Reordering { percent } if percent > 100 => {
-            Err(format!("{percent} percent"))
+            Err(format!("{percent} percent is more than all messages"))
         }
         What::SlowNode { paused_ms, every_ms } if paused_ms >= every_ms => {
             Err("a node that never runs is a paused one".to_owned())

@@ -7,6 +7,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use super::generate::pick;
 use super::{Expect, GroupChange, GroupPlan, GroupStep, History, Knobs, Schedule, What, draw};
@@ -175,14 +176,10 @@ impl Liveness {
             (min, max) => format!("election timeouts of {min} to {max} ms"),
         };
         let mut lines = vec![format!("liveness mode, a round trip of {} ms, and {settings}", self.round_trip_ms)];
-        for Lasting { seat, what, except, only } in &self.lasting {
-            let only = only.map(|way| format!(", only {way:?}")).unwrap_or_default();
-            let except = if except.is_empty() { String::new() } else { format!(", except to the seats {except:?}") };
-            lines.push(format!("{what:?} at seat {seat}{only}{except}"));
-        }
-        lines.extend(self.backlog.map(|backlog| format!("{backlog:?}")));
-        lines.extend(self.disks.map(|trial| format!("{trial:?}")));
-        lines.extend(self.pair.map(|pair| format!("{pair:?}")));
+        lines.extend(self.lasting.iter().map(|fault| format!("the lasting fault {}", json!(fault))));
+        lines.extend(self.backlog.map(|backlog| format!("the backlog {}", json!(backlog))));
+        lines.extend(self.disks.map(|trial| format!("the disks {}", json!(trial))));
+        lines.extend(self.pair.map(|pair| format!("the pair of faults {}", json!(pair))));
         lines
     }
 }

@@ -68,6 +68,7 @@ pub struct Schedule {
     pub version: u32,
     /// The commit of the code that generated or saved the schedule. Only for information: the run does not depend on
     /// it.
+    #[serde(default)]
     pub commit: String,
     /// The seed of all random streams in the run.
     pub seed: u64,

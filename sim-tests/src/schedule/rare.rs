@@ -107,7 +107,7 @@ impl Rare {
         };
         match when {
             When::At(at) if needed.contains(&at.point) => Ok(()),
-            _ => Err(format!("a {} starts at one of {needed:?}", self.name())),
+            _ => Err(format!("a {} starts at one of the points {}", self.name(), serde_json::json!(needed))),
         }
     }
 }

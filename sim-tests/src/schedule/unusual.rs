@@ -30,10 +30,10 @@ impl Schedule {
             lines.push(format!("{change}, from {} ms on", step.at_ms));
         }
         if knobs.limits.len() > LIMITS_NAMED_MAX {
-            lines.push(format!("{} low limits, which are in knobs.limits of the schedule", knobs.limits.len()));
+            lines.push(format!("{} changed limits, which are in knobs.limits of the schedule", knobs.limits.len()));
         } else if !knobs.limits.is_empty() {
             let limits = Vec::from_iter(knobs.limits.iter().map(|(name, limit)| format!("{name} {limit}")));
-            lines.push(format!("low limits: {}", limits.join(", ")));
+            lines.push(format!("the limits {}", limits.join(", ")));
         }
         lines
     }

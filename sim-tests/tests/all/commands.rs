@@ -58,7 +58,7 @@ fn a_run_says_what_it_did_and_writes_what_it_is_asked_for() {
     expect(
         &["run", "--schedule", &schedule, "--trace", &text(&trace), "--save-schedule", &text(&saved)],
         0,
-        &["seed 4: 1 nodes", "holds"],
+        &["seed 4: 1 node,", "holds"],
     );
     assert_eq!(kept(&saved), short());
     let all = lines(&trace);
@@ -86,6 +86,19 @@ fn a_run_that_holds_fits_one_screen() {
     ];
     let printed = expect(&["run", "--schedule", &schedule], 0, &parts);
     assert!(printed.lines().count() <= 50 && printed.lines().all(|line| line.len() <= 120), "{printed}");
+}
+
+#[test]
+fn a_run_shows_how_long_its_faults_have_really_lasted() {
+    let folder = TempDir::new().unwrap();
+    let fault =
+        |id, at_ms, what| Fault { id, when: When::AtMs(at_ms), for_ms: Some(2_000), who: Who::Nodes(vec![2]), what };
+    let faults = vec![fault(1, 700, What::Crash), fault(2, 5_000, What::Pause)];
+    let schedule =
+        file(&folder, "late.json", &Schedule { nodes: 3, faults, disturbed_ms: 1_000, scenes: [].into(), ..short() });
+    let printed = expect(&["run", "--schedule", &schedule], 0, &["faults: 1. Their moment never came: pause\n"]);
+    let lasted = printed.split_once("crash: node 2, for ").unwrap().1.split_once(" ms").unwrap().0;
+    assert!(lasted.parse::<u64>().unwrap().abs_diff(300) <= 20, "{printed}");
 }
 
 #[test]

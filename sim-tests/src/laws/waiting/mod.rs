@@ -124,7 +124,7 @@ impl Abilities {
                 model.excuses().grant(Exemption::WaitAfterClients);
             } else {
                 let status = told.status;
-                return Err(format!("{what}\n  {}: {}\n  node {node} responds: {status}", exchange.id, exchange.text));
+                return Err(format!("{what}\n  {}\n  node {node} responds: {status}", exchange.asked()));
             }
         }
         Ok(judged)

@@ -24,7 +24,6 @@ use crate::laws::members::Asked;
 use crate::runtime::cause::{Caused, unprompted};
 use crate::runtime::{elapsed, sleep_until};
 use crate::schedule::{Fault, Point, Schedule, What, When, Who};
-use crate::trace::Member;
 use crate::world::{Stop, World};
 
 /// The REST contract limits a change of the members to less than this.
@@ -57,29 +56,6 @@ pub struct Played {
     /// The faults that have started.
     pub faults: BTreeSet<u64>,
     pub spans: Vec<FaultSpan>,
-    pub strikes: Vec<Strike>,
-}
-
-/// The start of a fault.
-#[derive(Clone, Debug)]
-pub struct Strike {
-    pub at: Duration,
-    pub fault: Fault,
-    pub nodes: Vec<u64>,
-}
-
-impl Strike {
-    /// Its nodes and its duration, such as `nodes 1, 3, for 700 ms`.
-    pub fn extent(&self) -> String {
-        let numbers: Vec<String> = self.nodes.iter().map(u64::to_string).collect();
-        let nodes = format!("{} {}", if numbers.len() == 1 { "node" } else { "nodes" }, numbers.join(", "));
-        let what = &self.fault.what;
-        match self.fault.for_ms {
-            _ if what.is_instant() || what.is_request() || matches!(what, What::Rare(_)) => nodes,
-            Some(for_ms) => format!("{nodes}, for {for_ms} ms"),
-            None => format!("{nodes}, for good"),
-        }
-    }
 }
 
 #[derive(Default)]
@@ -260,6 +236,6 @@ impl Faults {
             self.world().resume(node, fault);
             self.0.cluster.end_outage(node, fault);
         }
-        self.world().trace.of_run("fault-over", &[("fault", Member::Number(fault))], format_args!(""));
+        self.world().trace.end_fault(fault);
     }
 }

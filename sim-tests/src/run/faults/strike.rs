@@ -1,14 +1,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Faults, Strike};
+use super::Faults;
 use crate::coverage::FaultSpan;
 use crate::host::files::{DiskFault, How};
 use crate::host::flights::Flight;
 use crate::runtime::cause::unprompted;
-use crate::runtime::{elapsed, sleep};
+use crate::runtime::sleep;
 use crate::schedule::{Damaged, Fault, What, When};
 use crate::seed::stream;
+use crate::strikes::Strike;
 use crate::trace::Member;
 use crate::world::Stop;
 
@@ -24,7 +25,6 @@ impl Faults {
             let mut played = self.0.played.lock().expect("no panic under this lock");
             played.faults.insert(fault.id);
             played.spans.push(FaultSpan::from_now(fault));
-            played.strikes.push(Strike { at: elapsed(), fault: fault.clone(), nodes: struck.clone() });
             drop(played);
             self.state().armed.remove(&fault.id);
             self.state().struck.insert(fault.id, struck.clone());
@@ -49,7 +49,11 @@ impl Faults {
 
     fn announce(&self, fault: &Fault, struck: &[u64], flight: Option<&Flight>) {
         let trace = &self.world().trace;
-        trace.count(fault.what.name());
+        let what = &fault.what;
+        let is_brief = what.is_instant() || what.is_request() || matches!(what, What::Rare(_));
+        let length = if is_brief { Some(Duration::ZERO) } else { fault.for_ms.map(Duration::from_millis) };
+        trace.note_strike(Strike::new(fault.id, what.name(), what, struck, length));
+        trace.count(what.name());
         let mut members = vec![
             ("fault", Member::Number(fault.id)),
             ("what", Member::Text(fault.what.name())),

@@ -27,6 +27,7 @@ use crate::plain::Plain;
 use crate::probes::Stopped;
 use crate::runtime::{elapsed, sleep};
 use crate::schedule::{Fleet, Fleets};
+use crate::strikes::Strike;
 use crate::world::Stop;
 
 const NEW_VALUE: &str = "2";
@@ -97,9 +98,7 @@ impl Course {
         let describe =
             |it: &Outcome<'_>| Some(format!("fleet {}: {}{}", it.fleet.name, check(it).err()?, it.describe()));
         let broken = Vec::from_iter(all.iter().filter_map(describe));
-        if !broken.is_empty() {
-            self.laws.judge(elapsed(), law, Err(broken.join("\n  ")));
-        }
+        self.laws.judge(elapsed(), law, if broken.is_empty() { Ok(()) } else { Err(broken.join("\n  ")) });
     }
 }
 
@@ -107,6 +106,7 @@ async fn crash_leader(cluster: &Cluster, at: Option<u64>) {
     let Some(at) = at else { return };
     sleep(WARM_UP + Duration::from_secs(at)).await;
     let Some(leader) = cluster.leader() else { return };
+    cluster.world().trace.note_strike(Strike::new(CAUSE, "crash", &(), &[leader], Some(DOWNTIME)));
     cluster.begin_outage(leader, CAUSE);
     cluster.stop(leader, Stop::Crash);
     sleep(DOWNTIME).await;

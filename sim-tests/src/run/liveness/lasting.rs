@@ -13,6 +13,7 @@ use crate::host::net::{Disturbance, Effect, Net};
 use crate::runtime::cause::{spawn, unprompted};
 use crate::runtime::within;
 use crate::schedule::{Lasting, Trouble, Way};
+use crate::strikes::Strike;
 use crate::trace::Member;
 use crate::world::Stop;
 
@@ -80,6 +81,7 @@ impl<'a> Troubles<'a> {
         let others = BTreeSet::from_iter(world.nodes().into_iter().filter(is_affected));
         let members = [("fault", Member::Number(id)), ("what", Member::Text(name)), ("nodes", Member::Places(&[node]))];
         unprompted(|| world.trace.of_run("fault", &members, format_args!("{fault:?}")));
+        world.trace.note_strike(Strike::new(id, name, &fault.what, &[node], None));
         world.trace.count(name);
         let links = |effect| {
             let inward = Disturbance { from: others.clone(), to: [node].into(), effect };
@@ -121,7 +123,7 @@ impl<'a> Troubles<'a> {
             world.disk(node).mend(id);
             world.clock(node).mend(id);
             self.cluster.end_outage(node, id);
-            world.trace.of_run("fault-over", &[("fault", Member::Number(id))], format_args!(""));
+            world.trace.end_fault(id);
         }
         self.disturbances.into_iter().for_each(|number| world.net.calm(number));
     }

@@ -1,0 +1,42 @@
+//! The faults that have struck in a run, for its summary and its reports.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::runtime::elapsed;
+
+/// A fault that has begun.
+#[derive(Clone, Debug)]
+pub struct Strike {
+    pub id: u64,
+    pub name: &'static str,
+    /// The members of the fault as a schedule has them, like `{"percent":20}`. Empty if it has none.
+    pub members: String,
+    pub nodes: Vec<u64>,
+    pub at: Duration,
+    /// The end of the faults can cut it short. `None` if it stays.
+    pub end: Option<Duration>,
+}
+
+impl Strike {
+    /// A fault that begins now. `what` is its variant in the schedule.
+    pub fn new(id: u64, name: &'static str, what: &impl Serialize, nodes: &[u64], length: Option<Duration>) -> Strike {
+        let what = serde_json::to_value(what).expect("plain data has a JSON form");
+        let members = what.as_object().into_iter().flat_map(|variant| variant.values()).map(Value::to_string).collect();
+        Strike { id, name, members, nodes: nodes.to_vec(), at: elapsed(), end: length.map(|length| elapsed() + length) }
+    }
+
+    /// Its nodes and its duration, such as `nodes 1, 3, for 700 ms`.
+    pub fn extent(&self) -> String {
+        let numbers: Vec<String> = self.nodes.iter().map(u64::to_string).collect();
+        let nodes = format!("{} {}", if numbers.len() == 1 { "node" } else { "nodes" }, numbers.join(", "));
+        match self.end.map(|end| (end - self.at).as_millis()) {
+            Some(0) => nodes,
+            Some(ms @ ..10_000) => format!("{nodes}, for {ms} ms"),
+            Some(ms) => format!("{nodes}, for {} s", ms / 1_000),
+            None => format!("{nodes}, for good"),
+        }
+    }
+}
