@@ -19,7 +19,7 @@ const LAYERS: &[&[&str]] = &[
         "tokens",
     ],
     &["model"],
-    &["host", "runtime", "schedule", "trace", "workload", "world"],
+    &["host", "runtime", "schedule", "strikes", "trace", "workload", "world"],
     &["coverage"],
     &["laws"],
     &["cluster"],
