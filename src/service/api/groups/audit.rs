@@ -118,7 +118,7 @@ impl AuditLog {
         records.sort_by_key(|record| std::cmp::Reverse(place(&record.event)));
         let found = records.len();
         records.truncate(page.limit);
-        self.add_moved_values(&registry, &mut records).await?;
+        self.add_moved_values(&registry, &mut records, wanted).await?;
         records.truncate(fitting(records.iter().map(AuditRecord::bytes)));
         let end = if records.len() < found { records.last().map(|last| place(&last.event)) } else { end };
         let next = end.map(|event| Position::BeforeInGroups { event, until });
@@ -156,7 +156,7 @@ impl AuditLog {
             let Some(oldest) = records.last() else { break };
             before = oldest.event.id;
             limit = before.n as usize;
-            self.add_moved_values(&self.groups.registry(), &mut records).await?;
+            self.add_moved_values(&self.groups.registry(), &mut records, wanted).await?;
             events.extend(records.into_iter().map(AuditRecord::without_texts));
         }
         events.reverse();
@@ -196,6 +196,7 @@ impl AuditLog {
         &self,
         registry: &Registry,
         records: &mut [AuditRecord],
+        wanted: &Wanted,
     ) -> Result<(), ReadError> {
         let mut moved: BTreeMap<GroupId, Vec<&mut AuditRecord>> = BTreeMap::new();
         for record in records {
@@ -211,7 +212,7 @@ impl AuditLog {
         }
         for (group, records) in moved {
             let events = records.iter().map(|record| record.event.clone()).collect();
-            let filled = self.gateway.ask(group, &Wanted::default(), AuditValues { events }).await?;
+            let filled = self.gateway.ask(group, &wanted.only_timeout(), AuditValues { events }).await?;
             records.into_iter().zip(filled).for_each(|(record, filled)| *record = filled);
         }
         Ok(())

@@ -85,7 +85,7 @@ impl AuditSearch {
             let (revisions, mut found, until) =
                 self.audit.events(namespace.clone(), grants.clone(), next, wanted).await?;
             first.get_or_insert((revisions, until));
-            let matching = self.matching(&found.records, filter, heir.as_ref()).await?;
+            let matching = self.matching(&found.records, filter, heir.as_ref(), wanted).await?;
             let mut places = (0..found.records.len()).filter(|n| matching.contains(&found.records[*n].event.id));
             if let Some(surplus) = places.nth(page.limit - all.records.len()) {
                 // A shorter page has the cursor that continues with this event.
@@ -116,11 +116,12 @@ impl AuditSearch {
         records: &[AuditRecord],
         filter: &EventFilter,
         heir: Option<&Namespace>,
+        wanted: &Wanted,
     ) -> Result<BTreeSet<EventId>, ReadError> {
         let events = records.iter().map(|record| &record.event).filter(|event| filter.matches(event));
         let Some(heir) = heir else { return Ok(events.map(|event| event.id).collect()) };
         let events = Vec::from_iter(events.cloned());
-        let mut ids = self.inherited.inherited_events(&Inheritors::Only(heir.clone()), &events).await?;
+        let mut ids = self.inherited.inherited_events(&Inheritors::Only(heir.clone()), &events, wanted).await?;
         ids.extend(events.iter().filter(|event| event.namespace.as_ref() == Some(heir)).map(|event| event.id));
         Ok(ids)
     }

@@ -47,6 +47,7 @@ impl InheritedEvents {
         &self,
         heirs: &Inheritors,
         events: &[AuditEvent],
+        wanted: &Wanted,
     ) -> Result<BTreeSet<EventId>, ReadError> {
         let (Inheritors::Only(top) | Inheritors::Within(top)) = heirs;
         self.groups
@@ -62,7 +63,7 @@ impl InheritedEvents {
                     let ids = Vec::from_iter(events.iter().map(|event| event.id));
                     let answers = self
                         .gateway
-                        .ask(group, &Wanted::default(), InheritedBy { heirs: heirs.clone(), events })
+                        .ask(group, &wanted.only_timeout(), InheritedBy { heirs: heirs.clone(), events })
                         .await?;
                     found.extend(ids.into_iter().zip(answers).filter(|(_, is)| *is).map(|(id, _)| id));
                 }

@@ -82,8 +82,13 @@ impl EntryReads {
     }
 
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
-    pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, ReadError> {
-        let any = Wanted::default();
+    pub async fn lineage(
+        &self,
+        namespace: &Namespace,
+        at: LogId,
+        wanted: &Wanted,
+    ) -> Result<Vec<Namespace>, ReadError> {
+        let any = wanted.only_timeout();
         self.groups
             .between_splits(|| {
                 self.gateway.ask(

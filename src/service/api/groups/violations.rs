@@ -82,8 +82,9 @@ impl Violations {
         prefix: &Namespace,
         keys: &BTreeSet<Key>,
         found: &mut Vec<Violation>,
+        wanted: &Wanted,
     ) -> Result<bool, ReadError> {
-        let newest = Wanted { linearizable: true, ..Wanted::default() };
+        let newest = wanted.newest();
         let ask = || {
             self.gateway.ask(
                 self.groups.group_of(prefix),
@@ -101,9 +102,10 @@ impl Violations {
         &self,
         prefix: &Namespace,
         schemas: &SchemaSet,
+        wanted: &Wanted,
     ) -> Result<(Vec<Violation>, bool), ReadError> {
         let check = Check { prefix: prefix.clone(), schemas: schemas.clone(), ancestor: None, skips_secrets: false };
-        self.run_checks(if schemas.texts.is_empty() { Vec::new() } else { vec![check] }).await
+        self.run_checks(if schemas.texts.is_empty() { Vec::new() } else { vec![check] }, wanted).await
     }
 
     /// The same for what these namespaces inherit from others, overridden or not.
@@ -111,8 +113,10 @@ impl Violations {
         &self,
         (prefix, schemas): (&Namespace, &SchemaSet),
         rights: &Grants,
+        wanted: &Wanted,
     ) -> Result<(Vec<Violation>, bool), ReadError> {
-        self.run_checks(self.checks(prefix, Heirs::Below(prefix.clone(), schemas.clone()), rights).await?).await
+        let checks = self.checks(prefix, Heirs::Below(prefix.clone(), schemas.clone()), rights, wanted).await?;
+        self.run_checks(checks, wanted).await
     }
 
     /// The same for what a namespace would inherit from new parents, against its schemas and those of its descendants.
@@ -120,15 +124,23 @@ impl Violations {
         &self,
         (namespace, parents): (&Namespace, &[Namespace]),
         rights: &Grants,
+        wanted: &Wanted,
     ) -> Result<Vec<Violation>, ReadError> {
-        let mut checks = self.checks(namespace, Heirs::With(namespace.clone(), parents.to_vec()), rights).await?;
+        let mut checks =
+            self.checks(namespace, Heirs::With(namespace.clone(), parents.to_vec()), rights, wanted).await?;
         // Apply refuses such parents.
         checks.retain(|check| check.ancestor.iter().all(|ancestor| rights.allow(Role::Reader, ancestor)));
-        Ok(self.run_checks(checks).await?.0)
+        Ok(self.run_checks(checks, wanted).await?.0)
     }
 
-    async fn checks(&self, of: &Namespace, heirs: Heirs, rights: &Grants) -> Result<Vec<Check>, ReadError> {
-        let newest = Wanted { linearizable: true, ..Wanted::default() };
+    async fn checks(
+        &self,
+        of: &Namespace,
+        heirs: Heirs,
+        rights: &Grants,
+        wanted: &Wanted,
+    ) -> Result<Vec<Check>, ReadError> {
+        let newest = wanted.newest();
         let ask = || self.gateway.ask(self.groups.group_of(of), &newest, heirs.clone());
         let mut checks = self.groups.between_splits(ask).await?;
         for check in &mut checks {
@@ -137,11 +149,11 @@ impl Violations {
         Ok(checks)
     }
 
-    async fn run_checks(&self, checks: Vec<Check>) -> Result<(Vec<Violation>, bool), ReadError> {
+    async fn run_checks(&self, checks: Vec<Check>, wanted: &Wanted) -> Result<(Vec<Violation>, bool), ReadError> {
         let mut all = Vec::new();
         for check in checks {
             let (before, mut from, mut group) = (all.len(), Some(Bytes::new()), GroupId::MAIN);
-            let mut wanted = Wanted { linearizable: true, ..Wanted::default() };
+            let mut wanted = wanted.newest();
             while all.len() < VIOLATIONS_MAX.get() {
                 // After a split, the check begins again.
                 let owner = self.groups.group_of(check.ancestor.as_ref().unwrap_or(&check.prefix));

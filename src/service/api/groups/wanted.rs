@@ -20,6 +20,11 @@ impl Wanted {
         Wanted { timeout: self.timeout, ..Wanted::default() }
     }
 
+    /// For a step of the same read that needs the newest state.
+    pub(in crate::api) fn newest(&self) -> Wanted {
+        Wanted { linearizable: true, ..self.only_timeout() }
+    }
+
     /// The requirements on one group. A client that names only versions of other groups may have written to this one
     /// too, so its read is linearizable.
     pub fn of(&self, group: GroupId) -> Freshness<'static> {

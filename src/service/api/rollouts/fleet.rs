@@ -66,9 +66,10 @@ impl Rollouts {
         may_read: impl Fn(&Namespace) -> bool,
         after: Option<InstanceKey>,
         limit: usize,
+        wanted: &Wanted,
     ) -> Result<InstancePage, ReadError> {
         let now = self.host().clock.wall();
-        let Some(rollout) = self.fetch_rollout(home, id, &Wanted::default()).await? else {
+        let Some(rollout) = self.fetch_rollout(home, id, &wanted.only_timeout()).await? else {
             return Ok(InstancePage::default());
         };
         let mut readable = rollout.namespaces();

@@ -247,7 +247,7 @@ impl Hooks {
         let mut inherited = BTreeSet::new();
         if let Some(top) = filter.namespace.clone().filter(|_| is_effective) {
             let events = Vec::from_iter(new.inheritable(filter).cloned());
-            inherited = self.inherited.inherited_events(&Inheritors::Within(top), &events).await?;
+            inherited = self.inherited.inherited_events(&Inheritors::Within(top), &events, &Wanted::default()).await?;
         }
         Ok(new.select(|event| filter.matches(event) || inherited.contains(&event.id)))
     }
@@ -314,7 +314,7 @@ impl Hooks {
     /// Adds the values to events of a replica, if they are kept and fit on a page.
     pub async fn with_values(&self, replica: &ApiHandle, events: &[AuditEvent]) -> Result<Vec<AuditRecord>, ReadError> {
         let mut records = audit_values(replica, events.to_vec()).await?;
-        self.audit.add_moved_values(&self.groups.registry(), &mut records).await?;
+        self.audit.add_moved_values(&self.groups.registry(), &mut records, &Wanted::default()).await?;
         let rest = events[records.len()..].iter().cloned();
         records.extend(rest.map(AuditRecord::bare));
         Ok(records)

@@ -84,7 +84,7 @@ impl Reader<'_> {
     /// A namespace and its ancestors at a revision, in the order in which their entries win.
     pub async fn lineage(&self, namespace: &Namespace, at: LogId) -> Result<Vec<Namespace>, Refusal> {
         self.require(namespace)?;
-        self.confirmed(self.services.entries.lineage(namespace, at).await)
+        self.confirmed(self.services.entries.lineage(namespace, at, &self.wanted).await)
     }
 
     /// The effective entries of many namespaces, with their index.
@@ -239,12 +239,12 @@ impl Reader<'_> {
         self.require(prefix)?;
         let schemas = &schemas;
         let read = async {
-            let (mut found, has_more) = self.services.violations.violations(prefix, schemas).await?;
+            let (mut found, has_more) = self.services.violations.violations(prefix, schemas, &self.wanted).await?;
             if has_more || schemas.texts.is_empty() {
                 return Ok((found, has_more));
             }
             let (inherited, has_more) =
-                self.services.violations.inherited_violations((prefix, schemas), self.rights()).await?;
+                self.services.violations.inherited_violations((prefix, schemas), self.rights(), &self.wanted).await?;
             found.extend(inherited);
             Ok((found, has_more))
         };
@@ -259,7 +259,8 @@ impl Reader<'_> {
     ) -> Result<(Vec<Violation>, bool), Refusal> {
         let (mut found, mut has_more) = self.violations(prefix, SchemaSet::of(policy)).await?;
         if let Some(keys) = policy.body::<Policy>().required {
-            has_more |= self.confirmed(self.services.violations.add_lacking(prefix, &keys, &mut found).await)?;
+            has_more |=
+                self.confirmed(self.services.violations.add_lacking(prefix, &keys, &mut found, &self.wanted).await)?;
         }
         Ok((found, has_more))
     }
@@ -308,7 +309,8 @@ impl Reader<'_> {
         parents: &[Namespace],
     ) -> Result<Vec<Violation>, Refusal> {
         self.require(namespace)?;
-        self.confirmed(self.services.violations.violations_of_parents((namespace, parents), self.rights()).await)
+        let read = self.services.violations.violations_of_parents((namespace, parents), self.rights(), &self.wanted);
+        self.confirmed(read.await)
     }
 
     /// A backup has the secrets of hooks, and the key of cursors.

@@ -67,7 +67,7 @@ impl Reader<'_> {
         limit: usize,
     ) -> Result<InstancePage, Refusal> {
         let may_read = |namespace: &Namespace| self.require(namespace).is_ok();
-        self.confirmed(self.rollouts().list_canaries(home, id, may_read, after, limit).await)
+        self.confirmed(self.rollouts().list_canaries(home, id, may_read, after, limit, &self.wanted).await)
     }
 }
 
