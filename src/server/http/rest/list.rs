@@ -121,7 +121,13 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
     }
     let response = read().await?;
     let had_entries = match at {
-        Some(at) => Box::pin(had_entries(&reader, &namespace, at)).await?,
+        Some(at) => match Box::pin(had_entries(&reader, &namespace, at)).await {
+            // A split has taken its ancestors of that time away. They matter only if it no longer exists.
+            Err(lost) if lost.slug == Slug::Compacted => {
+                return Box::pin(must_exist(&reader, &namespace)).await.map(|()| response).or(Err(lost));
+            }
+            found => found?,
+        },
         None => false,
     };
     if is_required && !had_entries {
