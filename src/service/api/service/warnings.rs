@@ -259,7 +259,9 @@ impl Warnings {
 }
 
 async fn warnings_in(groups: &Locator, replica: &ApiHandle, written: Written) -> Result<Vec<String>, ReadError> {
-    let (mut warnings, subject) = replica.look(&replica.view()?, move |view| Ok(written.read(view)?)).await?;
+    // A node that is stopping serves no reads, and still completes its writes.
+    let view = replica.shared.backend.state.view();
+    let (mut warnings, subject) = replica.look(&view, move |view| Ok(written.read(view)?)).await?;
     let violations = replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await;
     warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
     Ok(warnings)
