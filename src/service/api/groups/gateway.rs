@@ -176,7 +176,10 @@ impl Gateway {
                 return self.execute(&replica, request, requirements).await.map_err(Unanswered::Failed);
             }
             let hosts = self.groups.hosts(group);
-            if hosts.is_empty() || (asked >= hosts.len() && self.groups.host().clock.now() >= give_up) {
+            let now = self.groups.host().clock.now();
+            // Each node that is silent costs seconds. The next read begins with the node after the last one.
+            let is_late = !is_write && asked > 0 && now >= read_deadline;
+            if hosts.is_empty() || is_late || (asked >= hosts.len() && now >= give_up) {
                 return Err(Unanswered::NoReplica);
             }
             let contact = self.contacts.contact(group);
@@ -196,10 +199,6 @@ impl Gateway {
                 }
                 Err(error) if is_write && !error.is_not_executed() => {
                     return Err(Unanswered::Failed(ReadError::GroupUnavailable(group)));
-                }
-                // Each node that is silent costs seconds. The next read begins with the node after this one.
-                Err(_) if !is_write && self.groups.host().clock.now() >= read_deadline => {
-                    return Err(Unanswered::NoReplica);
                 }
                 Ok(None) | Err(_) => {}
             }
