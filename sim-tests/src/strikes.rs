@@ -24,7 +24,8 @@ impl Strike {
     /// A fault that begins now. `what` is its variant in the schedule.
     pub fn new(id: u64, name: &'static str, what: &impl Serialize, nodes: &[u64], length: Option<Duration>) -> Strike {
         let what = serde_json::to_value(what).expect("plain data has a JSON form");
-        let members = what.as_object().into_iter().flat_map(|variant| variant.values()).map(Value::to_string).collect();
+        let members = what.as_object().into_iter().flat_map(|variant| variant.values());
+        let members = members.filter(|members| members.is_object()).map(Value::to_string).collect();
         Strike { id, name, members, nodes: nodes.to_vec(), at: elapsed(), end: length.map(|length| elapsed() + length) }
     }
 

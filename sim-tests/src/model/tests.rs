@@ -144,7 +144,10 @@ fn problem(status: u16, slug: &str) -> Value {
 #[test]
 fn a_violation_names_the_difference() {
     let what = Run::new().holds().writes(set("c"), at(9), 200, entry("c", 2, at(9))).judge().unwrap_err();
-    assert!(what.starts_with("the body (n/-/k at 1:9): .version must be 3, and is 2\n"), "{what}");
+    assert!(
+        what.starts_with("/api/v1/config/n/k gets 200, but the body (n/-/k at 1:9): .version must be 3, and is 2\n"),
+        "{what}"
+    );
 }
 
 #[test]

@@ -10,6 +10,8 @@ pub(super) struct Traffic {
     /// By the receiver and the kind of the frames.
     sent: BTreeMap<(Place, &'static str), u64>,
     received: BTreeMap<(Place, &'static str), u64>,
+    /// How often a part of a slow frame has arrived.
+    parts: BTreeMap<(Place, &'static str), u64>,
     longest_travel: Duration,
 }
 
@@ -21,6 +23,10 @@ impl Traffic {
     pub fn receive(&mut self, by: Place, kind: &'static str, bytes: usize, travel: Duration) {
         *self.received.entry((by, kind)).or_default() += bytes as u64;
         self.longest_travel = self.longest_travel.max(travel);
+    }
+
+    pub fn receive_part(&mut self, by: Place, kind: &'static str) {
+        *self.parts.entry((by, kind)).or_default() += 1;
     }
 }
 
@@ -38,6 +44,11 @@ impl Net {
     /// The bytes of a kind that it has read.
     pub fn received_by(&self, node: Place, kind: &'static str) -> u64 {
         self.lock().traffic.received.get(&(node, kind)).copied().unwrap_or(0)
+    }
+
+    /// The parts of slow frames of a kind that it has read.
+    pub fn parts_received_by(&self, node: Place, kind: &'static str) -> u64 {
+        self.lock().traffic.parts.get(&(node, kind)).copied().unwrap_or(0)
     }
 
     /// The longest time so far between sending and reading a frame.

@@ -158,7 +158,8 @@ impl<'a> Probes<'a> {
                 sleep(PAUSE * 2).await;
                 let (asked, ready) = (elapsed(), requests.ready(node).await);
                 let Some(version) = applied(requests.cluster, node, GroupId::MAIN) else { continue };
-                let now = (version, requests.cluster.world().net.received_by(node, SNAPSHOT));
+                let net = &requests.cluster.world().net;
+                let now = (version, net.received_by(node, SNAPSHOT) + net.parts_received_by(node, SNAPSHOT));
                 if now != progress {
                     (progress, progressed) = (now, asked);
                 }

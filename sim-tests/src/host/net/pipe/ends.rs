@@ -150,6 +150,11 @@ impl Future for Receive<'_> {
             }
             if std::mem::take(&mut pipe.state().has_part) {
                 (this.receiver.on_partial)();
+                let kind = match pipe.state().coming.first_key_value() {
+                    Some((_, Item::Frame(message))) => message.kind,
+                    _ => "",
+                };
+                net.lock().traffic.receive_part(pipe.to(), kind);
             }
             let mut state = pipe.state();
             if state.closed {
