@@ -43,7 +43,6 @@ pub struct GroupWatcher {
     parts: VecDeque<Part>,
     /// The position that the client came with.
     from: VersionVector,
-    start: LogId,
     next_check: Monotonic,
 }
 
@@ -78,7 +77,6 @@ impl Watches {
             registry: registry.clone(),
             parts: VecDeque::new(),
             from,
-            start: LogId::default(),
             next_check: self.groups.host().clock.now().after(CHECK_INTERVAL.get()),
         };
         for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
@@ -102,7 +100,6 @@ impl Watches {
                     let wanted = self.groups.with_time_left(wanted, began);
                     let mut watcher = Box::pin(self.watch_group(group, from, filter.clone(), &wanted)).await?;
                     let position = watcher.position();
-                    watch.start = position;
                     if watcher.starts_in_store() {
                         self.unless_stalled(group, watcher.read_store()).await??;
                     }
@@ -153,9 +150,9 @@ impl GroupWatcher {
         &self.filter
     }
 
-    /// Where a new watch of one namespace has begun.
+    /// Where a new watch of one namespace begins. If a split took the namespace while it was opened, that is the split.
     pub(in crate::api) fn start(&self) -> LogId {
-        self.start
+        self.parts.front().map(|part| part.position).unwrap_or_default()
     }
 
     /// See [`Watcher::position`]. In a watch of one namespace, this is a single version.
