@@ -14,7 +14,7 @@ use super::lists::fitting;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
-use crate::api::{ApiHandle, AuditAnswer, AuditRecord, PageRequest, ReadError, Verification};
+use crate::api::{ApiHandle, AuditAnswer, AuditRecord, Freshness, PageRequest, ReadError, Verification};
 use crate::audit::{Break, with_values};
 use crate::base::limits::PAGE_ITEMS_BYTES;
 use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
@@ -68,6 +68,8 @@ impl AuditLog {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, AuditAnswer, Option<WallTime>), ReadError> {
+        let of_cursor = Freshness { cursor: page.cursor, timeout: wanted.timeout, ..Freshness::default() };
+        self.groups.main().fresh(&of_cursor).await?;
         self.groups
             .between_splits(|| async {
                 if self.groups.splits() > 0 {
