@@ -95,7 +95,7 @@ use std::mem::discriminant;
 pub use access::ADMIN;
 use access::Secrets;
 pub use applications::{Followed, Life, fits};
-use confman_core::base::{LogId, WallTime};
+use confman_core::base::{Level, LogId, WallTime};
 use erasure::Applied;
 pub use erasure::ErasedValue;
 pub use exchange::{Answered, Exchange, decompressed, version_of, versions};
@@ -165,6 +165,8 @@ pub struct Restored {
     pub revision: LogId,
     /// Whether the backup had no warning.
     pub is_one_moment: bool,
+    /// Its format level, which can be higher than that of the backup.
+    pub level: Option<Level>,
     /// The highest index up to which one of its groups had removed history, after all was read.
     pub floor: u64,
     /// The whole audit log.
@@ -348,7 +350,13 @@ impl Model {
         self.learned.variables.check("its audit log", &events, &shown.into())?;
         let entries = Value::from_iter(self.state.entries("", &cut).map(|(_, row)| row.clone()));
         self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())?;
-        self.check_suspended(restored, &cut, &voided)
+        let raises = self.state.private_since.clone();
+        if restored.level >= Some(Level::PRIVATE_PAST) {
+            self.state.private_since.push(LogId::default());
+        }
+        let checked = self.check_suspended(restored, &cut, &voided);
+        self.state.private_since = raises;
+        checked
     }
 
     fn has_setting(&self, name: &str, value: &str) -> bool {

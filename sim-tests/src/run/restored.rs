@@ -53,6 +53,7 @@ impl Course {
             })?;
             sleep(Duration::from_millis(50)).await;
         }
+        let level = onto.node(RESTORED).map(|(_, node)| node.observe().level);
         let (changes, hooks) = self.scans_reviews(scan).await?;
         self.gives_no_overlay(scan, &changes).await?;
         let events = self.scans_audit(scan).await?;
@@ -66,7 +67,7 @@ impl Course {
         self.trace.count("restored clusters checked");
         onto.stop(RESTORED, Stop::PowerLoss);
         self.stop_if_violated()
-            .map(|()| Some(Restored { revision, is_one_moment, floor, events, entries, changes, hooks }))
+            .map(|()| Some(Restored { revision, is_one_moment, level, floor, events, entries, changes, hooks }))
     }
 
     /// The canaries of a backup get no overlay from the restored cluster.
