@@ -20,6 +20,8 @@ const WAIT: Duration = Duration::from_secs(25);
 const PRECISION: Duration = Duration::from_millis(50);
 /// A gateway needs this long to notice that a replica is silent.
 const GATEWAY_NOTICES: Duration = Duration::from_secs(2);
+/// A call to another node gets these in addition, because it may have to open a link.
+const ROUND_TRIPS_OF_A_LINK: u32 = 4;
 /// A node asks the leader about an API key that it does not know, before the timeout of the read begins.
 pub(super) const KEY_CHECK: Duration = Duration::from_secs(1);
 /// A node waits this long for the node that has given a ticket.
@@ -85,7 +87,9 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
 
     let was_paused = served.world.paused_until(served.process.node).is_some_and(|until| until >= served.began);
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
-    let gateway = if served.schedule.groups.is_some() { GATEWAY_NOTICES } else { Duration::ZERO };
+    let round_trip = Duration::from_micros(2 * served.schedule.network.delay_us.1);
+    let notices = GATEWAY_NOTICES + round_trip * ROUND_TRIPS_OF_A_LINK;
+    let gateway = if served.schedule.groups.is_some() { notices } else { Duration::ZERO };
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
     let timeout = match writes_entries(served) {
         // It may read first.

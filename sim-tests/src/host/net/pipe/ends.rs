@@ -150,7 +150,7 @@ impl Future for Receive<'_> {
             }
             if std::mem::take(&mut pipe.state().has_part) {
                 (this.receiver.on_partial)();
-                let kind = match pipe.state().coming.first_key_value() {
+                let kind = match pipe.state().queued.front() {
                     Some((_, Item::Frame(message))) => message.kind,
                     _ => "",
                 };
