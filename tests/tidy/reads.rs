@@ -14,7 +14,7 @@ const WITHOUT_ENTRIES: &str = "
     identity is_initialized is_stalled key_status keyring_after_loss lag_in_all_groups leader_elsewhere learn level
     listed_groups local main measure_quotas members namespaces_changed note_name open_hook outdated_level preview publish_key_set ready receivers
     origins_of_token record registry restored rights_of rotated_keyring set_relay splits steps submit take_ticket time_of tracer upgrade vault
-    verify_audit verify_audits wait_until warnings warnings_of_draft with_age";
+    verify_audit verify_audits wait_until warnings warnings_of_draft with_age with_time_left";
 
 /// A replica executes the relayed request with a reader of its own.
 const OF_RELAY: (&str, &[&str]) = ("src/server/http/request/relay.rs", &["relay", "open_response", "seal_response"]);

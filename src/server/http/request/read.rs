@@ -7,8 +7,8 @@ use super::admit::Call;
 use super::query::Query;
 use super::{consistency, relay};
 use crate::api::{Age, Freshness, Wanted};
+use crate::base::GroupId;
 use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint};
 use crate::http::response::problem::Problem;
@@ -79,18 +79,24 @@ pub(crate) async fn serve(
 }
 
 /// A read of the current state can take several steps at one revision. It starts again if the history has lost that
-/// revision meanwhile, and any read does after a split.
+/// revision meanwhile, and any read does after a split. All attempts share one timeout.
 async fn route_until_stable(
     endpoint: &Endpoint,
     state: &HttpState,
     call: &mut Call,
     redirect: bool,
 ) -> Result<Response, Problem> {
+    let began = state.host().clock.now();
     let mut attempts = 0;
     loop {
         attempts += 1;
         let asked = &mut *call;
-        let outcome = state.groups().between_splits(move || route(endpoint, state, asked.again(), redirect)).await;
+        let attempt = move || {
+            let mut call = asked.again();
+            call.wanted = state.groups().with_time_left(&call.wanted, began);
+            route(endpoint, state, call, redirect)
+        };
+        let outcome = state.groups().between_splits(attempt).await;
         let is_lost = match &outcome {
             Ok(relayed) => relayed.status() == StatusCode::GONE,
             Err(problem) => problem.slug == Slug::Compacted,
@@ -110,7 +116,7 @@ async fn route(endpoint: &Endpoint, state: &HttpState, mut call: Call, redirect:
         let of_main = freshness(endpoint, &call.headers, &call.query, &call.wanted, GroupId::MAIN)?;
         let of_main = Freshness { linearizable: asks_once || call.reader(state).needs_newest_keys(), ..of_main };
         consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
-        shorten_timeout(state, &mut call.wanted, began);
+        call.wanted = groups.with_time_left(&call.wanted, began);
         let (query, context) = (call.query.clone(), call.context.clone());
         let dated = dated_groups(endpoint, state, &call);
         if asks_once && groups.splits() == 0 {
@@ -129,17 +135,11 @@ async fn route(endpoint: &Endpoint, state: &HttpState, mut call: Call, redirect:
     }
     let of_main = call.reader(state).of_main(group);
     consistency::reach(state, &of_main, redirect, &call.query, &call.context).await?;
-    shorten_timeout(state, &mut call.wanted, began);
+    call.wanted = groups.with_time_left(&call.wanted, began);
     match groups.local(group) {
         Some(replica) => on_replica(endpoint, state.on_replica(replica), call, redirect).await,
         None => Box::pin(relay::send(state, group, call)).await,
     }
-}
-
-/// Leaves the next step of a read only the rest of its timeout.
-fn shorten_timeout(state: &HttpState, wanted: &mut Wanted, began: Monotonic) {
-    let waited = state.host().clock.now().since(began);
-    wanted.timeout = wanted.timeout.map(|timeout| timeout.saturating_sub(waited));
 }
 
 /// The groups whose age is that of a read over several groups.
@@ -170,7 +170,7 @@ pub(crate) async fn on_replica(
     consistency::reach(&state, &freshness, redirect, &call.query, &call.context).await?;
     if !is_routed(endpoint) {
         // Its handler may ask the leader again.
-        shorten_timeout(&state, &mut call.wanted, began);
+        call.wanted = state.groups().with_time_left(&call.wanted, began);
     }
     let age = if freshness.linearizable { Age::default() } else { state.api().age() };
     call.is_routed = is_routed(endpoint);

@@ -100,7 +100,7 @@ impl Locator {
     }
 
     /// For a later step of a read that has begun at `began`. All steps share one timeout.
-    pub(super) fn with_time_left(&self, wanted: &Wanted, began: Monotonic) -> Wanted {
+    pub fn with_time_left(&self, wanted: &Wanted, began: Monotonic) -> Wanted {
         let timeout = wanted.timeout.unwrap_or(Duration::MAX).min(self.main.shared.read_timeout);
         let left = began.after(timeout).since(self.host().clock.now());
         Wanted { timeout: Some(left), ..wanted.clone() }
