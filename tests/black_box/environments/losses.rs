@@ -43,17 +43,26 @@ fn a_misspelled_rule_of_a_schema_is_refused() {
 fn a_pull_prunes_only_the_files_of_deleted_namespaces() {
     let cluster = with_keys(1);
     let admin = User::admin(&cluster);
-    for path in ["a/kept/-/x", "a/gone/-/x", "b/x"] {
+    for path in ["a/kept/-/x", "a/gone/-/x", "a/noted/-/x", "b/x"] {
         admin.put(path, "1");
     }
     let folder = tempfile::tempdir().unwrap();
     let pull = format!("pull {} --prune", folder.path().display());
-    admin.says(&pull, 0, "3 files changed");
+    admin.says(&pull, 0, "4 files changed");
     admin.says("namespaces delete a/gone --recursive --yes", 0, "");
     let reader = User::with(&cluster, json!({ "name": "reader", "grants": [{ "role": "reader", "prefix": "a" }] }));
     reader.says(&pull, 0, "1 file changed");
     let exists = |file| folder.path().join(file).exists();
     assert_eq!(["a/kept.yaml", "a/gone.yaml", "b.yaml"].map(exists), [true, false, true]);
+
+    let noted = folder.path().join("a/noted.yaml");
+    let text = std::fs::read_to_string(&noted).unwrap();
+    std::fs::write(&noted, format!("# Ask before you change this.\n{text}")).unwrap();
+    admin.says("namespaces delete a/noted --recursive --yes", 0, "");
+    reader.says(&pull, 3, "would lose their comments");
+    assert!(noted.exists());
+    reader.says(&format!("{pull} --force"), 0, "1 file changed");
+    assert!(!noted.exists());
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub(in crate::cli) struct Pull {
     /// Delete pulled files whose namespace does not exist.
     #[arg(long)]
     prune: bool,
-    /// Also replace files that were written by hand, or that have comments or errors.
+    /// Also replace files that were written by hand or have errors, and accept the loss of comments.
     #[arg(long)]
     force: bool,
     #[command(flatten)]
@@ -103,6 +103,10 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
     };
     for old in found.values().filter(|old| arguments.selects(&old.namespace) && !texts.contains_key(&old.namespace)) {
         if arguments.prune && read(old).is_some_and(|file| file.settings.is_some()) && is_gone(&old.namespace)? {
+            if !arguments.force && has_comments(old) {
+                commented.push(old.path.display().to_string());
+                continue;
+            }
             fs::remove_file(&old.path).map_err(|error| unwritable(&old.path, &error))?;
             tell("deleted", &old.namespace, &old.path);
         } else {
