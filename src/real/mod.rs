@@ -115,7 +115,7 @@ pub use replace::{Readers, replace_file};
 #[cfg(feature = "node")]
 pub use stores::{CheckedStore, StoreDamage, check_store};
 #[cfg(feature = "node")]
-pub use temporary::{copy_folder, temporary_folder};
+pub use temporary::{Scratch, copy_folder, temporary_folder};
 #[cfg(feature = "tls")]
 pub use tls::{ClientTls, TlsError, TlsOptions, UNKNOWN_AUTHORITY};
 #[cfg(feature = "node")]

@@ -6,8 +6,6 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tempfile::TempDir;
-
 use crate::cli::Failure;
 use crate::cli::connection::Format;
 use crate::cli::progress::Progress;
@@ -29,7 +27,7 @@ pub(in crate::cli) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Fa
 /// A file that can be read several times.
 pub(in crate::cli) struct Seekable {
     pub path: PathBuf,
-    _folder: Option<TempDir>,
+    _folder: Option<real::Scratch>,
 }
 
 impl Seekable {
@@ -57,8 +55,8 @@ impl Seekable {
     }
 }
 
-pub(in crate::cli) fn temporary_folder() -> Result<TempDir, Failure> {
-    real::temporary_folder(&std::env::temp_dir()).map_err(|error| {
+pub(in crate::cli) fn temporary_folder() -> Result<real::Scratch, Failure> {
+    real::Scratch::new(&std::env::temp_dir()).map_err(|error| {
         Failure::failed(format!("cannot create a temporary folder: {error}"))
             .advise("Set TMPDIR to a folder with enough space")
     })

@@ -81,6 +81,20 @@ fn a_check_gets_a_copy_outside_the_folder_that_finds_its_includes() {
 }
 
 #[test]
+fn the_copy_of_a_check_that_was_killed_is_deleted_by_the_next_one() {
+    let (_cluster, app) = with_secret();
+    let temporary = tempfile::tempdir().expect("a folder");
+    fs::set_permissions(&temporary, fs::Permissions::from_mode(0o755)).expect("a mode");
+    let render = |check| {
+        let mut command = app.command("render -n app --entry a.key --out out --check");
+        command.arg(check).env("TMPDIR", temporary.path()).output().expect("it runs").status.code()
+    };
+    let copies = || fs::read_dir(&temporary).expect("a folder").count();
+    assert_eq!((render(r#"test -s "$1" && kill -9 $PPID"#), copies()), (None, 1));
+    assert_eq!((render(r#"test -s "$1""#), copies()), (Some(0), 0));
+}
+
+#[test]
 fn an_entry_is_written_as_it_is_and_longer_keys_do_not_matter() {
     let (cluster, app) = with_secret();
     for value in ["", "\u{feff}b: ${x}\r\n\n  a: 1", "one"] {

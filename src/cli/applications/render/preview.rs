@@ -5,9 +5,9 @@
 //! file, with a symbolic link for everything beside that path:
 //!
 //! ```text
-//! confman-RANDOM/etc/nginx/nginx.conf     the copy
-//! confman-RANDOM/etc/nginx/mime.types  -> /etc/nginx/mime.types
-//! confman-RANDOM/etc/ssl               -> /etc/ssl
+//! SCRATCH/etc/nginx/nginx.conf     the copy
+//! SCRATCH/etc/nginx/mime.types  -> /etc/nginx/mime.types
+//! SCRATCH/etc/ssl               -> /etc/ssl
 //! ```
 //!
 //! The copy has the rights of the new file, and each folder has those of its original. So the same users can read it.
@@ -20,12 +20,10 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::{env, process};
 
-use tempfile::TempDir;
-
 use crate::cli::output;
+use crate::real::Scratch;
 use crate::real::replace::rights::Rights;
 use crate::real::replace::{Replacement, folder_of};
-use crate::real::temporary_folder;
 
 /// The links for each folder above that of the file. One like `/tmp` can have any number of unrelated files.
 const OUTER_LINKS_MAX: usize = 10_000;
@@ -33,7 +31,7 @@ const OUTER_LINKS_MAX: usize = 10_000;
 /// The copy is removed when this is dropped.
 pub(super) struct Preview {
     pub path: PathBuf,
-    _mirror: Option<TempDir>,
+    _mirror: Option<Scratch>,
     _unnamed: Option<Replacement>,
 }
 
@@ -50,7 +48,7 @@ impl Preview {
     }
 
     fn in_mirror(place: &Path, out: &Path, text: &str, rights: &Rights) -> io::Result<Preview> {
-        let mirror = temporary_folder(place)?;
+        let mirror = Scratch::new(place)?;
         let mirrored = |original: &Path| mirror.path().join(original.strip_prefix("/").unwrap_or(original));
         let path = mirrored(out);
         DirBuilder::new().recursive(true).mode(0o700).create(folder_of(&path))?;
