@@ -126,6 +126,9 @@ fn a_folder_is_private_and_not_forgotten() {
     let mut dev = Dev::spawn(&data, 30_600, &["--json", "--nodes", "1"]);
     dev.json();
     assert_eq!(data.metadata().expect("a folder").permissions().mode() & 0o777, 0o700);
+    for file in fs::read_dir(&data).expect("a folder").map(|entry| entry.expect("an entry").path()) {
+        assert_eq!(file.metadata().expect("a file").permissions().mode() & 0o077, 0, "{}", file.display());
+    }
     for (within, variable, said) in
         [(folder.path(), "", "empty cluster"), (&data, "", "empty cluster"), (folder.path(), "mine", "in use")]
     {

@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::{binary, confman, printed};
+use crate::support::{Cluster, binary, confman, printed, skip};
 
 #[track_caller]
 fn init(folder: &Path, options: &str, code: i32) -> String {
@@ -142,4 +142,35 @@ fn a_host_keeps_its_master_keys_and_its_cluster() {
     let settings = prod.join("a/node.toml");
     fs::write(&settings, read(&settings).replace("lib/confman", "lib/other")).expect("a file");
     assert!(install(&prod, &root, 3).contains("empty dataDir"));
+}
+
+/// The `install.sh` of 0.6.0 runs this check, and then overwrites the keys of the host.
+#[test]
+fn the_check_of_a_folder_fails_if_it_lacks_an_installed_master_key() {
+    let in_own_mounts = || {
+        let mut unshare = Command::new("unshare");
+        unshare.args(["--map-root-user", "--mount"]);
+        unshare
+    };
+    if !in_own_mounts().arg("true").status().is_ok_and(|status| status.success()) {
+        return skip("the check of installed master keys: unshare cannot give it another /etc");
+    }
+    let temporary = tempfile::tempdir().expect("a folder");
+    let [prod, etc, data] = ["prod", "etc", "data"].map(|name| temporary.path().join(name));
+    init(&prod, "--host a", 0);
+    let installed = etc.join("confman/master.key");
+    fs::create_dir_all(etc.join("confman")).expect("a folder");
+    fs::copy(prod.join("a/master.key"), &installed).expect("a file");
+    let mut cluster = Cluster::start(1, "");
+    cluster.node(1).stop();
+    symlink(&cluster.node(1).data, &data).expect("a link");
+    let check = |code| {
+        let script = r#"mount --bind "$1" /etc && exec "$2" config check --config "$3/a/node.toml""#;
+        let mut shell = in_own_mounts();
+        shell.args(["sh", "-c", script, "sh"]).args([&etc, &binary(), &prod]).env("CONFMAN_DATA_DIR", &data);
+        printed(&shell.output().expect("a shell"), code)
+    };
+    check(0);
+    printed(&confman(&["secrets", "new-key", installed.to_str().expect("UTF-8")]), 0);
+    assert!(check(2).contains("lacks the master key"));
 }
