@@ -124,7 +124,7 @@ async fn list(state: HttpState, call: Call) -> Result<Response, Problem> {
         Some(at) => match Box::pin(had_entries(&reader, &namespace, at)).await {
             // A split has taken its ancestors of that time away. They matter only if it no longer exists.
             Err(lost) if lost.slug == Slug::Compacted => {
-                return Box::pin(must_exist(&reader, &namespace)).await.map(|()| response).or(Err(lost));
+                return if reader.namespace(&namespace).await?.value.is_some() { Ok(response) } else { Err(lost) };
             }
             found => found?,
         },

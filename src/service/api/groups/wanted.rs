@@ -20,7 +20,7 @@ impl Wanted {
         Wanted { timeout: self.timeout, ..Wanted::default() }
     }
 
-    /// For a step of the same read that needs the newest state.
+    /// A linearizable read with the same timeout.
     pub(in crate::api) fn newest(&self) -> Wanted {
         Wanted { linearizable: true, ..self.only_timeout() }
     }

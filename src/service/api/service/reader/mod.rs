@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
 
     /// A reader whose reads include all acknowledged writes.
     pub async fn linearizable(&self) -> Result<Reader<'a>, Refusal> {
-        let newest = self.wanting(Wanted { linearizable: true, ..self.wanted.only_timeout() });
+        let newest = self.wanting(self.wanted.newest());
         if self.services.groups.splits() > 0 && newest.needs_newest_keys() {
             let freshness = Freshness { linearizable: true, timeout: self.wanted.timeout, ..Freshness::default() };
             Box::pin(self.services.main().fresh(&freshness)).await?;
