@@ -71,11 +71,12 @@ impl Model {
         written: &[&Name],
         what: String,
     ) -> Result<(), String> {
-        let is_late = exchange.ended() >= exchange.began + WAIT_MIN && header.contains("did not find the warnings");
+        let admits_it = header.contains("did not find the warnings");
+        let is_late = admits_it && exchange.ended() >= exchange.began + WAIT_MIN;
         if is_late || header.split("; ").count() >= SHOWN_MAX {
             return Ok(());
         }
-        if written.iter().all(|(namespace, _)| self.logs.owner(namespace) == GroupId::MAIN) {
+        if !admits_it || written.iter().all(|(namespace, _)| self.logs.owner(namespace) == GroupId::MAIN) {
             return Err(what);
         }
         self.excuses().grant(Exemption::Unchecked);

@@ -154,8 +154,7 @@ impl ApiHandle {
     }
 
     async fn current_unconfirmed_index(&self) -> Result<Arc<UnconfirmedIndex>, ReadError> {
-        // A node that is stopping serves no reads, and still completes its writes.
-        let view = self.shared.backend.state.view();
+        let view = self.view_for_warnings()?;
         let mut index = self.unconfirmed_index().clone();
         if !index.is_of(&view) {
             index = Arc::new(self.look(&view, move |view| Ok(index.updated(view)?)).await?);

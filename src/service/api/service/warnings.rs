@@ -30,7 +30,7 @@ limits! {
 /// The end of the warning for a direct write under a policy with stages.
 const SKIPPED_STAGES: &str = "has stages, and this direct write has skipped them. Propose a change to use them";
 
-const UNCHECKED: &str = "the node did not find the warnings of this request in time";
+const UNCHECKED: &str = "the node did not find the warnings of this request";
 
 /// What the warnings need of a write, which is gone when its outcome is known.
 pub struct WriteSummary {
@@ -107,7 +107,7 @@ impl WarningsQuery {
         // These come first, because a header has room for only a few warnings.
         let mut warnings = replica.disarmed_reverts(&self.entries, self.written_at).await?;
         if self.written_at.is_some() {
-            warnings.extend(warnings_in(groups, replica, self.into()).await.unwrap_or_default());
+            warnings.extend(warnings_in(groups, replica, self.into()).await?);
         }
         Ok(warnings)
     }
@@ -198,15 +198,14 @@ impl Warnings {
         Arc::new(Warnings { groups: groups.clone(), gateway: gateway.clone() })
     }
 
-    /// Empty also if the read fails. If it takes too long, one warning says so.
+    /// If the read fails or takes too long, one warning says so.
     pub async fn warnings(&self, write: WriteSummary, applied: &Applied) -> Vec<String> {
         let needed_no_stages = write.uses_default_stages && self.groups.main().level() >= Level::DEFAULT_STAGES;
         let Some(query) = write.query(applied) else { return Vec::new() };
         let host = self.groups.host();
         let read = self.ask(applied.revision.group(), query);
         let found = host.until(host.clock.now().after(WARNINGS_WAIT.get()), read).await;
-        let Some(found) = found else { return vec![UNCHECKED.to_owned()] };
-        let mut warnings = found.unwrap_or_default();
+        let Some(Ok(mut warnings)) = found else { return vec![UNCHECKED.to_owned()] };
         // The request to a replica does not say whether the write was direct.
         if needed_no_stages || matches!(applied.outcome, Outcome::Reviewed { .. }) {
             warnings.retain(|warning| !warning.ends_with(SKIPPED_STAGES));
@@ -259,11 +258,12 @@ impl Warnings {
 }
 
 async fn warnings_in(groups: &Locator, replica: &ApiHandle, written: Written) -> Result<Vec<String>, ReadError> {
-    // A node that is stopping serves no reads, and still completes its writes.
-    let view = replica.shared.backend.state.view();
+    let view = replica.view_for_warnings()?;
     let (mut warnings, subject) = replica.look(&view, move |view| Ok(written.read(view)?)).await?;
-    let violations = replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await;
-    warnings.extend(violations.unwrap_or_default().into_iter().map(unbound));
+    match replica.shared.advice.violations(groups.host(), groups.main().vault(), subject).await {
+        Ok(violations) => warnings.extend(violations.into_iter().map(unbound)),
+        Err(_) => warnings.push(UNCHECKED.to_owned()),
+    }
     Ok(warnings)
 }
 

@@ -220,6 +220,13 @@ impl ApiHandle {
         Ok(self.shared.backend.state.view())
     }
 
+    /// The newest view, for the warnings of a write. A node that is stopping serves no reads, and still completes its
+    /// writes.
+    pub(in crate::api) fn view_for_warnings(&self) -> Result<StateView, ReadError> {
+        self.undamaged()?;
+        Ok(self.shared.backend.state.view())
+    }
+
     /// Reads from a view. If the data is not in memory, `read` is called again on a thread that may wait for the disk
     /// and compute for long.
     pub(in crate::api) async fn look<T: Send + 'static>(
@@ -257,6 +264,10 @@ impl ApiHandle {
         if self.identity().group != GroupId::MAIN && self.outdated_level().is_some() {
             return Err(ReadError::NotCaughtUp { leader_known: self.members().leader.is_some() });
         }
+        self.undamaged()
+    }
+
+    fn undamaged(&self) -> Result<(), ReadError> {
         match self.shared.backend.state.status().alarm {
             Some(alarm) => Err(ReadError::Damaged(alarm)),
             None => Ok(()),
