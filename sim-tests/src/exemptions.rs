@@ -172,12 +172,24 @@ table! {
         test: "the_contract_is_what_the_stories_say",
     }
 
-    // Waits that the law of waiting would find too long, or does not limit.
+    // Waits that a law would find too long or too short, or does not limit.
     WaitNearFault {
         gap: Responses { of: "", per_100k_max: 8_000 },
         reason: "If a node that a request needs lags, has a fault or changes its leader, its moment to respond is unknown.",
         file: "tests/black_box/consistency.rs",
         test: "without_a_quorum_a_linearizable_read_is_refused_in_time",
+    }
+    SilentReplica {
+        gap: Responses { of: "", per_100k_max: 100 },
+        reason: "A gateway may exceed a timeout by the two seconds and four round trips in which it gives up a replica.",
+        file: "tests/black_box/groups.rs",
+        test: "a_gateway_turns_from_a_frozen_replica_to_the_next_one",
+    }
+    OtherFolder {
+        gap: Responses { of: "", per_100k_max: 10 },
+        reason: "Spring's blocking query of a folder ends early if another folder of that client changes.",
+        file: "tests/black_box/environments/consul.rs",
+        test: "a_readable_change_ends_the_waits_of_spring_at_other_folders",
     }
     WaitAcrossSplit {
         gap: Responses { of: "", per_100k_max: 10 },

@@ -45,7 +45,7 @@ pub fn expected(law: &'static str) -> &'static str {
         leaders::NAME => "A term has at most one leader.",
         leftovers::NAME => "A node removes the files, log entries, watches and tasks that it no longer needs.",
         linearizable::NAME => "The operations on an entry have an order that explains all responses, in real time.",
-        links::NAME => "A node stops using a connection on which it gets no responses.",
+        links::NAME => "A node stops using a connection on which it gets no responses, and no other.",
         members::NAME => "The members of the cluster are those that operators have requested.",
         metrics::NAME => "The metrics of a node show its state, count its refusals, and no counter goes back.",
         recovered::NAME => "After the faults, each voter can become the leader, and then serves requests.",

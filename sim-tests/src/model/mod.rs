@@ -352,6 +352,7 @@ impl Model {
         self.learned.variables.check("its entries", &entries, &restored.entries.clone().into())?;
         let raises = self.state.private_since.clone();
         if restored.level >= Some(Level::PRIVATE_PAST) {
+            // It has had its level since before the first entry that it shows.
             self.state.private_since.push(LogId::default());
         }
         let checked = self.check_suspended(restored, &cut, &voided);

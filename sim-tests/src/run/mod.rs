@@ -280,7 +280,10 @@ impl Course {
             self.splits_end(&cluster, operator).await?;
         }
         team.end();
-        leaders.iter().for_each(JoinHandle::abort);
+        if let Some(leaders) = leaders {
+            leaders.abort();
+            self.keeps_its_links(&cluster);
+        }
         // Until here, so that hooks also lag during the splits that the faults have postponed.
         cluster.world().inbox.disturb(0);
         faults.release_requests();

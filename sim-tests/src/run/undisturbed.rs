@@ -1,4 +1,4 @@
-//! In a run without faults, no group loses its leader.
+//! In a run without faults, no group loses its leader, and no node gives up a connection.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,13 +9,19 @@ use madsim::task::JoinHandle;
 use super::Course;
 use crate::cluster::Cluster;
 use crate::cluster::leaders::newest_registry;
-use crate::laws::undisturbed;
+use crate::laws::{links, undisturbed};
 use crate::runtime::cause::spawn;
 use crate::runtime::{elapsed, sleep};
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 impl Course {
+    pub(super) fn keeps_its_links(&self, cluster: &Cluster) {
+        let given_up = cluster.world().logged(links::GIVES_UP);
+        let checked = if given_up == 0 { Ok(()) } else { Err(format!("{given_up} live connections were given up")) };
+        self.laws.judge(elapsed(), links::NAME, checked);
+    }
+
     /// A handover takes a few round trips. An election begins only after the lease of the last leader.
     pub(super) fn keeps_its_leaders(&self, cluster: &Cluster) -> JoinHandle<()> {
         let (cluster, laws) = (cluster.clone(), self.laws.clone());

@@ -158,6 +158,14 @@ fn a_wait_is_neither_too_short_nor_too_long() {
 }
 
 #[test]
+fn a_blocking_query_ends_early_only_at_a_stalled_node_or_for_spring() {
+    let early = |uri| Case { took_ms: 100, ..success(uri, "[]") }.with("x-consul-index", "9");
+    let stale = || early("/v1/kv/a/k?stale&index=9&wait=1s");
+    only_the_second_violates(times::NAME, stale().with("x-confman-stale-ms", "10000"), stale());
+    only_the_second_violates(times::NAME, early("/v1/kv/a/?index=9&wait=1s"), early("/v1/kv/a/?index=9&wait=900ms"));
+}
+
+#[test]
 fn only_a_credential_that_the_node_may_not_know_has_more_time() {
     let late = |credential, is_known| Case {
         took_ms: 800,

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use super::Served;
+use crate::exemptions::Exemption;
 use crate::lookup::Lookup;
 use crate::model::is_token;
 use crate::runtime::elapsed;
@@ -20,7 +21,6 @@ const WAIT: Duration = Duration::from_secs(25);
 const PRECISION: Duration = Duration::from_millis(50);
 /// A gateway needs this long to notice that a replica is silent.
 const GATEWAY_NOTICES: Duration = Duration::from_secs(2);
-/// A call to another node gets these in addition, because it may have to open a link.
 const ROUND_TRIPS_OF_A_LINK: u32 = 4;
 /// A node asks the leader about an API key that it does not know, before the timeout of the read begins.
 pub(super) const KEY_CHECK: Duration = Duration::from_secs(1);
@@ -78,18 +78,18 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
     let took = elapsed() - served.began;
     let clock_error = served.world.clock(served.process.node).largest_drift();
     let wait = served.duration("wait").unwrap_or(if served.path() == "/api/v1/watch" { WAIT } else { Duration::ZERO });
-    // Spring's queries of folders end when another folder changes, and stale ones when their node stalls.
-    let is_stale = served.request.uri().query().is_some_and(|query| query.contains("stale"));
-    let may_end_early = served.is_stopping || served.path().ends_with('/') || is_stale;
-    if has_nothing_new(served) && !may_end_early && took + clock_error + PRECISION < wait {
-        return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
+    let excuse = |exemption| served.world.trace.count_response("wait".to_owned(), &[exemption].into());
+    // A stale query of Consul ends when its node stalls, and says so.
+    let has_stalled = served.parameter("index").is_some() && served.header("x-confman-stale-ms").is_some();
+    if has_nothing_new(served) && !served.is_stopping && !has_stalled && took + clock_error + PRECISION < wait {
+        if !(served.path().ends_with('/') && wait.subsec_nanos() == 0) {
+            return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
+        }
+        excuse(Exemption::OtherFolder);
     }
 
     let was_paused = served.world.paused_until(served.process.node).is_some_and(|until| until >= served.began);
     let has_given_up = served.is_read() && ["version-not-reached", "no-leader"].contains(&slug);
-    let round_trip = Duration::from_micros(2 * served.schedule.network.delay_us.1);
-    let notices = GATEWAY_NOTICES + round_trip * ROUND_TRIPS_OF_A_LINK;
-    let gateway = if served.schedule.groups.is_some() { notices } else { Duration::ZERO };
     let longest = served.schedule.knobs.duration("requests.readTimeout").unwrap_or(READ_TIMEOUT);
     let timeout = match writes_entries(served) {
         // It may read first.
@@ -97,17 +97,14 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
         false => served.duration("timeout").unwrap_or(longest).min(longest),
     };
     let held = served.world.flights.held_for(served.asks("x-request-id").unwrap_or_default());
-    let limit = timeout + wait + held + gateway + clock_error + PRECISION;
-    let is_late = !was_paused && took > limit + credentials.allowance(served);
-    if has_given_up && is_late {
-        return Err(format!("it is refused after {took:?}, with a timeout of {timeout:?}"));
-    }
+    let limit = timeout + wait + held + clock_error + PRECISION + credentials.allowance(served);
     let has_good_disk = served.world.disk(served.process.node).past_faults().is_empty();
-    if has_nothing_new(served) && has_good_disk && is_late {
-        return Err(format!("it has nothing new, and ends after {took:?} instead of {wait:?}"));
-    }
-    if writes_entries(served) && has_good_disk && is_late {
-        return Err(format!("a write ends after {took:?}, with a timeout of {timeout:?}"));
+    let has_limit = has_given_up || (has_good_disk && (has_nothing_new(served) || writes_entries(served)));
+    if has_limit && !was_paused && took > limit {
+        if served.schedule.groups.is_none() || took > limit + time_to_notice_silence(served) {
+            return Err(format!("it ends after {took:?}, with a timeout of {timeout:?} and a wait of {wait:?}"));
+        }
+        excuse(Exemption::SilentReplica);
     }
     // The check of a credential and the search for a replica have shorter limits of their own.
     let needs_only_a_version =
@@ -117,6 +114,12 @@ pub(super) fn check(served: &Served<'_>, slug: &str, credentials: &Credentials) 
         return Err(format!("it is refused after {took:?}, before its timeout of {timeout:?}"));
     }
     Ok(())
+}
+
+/// A gateway pings a replica whose response is late. The ping may have to open a link.
+fn time_to_notice_silence(served: &Served<'_>) -> Duration {
+    let round_trip = Duration::from_micros(2 * served.schedule.network.delay_us.1);
+    GATEWAY_NOTICES + round_trip * ROUND_TRIPS_OF_A_LINK
 }
 
 /// How long the log entries of a write may take. With groups, an erasure has a dry run, and an entry in each group.

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::reads::Family;
 use super::steps::Outcome;
 use super::warnings_of;
-use super::wishes::{Decision, Wish};
+use super::wishes::{Decision, Goal, Wish};
 use crate::model::environments::is_secret;
-use crate::model::layouts::{as_text, variable};
+use crate::model::layouts::{as_text, divided, variable};
 use crate::model::pure;
 use crate::model::references::syntax;
 use crate::model::state::text;
@@ -25,6 +25,7 @@ const ORIGIN: &str = "the origin";
 /// combination of them must explain the warnings.
 pub fn check(wish: &Wish, family: &Family, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
     check_replaced_keys(wish, of_keys, plan)?;
+    check_names_replaced_keys(wish, of_keys, plan)?;
     let relevant = relevant(family, of_keys);
     let count = relevant.iter().fold(1, |count, outcomes| COMBINATIONS_MAX.min(count * outcomes.len()));
     let combination = |mut number: usize| {
@@ -49,6 +50,29 @@ fn check_replaced_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &Value) 
         let is_hidden = |it: &Outcome<'_>| is_inherited(it) && (is_within(key, it.key) || is_within(it.key, key));
         if !of_keys.iter().flatten().any(is_new) || !of_keys.iter().flatten().any(is_hidden) {
             return Err(format!("it must not say that {key} hides inherited keys"));
+        }
+    }
+    Ok(())
+}
+
+/// A file needs a note if a new key and an inherited one cannot both be in a nested file.
+fn check_names_replaced_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &Value) -> Result<(), String> {
+    let certain = of_keys.iter().filter(|outcomes| outcomes.len() == 1 && matches!(wish.goal, Goal::File(_))).flatten();
+    let after: BTreeMap<_, _> = certain.filter_map(|it| Some((it.key, (it, it.after(&wish.namespace)?)))).collect();
+    let is_new = |it: &Outcome<'_>| it.has_step() && it.before.effective(&wish.namespace).is_none();
+    let is_inherited = |entry: &Value| entry["namespace"] != *wish.namespace;
+    for (inner, member) in after.values() {
+        let names = divided(member, ".");
+        for key in (1..names.len()).map(|length| names[..length].join(".")) {
+            let Some((outer, value)) = after.get(key.as_str()) else { continue };
+            let may_be =
+                |start| value["type"] == "json" && (is_secret(value) || as_text(value).trim().starts_with(start));
+            let hides =
+                (is_new(outer) && is_inherited(member)) || (is_new(inner) && is_inherited(value) && !may_be("null"));
+            let mut notes = warnings_of(plan, "replaced-keys").chain(warnings_of(plan, "changes-meaning"));
+            if hides && !may_be("{") && !notes.any(|note| text(&note["key"]).starts_with(&key)) {
+                return Err(format!("it must say that {key} and {} hide each other", inner.key));
+            }
         }
     }
     Ok(())

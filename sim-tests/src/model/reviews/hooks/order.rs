@@ -61,7 +61,7 @@ impl Model {
     ) -> Result<Arrivals, String> {
         let mut owed = self.owed(life, messages, requests);
         if life.is_for_slack() {
-            return check_texts(life, owed, messages).map(|()| Arrivals::new());
+            return check_texts(life, owed, messages, &self.state.changes).map(|()| Arrivals::new());
         }
         check_ids(messages)?;
         let skipped = BTreeMap::from_iter(life.skipped().map(|(at, skip)| (at, skip.stamp.asked)));
@@ -116,23 +116,30 @@ fn check_ids(messages: &[&Message]) -> Result<(), String> {
     Ok(())
 }
 
-/// A text names no revision. The accepted texts must name an event of each one, in the order of its group.
-fn check_texts(life: &Life<'_>, mut owed: Vec<Owed<'_>>, messages: &[&Message]) -> Result<(), String> {
-    if life.deletion.is_some() {
-        return Ok(());
-    }
+/// A text names no revision. The accepted texts must name an event of each one, in the order of its group. No text that
+/// fits only later revisions may come before it.
+fn check_texts(life: &Life<'_>, mut owed: Vec<Owed<'_>>, messages: &[&Message], all: &[Change]) -> Result<(), String> {
     owed.retain(|it| life.skipped().all(|(at, _)| at != it.change.stamp.at));
     owed.dedup_by_key(|it| it.change.stamp.at);
     for of_group in owed.chunk_by(|one, next| one.change.stamp.at.group() == next.change.stamp.at.group()) {
-        let mut accepted = messages.iter().filter(|message| message.is_accepted);
+        let mut rest = messages.iter();
         for Owed { change, number } in of_group {
+            let at = change.stamp.at;
             // Other events of its revision can come first, or fill the text.
-            let has_it = |message: &&&Message| {
+            let has_it = |message: &Message| {
                 (0..=*number).any(|line| bodies::names(message, line, change))
                     || (*number > 0 && text(&message.body["text"]).contains(" more"))
             };
-            if accepted.find(has_it).is_none() {
-                return Err(format!("it never gets {}, {}, after the earlier ones", change.stamp.at, change.action));
+            let is_later = |message: &Message| {
+                let mut fitting =
+                    all.iter().filter(|it| bodies::names(message, 0, it)).map(|it| it.stamp.at).peekable();
+                fitting.peek().is_some() && fitting.all(|other| other.group() == at.group() && other.index > at.index)
+            };
+            match rest.find(|message| if has_it(message) { message.is_accepted } else { is_later(message) }) {
+                Some(message) if has_it(message) => {}
+                Some(message) => return Err(format!("{message} arrives before {at} was accepted, {}", change.action)),
+                None if life.deletion.is_some() => break,
+                None => return Err(format!("it never gets {at}, {}, after the earlier ones", change.action)),
             }
         }
     }
