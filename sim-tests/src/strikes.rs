@@ -7,6 +7,11 @@ use serde_json::Value;
 
 use crate::runtime::elapsed;
 
+/// A report names so many of the last faults before its violation.
+const FAULTS_TOLD: usize = 4;
+/// A fault counts as recent for this long after its end.
+const FAULT_IS_RECENT: Duration = Duration::from_secs(10);
+
 /// A fault that has begun.
 #[derive(Clone, Debug)]
 pub struct Strike {
@@ -39,5 +44,34 @@ impl Strike {
             Some(ms) => format!("{nodes}, for {} s", ms / 1_000),
             None => format!("{nodes}, for good"),
         }
+    }
+}
+
+/// The last faults before a violation, newest first. If there are only a few, as after shrinking, each may matter.
+pub fn last_before(mut strikes: Vec<Strike>, at: Duration) -> Vec<Strike> {
+    strikes.retain(|strike| strike.at <= at);
+    if strikes.len() > FAULTS_TOLD {
+        strikes.retain(|strike| strike.end.is_none_or(|end| end + FAULT_IS_RECENT >= at));
+    }
+    strikes.into_iter().rev().take(FAULTS_TOLD).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_many_faults_only_the_recent_and_lasting_ones_are_told() {
+        let strikes = [(0, None), (1, Some(2)), (2, Some(3)), (3, Some(30)), (20, Some(21))].map(|(at, end)| Strike {
+            id: at,
+            name: "crash",
+            members: String::new(),
+            nodes: vec![1],
+            at: Duration::from_secs(at),
+            end: end.map(Duration::from_secs),
+        });
+        let told =
+            |at| last_before(strikes.to_vec(), Duration::from_secs(at)).iter().map(|it| it.id).collect::<Vec<_>>();
+        assert_eq!([told(19), told(31), told(32)], [vec![3, 2, 1, 0], vec![20, 3, 0], vec![3, 0]]);
     }
 }

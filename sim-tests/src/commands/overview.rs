@@ -58,7 +58,8 @@ fn clients(report: &Report) -> String {
     }
     let frequent = most_frequent_first(&kinds).take(KINDS_NAMED).map(|(kind, count)| format!("{count} {kind}"));
     let scenes = report.scenes.iter().map(|scene| scene.name());
-    let fleets = counts.iter().filter_map(|(name, count)| Some(format!("{count} {}", name.strip_prefix("fleets: ")?)));
+    let fleets =
+        counts.iter().filter_map(|(name, count)| Some(format!("{} ({count})", name.strip_prefix("fleets: ")?)));
     let lists: [(_, Vec<_>); _] =
         [("mostly", frequent.collect()), ("fleets", fleets.collect()), ("scenes played", scenes.collect())];
     for (heading, names) in lists {

@@ -14,9 +14,9 @@ use crate::schedule::{At, Point, Where, Whose};
 
 /// Runs when an armed point is reached, with the number of the node. It runs within the call of the node, so the
 /// process may be stopped when the call continues.
-pub type Strike = Box<dyn FnOnce(u64) + Send>;
+pub type CallAction = Box<dyn FnOnce(u64) + Send>;
 /// The same for a point of a request, with that request.
-pub type RequestStrike = Box<dyn FnOnce(u64, Arc<Flight>) + Send>;
+pub type RequestAction = Box<dyn FnOnce(u64, Arc<Flight>) + Send>;
 
 /// The points that the nodes of a run have reached, and the faults that wait for them.
 #[derive(Clone, Default)]
@@ -44,9 +44,9 @@ struct Armed {
 }
 
 enum Action {
-    AtCall(Strike),
+    AtCall(CallAction),
     /// With the kind or class of the requests that count.
-    AtRequest(Option<String>, RequestStrike),
+    AtRequest(Option<String>, RequestAction),
 }
 
 impl Action {
@@ -65,12 +65,12 @@ impl Points {
 
     /// Calls `strike` when `node` reaches the point for the `nth` time from now. [`disarm`](Self::disarm) takes the
     /// returned number.
-    pub fn arm(&self, point: Point, node: Where, nth: u64, strike: Strike) -> u64 {
+    pub fn arm(&self, point: Point, node: Where, nth: u64, strike: CallAction) -> u64 {
         self.add(Armed { point, node, left: nth.max(1), action: Action::AtCall(strike) })
     }
 
     /// The same for one of [`Point::OF_FLIGHTS`].
-    pub fn arm_for_request(&self, at: &At, strike: RequestStrike) -> u64 {
+    pub fn arm_for_request(&self, at: &At, strike: RequestAction) -> u64 {
         let action = Action::AtRequest(at.during.clone(), strike);
         self.add(Armed { point: at.point, node: at.node, left: at.nth.max(1), action })
     }

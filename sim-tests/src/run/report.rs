@@ -9,17 +9,12 @@ use crate::host::net::Lost;
 use crate::laws::Violation;
 use crate::schedule::{Operation, Scene, Schedule, What, When};
 use crate::sometimes::Point;
-use crate::strikes::Strike;
+use crate::strikes;
 use crate::trace::{Trace, moment, short};
 
 /// A search keeps so many runs of each topic, because one takes only some choices of its routines. On a single node, one
 /// run has enough steps.
 const RUNS_OF_A_TOPIC: u64 = 3;
-/// A report names so many of the last faults before its violation.
-const FAULTS_TOLD: usize = 4;
-/// A fault counts as recent for this long after its end.
-const FAULT_IS_RECENT: Duration = Duration::from_secs(10);
-
 /// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -122,23 +117,13 @@ impl Report {
         named.chain(of_liveness).chain(of_topic).chain(harms).chain(incidents)
     }
 
-    /// The last faults before a violation, newest first. If there are only a few, as after shrinking, each may matter.
-    fn faults_before(&self, at: Duration) -> Vec<Strike> {
-        let mut strikes = self.trace.strikes();
-        strikes.retain(|strike| strike.at <= at);
-        if strikes.len() > FAULTS_TOLD {
-            strikes.retain(|strike| strike.end.is_none_or(|end| end + FAULT_IS_RECENT >= at));
-        }
-        strikes.into_iter().rev().take(FAULTS_TOLD).collect()
-    }
-
     /// The verdict, with the command that repeats the run.
     pub fn conclusion(&self, repeat: &str) -> String {
         match &self.verdict {
             Verdict::Holds => "holds".to_owned(),
             Verdict::Violated(violation) => {
                 let mut text = violation.to_string();
-                for strike in self.faults_before(violation.at) {
+                for strike in strikes::last_before(self.trace.strikes(), violation.at) {
                     let fault = format!("{} {}", strike.name, strike.members);
                     text += &format!("\n  after {}: {}, at {}", fault.trim_end(), strike.extent(), moment(strike.at));
                 }
@@ -158,12 +143,13 @@ impl fmt::Display for Report {
         let Report { schedule, simulated, took, .. } = self;
         let (hash, events) = self.trace.identity();
         let counted = |count: u64, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
+        let clients = format!(", {}", counted(schedule.workload.clients, "client"));
         write!(
             f,
-            "seed {}: {}, {}, {} simulated in {:.2} s ({:.0} times real time), {events} events, hash {}",
+            "seed {}: {}{}, {} simulated in {:.2} s ({:.0} times real time), {events} events, hash {}",
             schedule.seed,
             counted(schedule.nodes, "node"),
-            counted(schedule.workload.clients, "client"),
+            if self.operations.is_empty() { String::new() } else { clients },
             moment(*simulated),
             took.as_secs_f64(),
             self.pace(),

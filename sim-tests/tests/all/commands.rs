@@ -89,6 +89,19 @@ fn a_run_that_holds_fits_one_screen() {
 }
 
 #[test]
+fn a_run_of_fleets_shows_what_became_of_their_values() {
+    let mut schedule = generate(6_000_000_000_000_001);
+    let fleets = schedule.fleets.as_mut().unwrap();
+    fleets.leader_crashes_at = None;
+    fleets.all.retain(|fleet| fleet.effect.is_none());
+    fleets.all.truncate(1);
+    let folder = TempDir::new().unwrap();
+    let parts = [": 3 nodes, ", "  fleets: harmless values published (1)\n"];
+    let printed = expect(&["run", "--schedule", &file(&folder, "fleet.json", &schedule)], 0, &parts);
+    assert!(!printed.lines().next().unwrap().contains("client"), "{printed}");
+}
+
+#[test]
 fn a_run_shows_how_long_its_faults_have_really_lasted() {
     let folder = TempDir::new().unwrap();
     let fault =
