@@ -239,6 +239,8 @@ fn values_are_flattened_merged_and_nested() {
     put(&admin, ("circle", "k"), "string", "${k}");
     spring.refuses("-/circle-x.json", 400, "circular");
     assert_eq!(spring.sources("-/circle/x")[0]["source"]["k"], "${k}");
+    put(&admin, ("circle", "k"), "string", &format!("{}${{k}}", "x".repeat(400_000)));
+    spring.refuses("-/circle-x.json", 400, "circular");
 }
 
 #[test]

@@ -5,9 +5,6 @@ use std::time::Duration;
 /// Confman's own law. Firewalls forget connections without telling either end.
 pub const NAME: &str = "a dead connection is replaced";
 
-/// What a node logs then.
-pub const GIVES_UP: &str = "several calls in a row got no response";
-
 /// A node gives up after three timeouts in a row. It may take this long, and send this many frames.
 pub const WITHIN: Duration = Duration::from_secs(7);
 const FRAMES_MAX: usize = 20;

@@ -17,7 +17,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 
 impl Course {
     pub(super) fn keeps_its_links(&self, cluster: &Cluster) {
-        let given_up = cluster.world().logged(links::GIVES_UP);
+        let given_up = cluster.world().logged("several calls in a row got no response");
         let checked = if given_up == 0 { Ok(()) } else { Err(format!("{given_up} live connections were given up")) };
         self.laws.judge(elapsed(), links::NAME, checked);
     }
