@@ -162,7 +162,8 @@ impl ApiHandle {
         loop {
             let has_started = self.shared.backend.status.borrow().caught_up && self.is_initialized();
             let level = self.level();
-            if has_started || level >= self.formats().newest {
+            // The request may have been admitted before the node had a state, and could see that its level is outdated.
+            if (has_started && level >= Level::OLDEST_SERVED) || level >= self.formats().newest {
                 return Ok(level);
             }
             if host.clock.now() >= deadline {
