@@ -123,10 +123,11 @@ fn a_folder_is_private_and_not_forgotten() {
     let data = folder.path().join("mine");
     fs::create_dir(&data).expect("a folder");
     fs::set_permissions(&data, fs::Permissions::from_mode(0o755)).expect("a folder");
-    let mut dev = Dev::spawn(&data, 30_600, &["--json", "--nodes", "1"]);
+    let mut dev = Dev::spawn(&data, 30_600, &["--json", "--nodes", "1", "--tls"]);
     dev.json();
     assert_eq!(data.metadata().expect("a folder").permissions().mode() & 0o777, 0o700);
-    for file in fs::read_dir(&data).expect("a folder").map(|entry| entry.expect("an entry").path()) {
+    let content = [data.clone(), data.join("tls")].map(|folder| fs::read_dir(folder).expect("a folder"));
+    for file in content.into_iter().flatten().map(|entry| entry.expect("an entry").path()) {
         assert_eq!(file.metadata().expect("a file").permissions().mode() & 0o077, 0, "{}", file.display());
     }
     for (within, variable, said) in

@@ -308,7 +308,7 @@ fn a_group_without_a_majority_fails_only_what_needs_it() {
 
 #[test]
 fn a_gateway_turns_from_a_frozen_replica_to_the_next_one() {
-    let mut cluster = Cluster::start(1, "[requests]\nreadTimeout = \"20s\"\n");
+    let mut cluster = Cluster::start(1, "");
     put(&cluster, 1, "pay/url", "up");
     run(&cluster, "group split pay");
     [2, 3, 4].into_iter().for_each(|id| join(&mut cluster, id, "add --learner"));
