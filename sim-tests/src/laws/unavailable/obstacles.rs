@@ -120,7 +120,9 @@ impl Obstacles<'_> {
         if target == node || self.current().iter().all(|it| leads(it, node)) {
             return false;
         }
-        if self.current().iter().any(|it| leads(it, target)) || self.has_missed_a_term(group) {
+        // No sample shows a handover if both nodes stop a moment after it.
+        let have_stopped = |sample: &Sample| sample.node(node).is_none() && sample.node(target).is_none();
+        if self.current().iter().any(|it| leads(it, target) || have_stopped(it)) || self.has_missed_a_term(group) {
             return true;
         }
         let past = self.run.samples.during(self.times(Duration::MAX));
