@@ -19,6 +19,8 @@ const SECOND: Duration = Duration::from_secs(1);
 const REPORTED_WITHIN: Duration = Duration::from_secs(3);
 /// The same for what it must conclude from silence or counters.
 const NOTICED_WITHIN: Duration = Duration::from_secs(30);
+/// A process has vanished if it is silent for so long.
+const SILENCE: Duration = Duration::from_secs(15);
 /// From the end of a rollout until all processes have the published value.
 pub const BACK_WITHIN: Duration = Duration::from_secs(10);
 /// An instance counts towards the size of its fleet for this time after its end.
@@ -268,7 +270,11 @@ impl Outcome<'_> {
             let times = *times.entry((process.instance, process.slot)).and_modify(|it| *it += 1).or_insert(1);
             let has_failed = match harm {
                 Harm::Rejects | Harm::Crashes => true,
-                Harm::Vanishes | Harm::Restarts => times >= 3,
+                Harm::Restarts => times >= 3,
+                // Deaths in quick succession count as one. If the canary is then scaled down, its replacement shows the harm.
+                Harm::Vanishes => {
+                    times >= 3 && self.count(|it| it.instance == process.instance && it.lived.end > at + SILENCE) > 0
+                }
                 // Each alone looks like scaling down.
                 Harm::Leaves => false,
                 Harm::Fails(points) => {
