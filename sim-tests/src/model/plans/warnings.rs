@@ -65,8 +65,9 @@ fn check_names_replaced_keys(wish: &Wish, of_keys: &[Vec<Outcome<'_>>], plan: &V
         let names = divided(member, ".");
         for key in (1..names.len()).map(|length| names[..length].join(".")) {
             let Some((outer, value)) = after.get(key.as_str()) else { continue };
-            let may_be =
-                |start| value["type"] == "json" && (is_secret(value) || as_text(value).trim().starts_with(start));
+            let may_be = |start| {
+                value["type"] == "json" && (is_secret(value) || text(&value["value"]).trim().starts_with(start))
+            };
             let hides =
                 (is_new(outer) && is_inherited(member)) || (is_new(inner) && is_inherited(value) && !may_be("null"));
             let mut notes = warnings_of(plan, "replaced-keys").chain(warnings_of(plan, "changes-meaning"));
