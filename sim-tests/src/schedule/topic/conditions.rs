@@ -109,7 +109,7 @@ pub(super) fn wrong_clocks(schedule: &mut Schedule, rng: &mut StdRng) {
     }
     let first = rng.random_range(1..=2);
     let wrong = Who::Nodes((first..first + schedule.nodes / 2).collect());
-    let step = What::ClockStep { ms: *pick(rng, &[-45_000, 45_000, 45_000, 3_600_000]) };
+    let step = What::ClockStep { ms: *pick(rng, &[-45_000, 3_000, 45_000, 3_600_000]) };
     schedule.add_fault(When::AtMs(200), SLOW_TOPIC_MS, wrong, step);
     schedule.add_fault(When::AtMs(rng.random_range(1_500..3_000)), 700, Who::Leader, any_outage(rng));
 }
