@@ -103,7 +103,9 @@ impl Fleet<'_> {
         let draft = self.write(Plain::post("/api/v1/changes", Some(draft))).await?;
         let change = Plain::get(format!("/api/v1/changes/{}", draft["id"].as_str().unwrap_or_default()));
         self.write(Plain::post(format!("{}/publish", change.path), Some(json!({ "digest": draft["digest"] })))).await?;
-        let picked = self.until(&change, "picked", |it| it["progress"]["canaries"] != 0).await?;
+        // A follower may still show the draft.
+        let is_picked = |it: &Value| it["revision"] != draft["revision"] && it["progress"]["canaries"] != 0;
+        let picked = self.until(&change, "picked", is_picked).await?;
         if self.is_calm {
             self.is_prompt_and_quiet(&change, &picked, (value, canaries)).await?;
         }
