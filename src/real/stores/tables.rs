@@ -264,9 +264,19 @@ impl Shared {
     /// Merges some tables, if that is due. Returns false if the merge waits for space.
     fn merge(&self) -> fjall::Result<bool> {
         let _merging = lock(&self.merging);
-        let mut needed_bytes = self.needs_of_merge()?;
+        let writing = lock(&self.writing);
+        let due = self.tables_to_merge();
+        // The engine chooses again. If no merge is due, a new table could make it begin one whose space is unchecked.
+        let writing = due.is_empty().then_some(writing);
+        let mut needed_bytes = if due.is_empty() { 0 } else { self.needs_of_merge(&due)? };
+        // A handle keeps the file of a replaced table.
+        drop(due);
         if self.free_bytes() >= needed_bytes {
-            match self.replace(|| Ok(self.keyspace.tree.compact(merge_strategy(), self.oldest_view())?)) {
+            let compact = move || {
+                let _writing = writing;
+                Ok(self.keyspace.tree.compact(merge_strategy(), self.oldest_view())?)
+            };
+            match self.replace(compact) {
                 Err(error) if is_full(&error) => needed_bytes = needed_bytes.max(self.free_bytes().saturating_mul(2)),
                 merged => {
                     self.needed_bytes.store(0, Ordering::SeqCst);
@@ -285,14 +295,20 @@ impl Shared {
         Ok(false)
     }
 
-    /// The free space that the next merge needs. The caller has locked `merging`.
-    fn needs_of_merge(&self) -> fjall::Result<u64> {
-        let (tree, reserve_bytes) = (&self.keyspace.tree, self.reserve_bytes.load(Ordering::SeqCst));
+    /// The tables of the next merge. Empty if none is due, or if the engine only has to move tables.
+    fn tables_to_merge(&self) -> Vec<Table> {
+        let tree = &self.keyspace.tree;
         let version = tree.current_version();
         let Choice::Merge(input) = merge_strategy().choose(&version, tree.tree_config(), &Default::default()) else {
-            return Ok(0);
+            return Vec::new();
         };
-        let tables = Vec::from_iter(version.iter_tables().filter(|table| input.table_ids.contains(&table.id())));
+        version.iter_tables().filter(|table| input.table_ids.contains(&table.id())).cloned().collect()
+    }
+
+    /// The free space that a merge of these tables needs. The caller has locked `merging`.
+    fn needs_of_merge(&self, tables: &[Table]) -> fjall::Result<u64> {
+        let tree = &self.keyspace.tree;
+        let reserve_bytes = self.reserve_bytes.load(Ordering::SeqCst);
         let stored_bytes = tables.iter().map(|table| table.metadata.file_size).sum();
         // Close to the limit of the engine, commits depend on this merge.
         let work = if tree.l0_run_count() < RUNS_MAX / 2 { DiskWork::Merge } else { DiskWork::Commit };
@@ -302,7 +318,7 @@ impl Shared {
         }
         // A merge keeps the newest row of each key, which comes first.
         let (mut kept_bytes, mut last_key) = (0, None);
-        for row in Merger::new(tables.into_iter().map(Table::iter).collect()) {
+        for row in Merger::new(tables.iter().map(Table::iter).collect()) {
             let row = row?;
             if last_key.as_ref() != Some(&row.key.user_key) {
                 kept_bytes += ROW_OVERHEAD_BYTES + (row.key.user_key.len() + row.value.len()) as u64;

@@ -175,17 +175,11 @@ async fn a_merge_waits_for_space_and_the_store_still_opens_at_its_limit() {
     let store = stores.open("main").await.unwrap();
     store.set_reserve(u64::MAX / 2);
     let add_table = |store: &Arc<dyn Store>| store.commit(put("k", "v")).and_then(|()| store.persist());
-    let engine = lock(&stores.registry).open["main"].upgrade().unwrap();
-    // Tables that arrive between the check of the space and its merge would be merged too.
-    let fits = |_: &i32| {
-        engine.wait_for_merges();
-        add_table(&store).is_ok()
-    };
-    let added = (0..300).take_while(fits).count();
+    let added = (0..300).take_while(|_| add_table(&store).is_ok()).count();
     // The first table moves to the last level without a merge.
     assert!((tables::RUNS_MAX..=tables::RUNS_MAX + 1).contains(&added), "{added} tables");
     assert!(store.merge_needs_bytes().is_some_and(|bytes| bytes > u64::MAX / 32));
-    drop((store, engine));
+    drop(store);
 
     let store = stores.open("main").await.unwrap();
     assert_rows(&*store.view(), &Rows::from([("k".into(), "v".into())]));
