@@ -318,6 +318,8 @@ fn a_gateway_turns_from_a_frozen_replica_to_the_next_one() {
         get(&cluster, 1, "groups/1").json().such_that(|group| group["leader"].as_u64() > Some(1))
     });
     let leader = group["leader"].as_u64().expect("a node");
+    // Its reply names the leader, which the gateway asks next.
+    get(&cluster, 1, "config/pay/url").expect(200);
     pause(cluster.node(leader).pid());
     let read = cluster.http.stale().get(&format!("{}/api/v1/config/pay/url", cluster.url(1)), Some(ADMIN));
     cluster.node(leader).kill();
