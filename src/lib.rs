@@ -60,7 +60,7 @@ pub mod client {
     //! A read prefers current nodes. If none responds, it returns the newest stale data, and [`Client::take_staleness`]
     //! says so.
 
-    pub use confman_client::client::{
+    pub use confman_client::{
         ChangeAction, Client, ClientConfig, Consistency, Deleted, Error, InvalidAddress, Live, LiveBuilder, LiveError,
         LiveUpdates, Page, Pages, RecentRequest, Refusal, Resource, RolledBack, Staleness, Watch, Written,
     };
@@ -77,8 +77,8 @@ pub mod host {
 #[cfg(feature = "client")]
 pub mod real {
     #[cfg(feature = "tls")]
-    pub use confman_real::real::{TlsError, TlsOptions, client_host_with_tls};
-    pub use confman_real::real::{cache_file, client_host};
+    pub use confman_real::{TlsError, TlsOptions, client_host_with_tls};
+    pub use confman_real::{cache_file, client_host};
 }
 
 /// The JSON of the REST API. Requests refuse unknown members; responses may gain members in a later release.

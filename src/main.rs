@@ -5,7 +5,7 @@ mod manual;
 use std::alloc::{GlobalAlloc, Layout};
 use std::process::ExitCode;
 
-use confman_real::real::Runtime;
+use confman_real::Runtime;
 use confman_server::node::Node;
 use libmimalloc_sys as mi;
 
@@ -48,7 +48,7 @@ fn main() -> ExitCode {
     // `scripts/dist` sets the variable. It is read here, so that a new commit rebuilds only this crate.
     let commit = option_env!("CONFMAN_COMMIT");
     // The generic code of Raft is compiled here, with the optimisation of this package.
-    confman_cli::cli::main(commit, |host, config, startup| {
+    confman_cli::main(commit, |host, config, startup| {
         Box::pin(async move { Node::start::<Runtime>(host, config, &startup).await })
     })
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::host::{Batch, Direction, Host, KeyRange, Lifeline, Store, Work, contract};
-use confman_real::real::{FATAL_EXIT_CODE, OpenError, ProcessLifeline, RealHost};
+use confman_real::{FATAL_EXIT_CODE, OpenError, ProcessLifeline, RealHost};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 

@@ -2,5 +2,5 @@
 
 #[test]
 fn openrafts_runtime_suite_passes_with_the_runtime_of_the_real_node() {
-    openraft_rt::testing::Suite::<confman_real::real::Runtime>::test_all();
+    openraft_rt::testing::Suite::<confman_real::Runtime>::test_all();
 }

@@ -1,13 +1,13 @@
 //! Operations that manage the API keys of the cluster.
 
 use bytes::Bytes;
+use confman_core::wire::{
+    ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, NewBackupKey, RotateApiKeyRequest, SignIn,
+};
 use http::Method;
 
 use super::call::Call;
 use super::{Client, Deleted, Error, path};
-use crate::wire::{
-    ApiKey, ApiKeyList, ApiKeySecret, CreateApiKeyRequest, KeyLeftovers, Me, NewBackupKey, RotateApiKeyRequest, SignIn,
-};
 
 const KEYS: &str = "/api/v1/keys";
 

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use confman_core::base::WallTime;
+use confman_core::host::CacheFile;
+use confman_core::wire::Entry;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 
 use super::feed::{Selection, Update};
 use super::{Client, LiveError};
-use crate::base::WallTime;
-use crate::host::CacheFile;
-use crate::wire::Entry;
 
 #[derive(Serialize, Deserialize)]
 struct Envelope {

@@ -1,12 +1,12 @@
 //! Operations on parents and secrets, comparison and search.
 
 use bytes::Bytes;
+use confman_core::wire::{ApiKeySecret, DiffItem, Keyring, Namespace, NamespaceSettings, NewApiKey, SearchItem};
 use http::{Method, Response};
 
 use super::call::Call;
 use super::operations::json;
 use super::{Client, Error, Pages, Written, path};
-use crate::wire::{ApiKeySecret, DiffItem, Keyring, Namespace, NamespaceSettings, NewApiKey, SearchItem};
 
 /// Which options of a client apply to a read.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -24,7 +24,7 @@ impl Client {
         Client { is_effective: true, ..self.clone() }
     }
 
-    /// A client that gets secrets without their values, as [`masked`](crate::wire::Entry::masked) entries. That needs no right.
+    /// A client that gets secrets without their values, as [`masked`](confman_core::wire::Entry::masked) entries. That needs no right.
     pub fn masked(&self) -> Client {
         Client { is_masked: true, ..self.clone() }
     }

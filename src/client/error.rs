@@ -1,6 +1,6 @@
 use std::fmt;
 
-use crate::wire::{Problem, Slug};
+use confman_core::wire::{Problem, Slug};
 
 /// What the client says about a node that it does not support.
 pub(super) const TOO_OLD: &str = "the node is too old: upgrade the cluster to 0.6.0 or newer, and finish the upgrade";

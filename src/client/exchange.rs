@@ -5,6 +5,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{Monotonic, RequestId, SessionToken, WallTime};
+use confman_core::host::{BoxFuture, Connection, SendError, until};
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{Request, Response, StatusCode};
 use rand::RngExt;
@@ -15,8 +17,6 @@ use super::staleness::StaleResponse;
 use super::transfer::transfer;
 use super::verdict::{Kind, Verdict, is_unusable_redirect, judge, refuses_session, unknown_version};
 use super::{Client, Error, Session};
-use crate::base::{Monotonic, RequestId, SessionToken, WallTime};
-use crate::host::{BoxFuture, Connection, SendError, until};
 
 const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");

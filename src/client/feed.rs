@@ -17,6 +17,9 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_core::base::{Monotonic, WallTime};
+use confman_core::host::{CacheFile, Clock, InstanceName, until};
+use confman_core::wire::{Entry, InstanceValues, Problem, Slug};
 use futures_util::future::{Either, select};
 use serde::{Deserialize, Serialize};
 
@@ -27,9 +30,6 @@ use super::cache::{CacheWriter, Origin, Provenance};
 use super::call::Confirmation;
 use super::staleness::age_text;
 use super::{Client, Error, Refusal, Staleness};
-use crate::base::{Monotonic, WallTime};
-use crate::host::{CacheFile, Clock, InstanceName, until};
-use crate::wire::{Entry, InstanceValues, Problem, Slug};
 
 /// If the changes do not stop, the entries are read after this time.
 const QUIET_PERIOD_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -413,7 +413,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_read_waits_for_the_end_of_the_changes_but_not_for_ever() {
-        let fake = crate::host::fake::host();
+        let fake = confman_core::host::fake::host();
         let clock = &*fake.host.clock;
         for (changes, expected_ms) in [(0, 500), (3, 800), (1000, 5000)] {
             let (began, mut changes, burst) = (clock.now(), 0..changes, Burst::new(clock, Duration::from_millis(500)));

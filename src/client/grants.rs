@@ -1,12 +1,12 @@
 //! Operations on the grants of the cluster, and questions about who has access.
 
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::wire::{AccessList, ClusterGrant, Identity, Names, NamesRequest, SetGrantRequest};
 use http::Method;
 
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error, Resource, path};
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::wire::{AccessList, ClusterGrant, Identity, Names, NamesRequest, SetGrantRequest};
 
 impl Resource for ClusterGrant {
     const COLLECTION: &'static str = "grants";

@@ -1,12 +1,12 @@
 //! Operations on Raft groups.
 
 use bytes::Bytes;
+use confman_core::wire::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest};
 use http::Method;
 
 use super::call::Call;
 use super::operations::parse;
 use super::{Client, Error};
-use crate::wire::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest};
 
 const GROUPS: &str = "/api/v1/groups";
 

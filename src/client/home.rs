@@ -5,13 +5,13 @@
 
 use std::time::Duration;
 
+use confman_core::base::Monotonic;
+use confman_core::host::until;
 use rand::RngExt;
 
 use super::Client;
 use super::call::Call;
 use super::exchange::Attempt;
-use crate::base::Monotonic;
-use crate::host::until;
 
 /// The pause between two returns is between half of this and all of it.
 const PAUSE_MAX: Duration = Duration::from_secs(240);

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use confman_core::host::{CacheFile, InstanceName};
 use futures_util::future::{Either, select};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
@@ -16,7 +17,6 @@ use tokio::sync::watch;
 use self::shape::Shape;
 use super::feed::{Feed, LiveError, Reporter, RestartKeys, Selection, Source, Start, Update};
 use super::{Client, Error};
-use crate::host::{CacheFile, InstanceName};
 
 /// The pause after an update. The changes during it cause one more.
 const UPDATE_PAUSE: Duration = Duration::from_millis(50);

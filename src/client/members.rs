@@ -1,6 +1,10 @@
 //! Operations that read and change the members of the cluster.
 
 use bytes::Bytes;
+use confman_core::wire::{
+    AddMemberRequest, Formats, Leader, MemberChanged, MemberList, PromoteMemberRequest, ReplaceMemberRequest,
+    TransferRequest,
+};
 use http::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -8,10 +12,6 @@ use serde::de::DeserializeOwned;
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error};
-use crate::wire::{
-    AddMemberRequest, Formats, Leader, MemberChanged, MemberList, PromoteMemberRequest, ReplaceMemberRequest,
-    TransferRequest,
-};
 
 const MEMBERS: &str = "/api/v1/cluster/members";
 

@@ -1,4 +1,8 @@
 use bytes::Bytes;
+use confman_core::wire::{
+    AuditEvent, Cluster, DiffItem, Entry, Erasure, FullEntry, Health, HistoryItem, Namespace, NewValue, Ready,
+    RollbackRequest, SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnRequest, ValueType,
+};
 use http::{Method, Response, StatusCode};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -7,10 +11,6 @@ use super::call::Call;
 use super::environments::Shows;
 use super::verdict::refusal;
 use super::{Client, Error, Pages, path};
-use crate::wire::{
-    AuditEvent, Cluster, DiffItem, Entry, Erasure, FullEntry, Health, HistoryItem, Namespace, NewValue, Ready,
-    RollbackRequest, SetNamespaceRequest, SetRequest, Slug, TxnAnswer, TxnRequest, ValueType,
-};
 
 /// The result of a write.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,5 +1,7 @@
 use std::marker::PhantomData;
 
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::wire::Pagination;
 use futures_util::Stream;
 use futures_util::stream::{self, TryStreamExt};
 use serde::Deserialize;
@@ -9,8 +11,6 @@ use super::call::{Call, Confirmation};
 use super::environments::Shows;
 use super::operations::{found, parse};
 use super::{Client, Error, Staleness, path};
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::wire::Pagination;
 
 /// A list that is read page by page. The timeout of the client applies to each page.
 pub struct Pages<T> {

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::base::Monotonic;
-use crate::host::{Clock, Connection};
+use confman_core::base::Monotonic;
+use confman_core::host::{Clock, Connection};
 
 /// Much less than 75 s, after which nodes close idle connections by default. If a node closes a connection just when a
 /// write is sent, the outcome of the write is unknown.

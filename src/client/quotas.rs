@@ -1,11 +1,11 @@
 //! Operations on quotas.
 
 use bytes::Bytes;
+use confman_core::wire::{Quota, QuotaList, SetQuotaRequest};
 use http::Method;
 
 use super::call::Call;
 use super::{Client, Deleted, Error, path};
-use crate::wire::{Quota, QuotaList, SetQuotaRequest};
 
 impl Client {
     /// The quotas of the namespaces that this client may read.

@@ -7,6 +7,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::Monotonic;
+use confman_core::host::until;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use http::{Response, StatusCode};
 
@@ -14,8 +16,6 @@ use super::call::{Call, Confirmation};
 use super::exchange::{Attempt, Operation, Round};
 use super::staleness::StaleResponse;
 use super::{Client, Consistency, Staleness};
-use crate::base::Monotonic;
-use crate::host::until;
 
 /// A node is late after this time without progress, or after a tenth of the timeout if that is less.
 const LATE_AFTER: Duration = Duration::from_millis(750);

@@ -1,9 +1,10 @@
 //! Reads what is wrong now, and what has changed.
 
+use confman_core::wire::RecentList;
+
 use super::call::Call;
 use super::operations::parse;
 use super::{Client, Error, path};
-use crate::wire::RecentList;
 
 /// Selects a page of [`Client::recent`]. The default is the first page of all that the API key may read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

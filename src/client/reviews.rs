@@ -1,17 +1,17 @@
 //! Operations on policies, change requests and hooks.
 
 use bytes::Bytes;
+use confman_core::wire::{
+    AbortRequest, AdvanceRequest, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest,
+    Hook, HookResponse, Policy, PolicyCheck, PublishRequest, RejectRequest, RotateHookRequest, SetHookRequest,
+    SetPolicyRequest, SkipMessageRequest,
+};
 use http::Method;
 use serde::de::DeserializeOwned;
 
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Deleted, Error, Pages, path};
-use crate::wire::{
-    AbortRequest, AdvanceRequest, ChangeRequest, ChangeState, CommentRequest, DigestRequest, DraftRequest, EditRequest,
-    Hook, HookResponse, Policy, PolicyCheck, PublishRequest, RejectRequest, RotateHookRequest, SetHookRequest,
-    SetPolicyRequest, SkipMessageRequest,
-};
 
 /// A kind of replicated resource, as the API shows it.
 pub trait Resource: DeserializeOwned {
@@ -153,7 +153,7 @@ impl Client {
         parse(&self.must_find(&if revision.is_some() { call.if_revision(revision) } else { call }).await?, true)
     }
 
-    /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](crate::wire::Slug::NotFound).
+    /// Makes a step of a change request. An unknown id is refused with [`Slug::NotFound`](confman_core::wire::Slug::NotFound).
     pub async fn act_on_change(&self, id: &str, action: ChangeAction) -> Result<ChangeRequest, Error> {
         let (segment, body) = match action {
             ChangeAction::Approve { digest } => ("approve", json(&DigestRequest { digest })),

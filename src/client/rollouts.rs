@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::wire::{InstanceList, Rollout};
+
 use super::call::Call;
 use super::operations::parse;
 use super::{Client, Error, path};
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::wire::{InstanceList, Rollout};
 
 impl Client {
     /// A client whose new and edited drafts get these stages, or with `None` lose theirs. The edits of other clients keep

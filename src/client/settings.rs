@@ -3,9 +3,10 @@ use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::HttpUrl;
+use confman_core::host::BoxFuture;
+
 use super::Error;
-use crate::base::HttpUrl;
-use crate::host::BoxFuture;
 
 /// The default timeout of an operation, including retries.
 const TIMEOUT: Duration = Duration::from_secs(10);

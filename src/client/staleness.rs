@@ -5,11 +5,11 @@ use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{LogId, Monotonic};
 use http::{HeaderMap, HeaderName, Response};
 
 use super::Client;
 use super::exchange::{Operation, X_CONFMAN_VERSION};
-use crate::base::{LogId, Monotonic};
 
 const X_CONFMAN_STALE_MS: HeaderName = HeaderName::from_static("x-confman-stale-ms");
 

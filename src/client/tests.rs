@@ -10,13 +10,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::host::{BoxFuture, ClientHost, Connection, SendError, Transport, fake};
+use confman_core::wire::ValueType;
 use expect_test::{Expect, expect};
 use http::{Request, Response};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::host::{BoxFuture, ClientHost, Connection, SendError, Transport, fake};
-use crate::wire::ValueType;
 
 /// What a node does with the next connections and requests, one word each:
 ///
@@ -515,7 +515,7 @@ async fn lists_are_read_to_the_end() {
     };
     let (client, net, _host) = client(&["200 break 200 200"]);
     net.state().bodies = [page(&["a", "b"], Some("x+y")), page(&["c"], None)].into();
-    let keys = |entries: Vec<crate::wire::Entry>| entries.into_iter().map(|one| one.key).collect::<Vec<_>>();
+    let keys = |entries: Vec<confman_core::wire::Entry>| entries.into_iter().map(|one| one.key).collect::<Vec<_>>();
     let all = client.list("n", "p").expect("a list").with_page_size(2).all().await.expect("all pages");
     assert_eq!(keys(all), ["a", "b", "c"]);
     let queries: Vec<String> = net.state().requests.iter().map(|one| one.uri().to_string()).collect();

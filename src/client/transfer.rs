@@ -4,10 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::Monotonic;
+use confman_core::host::{Clock, Connection, SendError, until};
 use http::{Request, Response};
-
-use crate::base::Monotonic;
-use crate::host::{Clock, Connection, SendError, until};
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Fewer bytes are no progress: the headers of a request, or a response that only trickles.

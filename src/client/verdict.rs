@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::LogId;
+use confman_core::host::SendError;
+use confman_core::wire::{PROBLEM_CONTENT_TYPE, Problem, Slug};
 use http::header::HeaderName;
 use http::{Response, StatusCode, header};
 
 use super::error::{Error, Refusal};
 use super::settings::split_url;
-use crate::base::LogId;
-use crate::host::SendError;
-use crate::wire::{PROBLEM_CONTENT_TYPE, Problem, Slug};
 
 /// The kind of a request, which decides whether it can be repeated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -155,7 +155,7 @@ fn problem(response: &Response<Bytes>) -> Option<Problem> {
     let is_problem = kind.split(';').next().is_some_and(|kind| kind.trim().eq_ignore_ascii_case(PROBLEM_CONTENT_TYPE));
     let problem: Problem = is_problem.then(|| serde_json::from_slice(response.body()).ok())??;
     // A newer node may send slugs that this client does not know. Its status and detail are still meaningful.
-    problem.type_uri.starts_with(crate::wire::TYPE_BASE).then_some(problem)
+    problem.type_uri.starts_with(confman_core::wire::TYPE_BASE).then_some(problem)
 }
 
 /// Whether a node redirects to an address that this client cannot use.

@@ -1,14 +1,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use confman_core::base::{LogId, Monotonic, VersionVector};
+use confman_core::wire::{WatchMessage, WatchPage};
 use futures_util::{Stream, stream};
 
 use super::call::{Call, Confirmation};
 use super::environments::Shows;
 use super::operations::{found, parse};
 use super::{Client, Error, path};
-use crate::base::{LogId, Monotonic, VersionVector};
-use crate::wire::{WatchMessage, WatchPage};
 
 /// How long a node may hold a request if nothing changes. Only then can the client notice that the node is cut off.
 /// With the search for another node, that has to take less than 10 s.
@@ -40,7 +40,7 @@ impl Client {
     /// revision `from`, or, without it, now.
     ///
     /// History is kept for a limited time. If `from` is too old, the watch is refused with
-    /// [`Slug::Compacted`](crate::wire::Slug::Compacted). The same happens to a watch that was not polled for that
+    /// [`Slug::Compacted`](confman_core::wire::Slug::Compacted). The same happens to a watch that was not polled for that
     /// long. See [`Error::oldest`].
     pub async fn watch(&self, namespace: Option<&str>, prefix: &str, from: Option<&str>) -> Result<Watch, Error> {
         let parameters = [("namespace", namespace.unwrap_or_default()), ("prefix", prefix)];

@@ -5,9 +5,4 @@
 pub mod formats;
 pub mod plan;
 #[cfg(feature = "node")]
-#[cfg(feature = "node")]
 pub mod schema;
-
-#[cfg(feature = "node")]
-use confman_core::syntax;
-use confman_core::{base, model, wire};

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{Encoding, HttpUrl};
+use confman_core::host::{BoxFuture, Connection, SendError, Transport};
 use http::{HeaderValue, Request, Response, header};
 
 use super::detached::Repeated;
-use crate::base::{Encoding, HttpUrl};
-use crate::host::{BoxFuture, Connection, SendError, Transport};
 
 /// Sends the token to the origin of `url`, and to no other. The file is read for each connection: tokens are rotated.
 pub fn with_token_file(inner: Arc<dyn Transport>, url: &str, file: &Path) -> Arc<dyn Transport> {

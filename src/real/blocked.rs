@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use crate::metrics::Metrics;
+use confman_core::metrics::Metrics;
 
 const TIMER_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -39,7 +39,7 @@ pub fn watch_runtime(metrics: &Metrics) {
             ms.fetch_add(blocked_ms, Ordering::Relaxed);
             if logged_at.is_none_or(|at| now - at >= LOG_PAUSE) {
                 logged_at = Some(now);
-                crate::warn!(blocked_ms, "the runtime was blocked: the node sent and answered no heartbeats");
+                tracing::warn!(blocked_ms, "the runtime was blocked: the node sent and answered no heartbeats");
             }
         }
     });

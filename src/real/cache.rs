@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use confman_core::host::{BoxFuture, CacheFile};
 use tokio::task::spawn_blocking;
 
 use super::replace::{Readers, replace_file};
-use crate::host::{BoxFuture, CacheFile};
 
 /// The cache at this path. Its folder must exist. Its operations must run on a tokio runtime.
 pub fn cache_file(path: impl Into<PathBuf>) -> Arc<dyn CacheFile> {

@@ -5,6 +5,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::HttpUrl;
+use confman_core::host::{BoxFuture, ClientHost, Connection, InstanceName, SendError, Transport};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
@@ -24,8 +26,6 @@ use super::resolver::resolve;
 use super::sockets::tune;
 #[cfg(feature = "tls")]
 use super::tls::{ClientTls, TlsOptions, default_tls, refused_certificate};
-use crate::base::HttpUrl;
-use crate::host::{BoxFuture, ClientHost, Connection, InstanceName, SendError, Transport};
 
 /// Maximum size of a response. A page has up to 4 MiB of values, or one value of 1 MiB, and escaping in JSON can make
 /// them six times larger.

@@ -1,7 +1,7 @@
 use std::time::{Duration, Instant, SystemTime};
 
-use crate::base::{Monotonic, WallTime};
-use crate::host::{BoxFuture, Clock};
+use confman_core::base::{Monotonic, WallTime};
+use confman_core::host::{BoxFuture, Clock};
 
 /// The clocks of this machine. Sleeping requires a tokio runtime with time.
 pub struct SystemClock {

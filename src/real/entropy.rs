@@ -1,10 +1,9 @@
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use confman_core::host::{Entropy, Rng};
 use rand::SeedableRng;
 use sha2::{Digest, Sha256};
-
-use crate::host::{Entropy, Rng};
 
 /// Random numbers from a seed of the operating system.
 pub struct SystemEntropy {

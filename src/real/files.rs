@@ -1,17 +1,16 @@
-use std::fs;
-use std::io;
 use std::ops::Deref;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io};
 
 use bytes::Bytes;
+use confman_core::host::{BoxFuture, File, Files};
 
 use super::data_dir::{DataDir, LOCK_FILE, sync_names};
 use super::pool::{Pool, Strand};
 use super::write_back;
-use crate::host::{BoxFuture, File, Files};
 
 /// The maximum length of one call of the kernel that writes zeros: a page.
 const WRITE_BYTES_MAX: usize = 4096;
@@ -252,8 +251,8 @@ mod tests {
     use std::os::unix::net::UnixStream;
 
     use super::*;
-    use crate::real::ProcessLifeline;
-    use crate::real::priority::Priority;
+    use crate::ProcessLifeline;
+    use crate::priority::Priority;
 
     #[test]
     fn a_file_is_closed_by_the_pool() {

@@ -38,6 +38,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::{Request, Response};
+use confman_core::config::HttpConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tower::Service;
@@ -48,7 +49,6 @@ pub use self::watchdog::Watchdog;
 use super::listen::{ACCEPT_PAUSE, one_connection_failed};
 use super::sockets::tune;
 use super::tls::PortTls;
-use crate::config::HttpConfig;
 
 /// How long running requests may take after a shutdown has started.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
@@ -88,7 +88,7 @@ pub async fn serve_http<S>(
             continue;
         }
         if let Err(error) = tune(&stream, KEEPALIVE_AFTER) {
-            crate::debug!(%error, "a new client connection failed");
+            tracing::debug!(%error, "a new client connection failed");
             continue;
         }
         let (connections, open) = (connections.clone(), open.clone());
@@ -118,7 +118,7 @@ pub async fn serve_http<S>(
     phase.send_replace(Phase::Stopping);
     if tokio::time::timeout(SHUTDOWN_TIMEOUT, all_closed.recv()).await.is_err() {
         let seconds = SHUTDOWN_TIMEOUT.as_secs();
-        crate::warn!("closing connections whose requests are still running {seconds} s after the shutdown started");
+        tracing::warn!("closing connections whose requests are still running {seconds} s after the shutdown started");
         phase.send_replace(Phase::Stopped);
         let _ = all_closed.recv().await;
     }
@@ -162,7 +162,7 @@ async fn accept(
                     table.request_eviction();
                 }
                 if !std::mem::replace(&mut is_reported, true) {
-                    crate::warn!(%error, "cannot accept connections from clients; retrying");
+                    tracing::warn!(%error, "cannot accept connections from clients; retrying");
                 }
                 let mut pause = pin!(tokio::time::sleep(ACCEPT_PAUSE));
                 let paused = std::future::poll_fn(|cx| match shutdown.as_mut().poll(cx) {

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::host::InstanceName;
+use confman_core::host::InstanceName;
 
 pub const NAME: &str = "CONFMAN_INSTANCE";
 pub const LABELS: &str = "CONFMAN_INSTANCE_LABELS";

@@ -4,8 +4,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use confman_core::host::Lifeline;
+
 use super::output::{EVENTS, STDERR};
-use crate::host::Lifeline;
 
 /// The exit code of a node that stopped itself (`EX_SOFTWARE` of sysexits.h).
 pub const FATAL_EXIT_CODE: i32 = 70;
@@ -45,12 +46,12 @@ impl ProcessLifeline {
 impl Lifeline for ProcessLifeline {
     fn fatal(&self, reason: &str) {
         if self.is_stopping.swap(true, Ordering::SeqCst) {
-            crate::error!(reason, "another fatal error while the node is stopping");
+            tracing::error!(reason, "another fatal error while the node is stopping");
         } else {
             if self.exits {
                 exit_after(LOG_TIMEOUT);
             }
-            crate::error!(reason, "fatal error: stopping the node");
+            tracing::error!(reason, "fatal error: stopping the node");
             (self.hook)(reason);
         }
     }

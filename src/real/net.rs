@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
+use confman_core::host::{BoxFuture, Link, LinkReceiver, LinkSender, PeerNet};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use http::uri::Authority;
@@ -18,7 +19,6 @@ use super::listen::{ACCEPT_PAUSE, one_connection_failed};
 use super::peer_names::PEER_NAMES;
 use super::sockets::tune;
 use super::tls::{PortTls, begins_with_tls};
-use crate::host::{BoxFuture, Link, LinkReceiver, LinkSender, PeerNet};
 
 /// Maximum number of incoming connections. A cluster of seven nodes needs about twenty. The rest is for connections
 /// that never authenticate, until the handshake times out. They cannot use more files than this.
@@ -85,7 +85,7 @@ impl PeerNet for TcpPeers {
                     match link(stream, remote.clone(), slot) {
                         Ok(link) => return Ok(link),
                         // The peer has closed the connection already.
-                        Err(error) => crate::debug!(%remote, %error, "a new peer connection failed"),
+                        Err(error) => tracing::debug!(%remote, %error, "a new peer connection failed"),
                     }
                 }
             };
@@ -97,7 +97,7 @@ impl PeerNet for TcpPeers {
                 };
                 match next {
                     Either::Left(Ok(link)) => return Ok(link),
-                    Either::Left(Err(error)) => crate::debug!(%error, "a new peer connection failed"),
+                    Either::Left(Err(error)) => tracing::debug!(%error, "a new peer connection failed"),
                     Either::Right((stream, remote, slot)) => {
                         let (shared, tls) = (shared.clone(), tls.port.clone());
                         handshakes.spawn(async move {
@@ -130,7 +130,7 @@ impl Shared {
                 Err(error) if one_connection_failed(&error) => {}
                 Err(error) => {
                     if !std::mem::replace(&mut is_reported, true) {
-                        crate::warn!(%error, "cannot accept connections from peers; retrying");
+                        tracing::warn!(%error, "cannot accept connections from peers; retrying");
                     }
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
@@ -148,7 +148,7 @@ impl Shared {
             return link(stream, remote, slot);
         }
         if !self.has_refused_plain.swap(true, Ordering::Relaxed) {
-            crate::warn!(%remote, "refusing connections from nodes without TLS: set their peer.tls.connect to \"tls\"");
+            tracing::warn!(%remote, "refusing connections from nodes without TLS: set their peer.tls.connect to \"tls\"");
         }
         Err(io::Error::new(io::ErrorKind::PermissionDenied, "the other node does not use TLS"))
     }

@@ -5,12 +5,13 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use confman_core::host::{BoxFuture, Files, Host, Lifeline, Link, PeerNet};
+
 use super::listen::listen;
 use super::net::PeerTls;
 use super::pool::Pool;
 use super::priority::Priority;
 use super::{ProcessLifeline, clock, data_dir, entropy, files, net, spawn, stores, workers};
-use crate::host::{BoxFuture, Files, Host, Lifeline, Link, PeerNet};
 
 /// Threads for files. The log must never wait for one. Each of these can occupy a thread while the disk is slow: the
 /// current segment of the log, the next one (which is written and synced in advance), an older one that a follower

@@ -1,4 +1,4 @@
-use crate::base::limits::GROUPS_MAX;
+use confman_core::base::limits::GROUPS_MAX;
 
 /// Files that a node needs in addition to client connections: up to 900 for the storage engine, up to 256 for
 /// connections of other nodes, and the rest for the log, snapshots and as a reserve.

@@ -9,11 +9,11 @@ use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::host::BoxFuture;
+use confman_core::metrics::{Metrics, Trouble};
 use tokio::time::{Instant, timeout};
 
 use super::resolver::resolve;
-use crate::host::BoxFuture;
-use crate::metrics::{Metrics, Trouble};
 
 /// How long a connection waits for the resolver if it has an old address. The whole attempt has a second.
 const LOOKUP_WAIT: Duration = Duration::from_millis(250);

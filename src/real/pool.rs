@@ -4,12 +4,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{self, Thread};
 
+use confman_core::base::limits::THREAD_STACK_BYTES;
+use confman_core::host::{BoxFuture, Lifeline};
 use tokio::sync::oneshot;
 
 use super::lifeline::panic_message;
 use super::priority::Priority;
-use crate::base::limits::THREAD_STACK_BYTES;
-use crate::host::{BoxFuture, Lifeline};
 
 /// Maximum number of jobs of one strand that a thread runs before it switches to the next strand, so that a busy strand
 /// does not starve the others.

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::metrics::Metrics;
+use confman_core::metrics::Metrics;
 
 /// Adds the metrics of this process. Systems without `/proc` have none.
 pub fn register_process_metrics(metrics: &Metrics) {

@@ -4,6 +4,8 @@ use std::error::Error;
 use std::io;
 use std::sync::Arc;
 
+use confman_core::base::HttpUrl;
+use confman_core::host::{BoxFuture, Connection, Transport};
 use hyper::Uri;
 use hyper::header::{HeaderMap, HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper_util::client::legacy::connect::proxy::Tunnel;
@@ -14,8 +16,6 @@ use tower::{ServiceExt, service_fn};
 
 use super::client::{AGENT, HttpConnection, connect_tcp};
 use super::tls::{ClientTls, TlsOptions};
-use crate::base::HttpUrl;
-use crate::host::{BoxFuture, Connection, Transport};
 
 /// Connections to servers outside of the cluster. Fails if a file cannot be used.
 pub fn transport_by_proxy(options: &TlsOptions) -> io::Result<Arc<dyn Transport>> {

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::host::{self, BoxFuture, Files};
 
 use super::OpenError;
 use super::data_dir::{LOCK_FILE, Locked, owner, plain_path};
 use super::files::{free_bytes, list_files, read_exactly};
-use crate::host::{self, BoxFuture, Files};
 
 /// Read-only access to a folder.
 pub fn read_only_folder(folder: &Path) -> Arc<dyn Files> {

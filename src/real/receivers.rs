@@ -5,6 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::HttpUrl;
+use confman_core::config::HookTargets;
+use confman_core::host::{BoxFuture, Receivers};
 use hyper::{Request, Response};
 use tokio::time::timeout;
 
@@ -12,9 +15,6 @@ use super::client::{HttpConnection, connect_to_any};
 use super::detached::Repeated;
 use super::resolver::resolve;
 use super::tls::{ClientTls, TlsError, default_tls};
-use crate::base::HttpUrl;
-use crate::config::HookTargets;
-use crate::host::{BoxFuture, Receivers};
 
 /// How long the check of a new hook waits for the resolver. Each call checks the addresses again.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);

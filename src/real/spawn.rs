@@ -1,12 +1,12 @@
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use confman_core::host::{BoxFuture, Lifeline, Spawn, TaskHandle};
 use futures_util::FutureExt;
 use tokio::runtime::Handle;
 use tracing::Instrument;
 
 use super::lifeline::panic_message;
-use crate::host::{BoxFuture, Lifeline, Spawn, TaskHandle};
 
 /// Tasks on a tokio runtime. A task that panics stops the node, because the state that it owned is unknown.
 pub struct TokioSpawn {
@@ -29,7 +29,7 @@ impl Spawn for TokioSpawn {
                 lifeline.fatal(&format!("task {name} panicked: {}", panic_message(&*panic)));
             }
         };
-        let running = self.runtime.spawn(guarded.instrument(crate::debug_span!("task", name)));
+        let running = self.runtime.spawn(guarded.instrument(tracing::debug_span!("task", name)));
         TaskHandle::new(move || running.abort())
     }
 }

@@ -17,15 +17,14 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use bytes::Bytes;
-use fjall::{Guard, Slice};
-
+use confman_core::host::{BoxFuture, Direction, Row, Store, StoreError, Stores};
 use engine::{Engine, FjallStore};
+use fjall::{Guard, Slice};
 pub use offline::{CheckedStore, StoreDamage, check_store};
+use recent::RecentRows;
 
 use super::data_dir::DataDir;
 use super::pool::{Pool, Strand};
-use crate::host::{BoxFuture, Direction, Row, Store, StoreError, Stores};
-use recent::RecentRows;
 
 /// The folder in the data directory that has one folder per store.
 const STORES_DIR: &str = "stores";

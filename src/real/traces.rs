@@ -1,14 +1,15 @@
 //! Sends traces to a collector by OTLP over HTTP.
 
-use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
 use std::time::{Duration, SystemTime};
+use std::{fmt, thread};
 
 use bytes::Bytes;
+use confman_core::base::Monotonic;
+use confman_core::host::{Connection, Span, SpanKind, Traces, Transport};
 use hyper::{Request, Response};
 use opentelemetry::trace::{SpanContext, SpanKind as OtelKind, Status, TraceFlags, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
@@ -19,8 +20,6 @@ use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanExporter as _, SpanLink
 use tokio::sync::{Mutex, mpsc};
 
 use super::HttpTransport;
-use crate::base::Monotonic;
-use crate::host::{Connection, Span, SpanKind, Traces, Transport};
 
 /// Exports that wait for the collector. If it is slower than that, or down, spans are dropped.
 const QUEUE_MAX: usize = 4096;
@@ -126,8 +125,8 @@ async fn run(exporter: SpanExporter, mut spans: mpsc::Receiver<Vec<SpanData>>, d
             dropped.fetch_add(count, Ordering::Relaxed);
         }
         match &exported {
-            Ok(()) if is_failing => crate::info!("traces are exported again"),
-            Err(error) if !is_failing => crate::warn!(%error, "cannot export traces: dropping them until it works"),
+            Ok(()) if is_failing => tracing::info!("traces are exported again"),
+            Err(error) if !is_failing => tracing::warn!(%error, "cannot export traces: dropping them until it works"),
             _ => {}
         }
         is_failing = exported.is_err();

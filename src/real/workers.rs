@@ -1,9 +1,10 @@
 use std::io;
 use std::sync::Arc;
 
+use confman_core::host::{Lifeline, Work, Workers};
+
 use super::pool::{Pool, Strand};
 use super::priority::Priority;
-use crate::host::{Lifeline, Work, Workers};
 
 /// Each Raft group uses one at a time. A group whose store waits for the disk must not delay the others.
 const APPLY_THREADS: usize = 8;

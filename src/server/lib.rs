@@ -4,12 +4,5 @@ pub mod http;
 pub mod inspect;
 pub mod node;
 
-use confman_consensus::{peer, raft};
-use confman_core::{base, config, host, metrics, model, syntax, wire};
-use confman_core::{debug, error, info, info_span, warn};
-use confman_plans::{formats, plan, schema};
-use confman_service::{api, hooks, oidc, secrets};
-use confman_storage::{apply, audit, keys, log};
-
 #[cfg(test)]
 confman_core::lower_limits_before_tests!();

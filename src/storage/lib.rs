@@ -6,8 +6,5 @@ pub mod keys;
 pub mod log;
 pub mod watch;
 
-use confman_core::{base, host, metrics, model, wire};
-use confman_core::{debug, error, info, warn};
-
 #[cfg(test)]
 confman_core::lower_limits_before_tests!();

@@ -105,9 +105,11 @@ fn commands_work_and_end_although_nobody_reads_their_output() {
 }
 
 #[test]
-fn filters_and_lines_name_modules_without_their_crates() {
+fn a_filter_names_modules_without_their_crates() {
     let cluster = Cluster::prepare(2, "");
     let modules = ["confman::cli::nodes::serve", "confman::node::bootstrap", "confman::peer::incoming"];
+    let with_crates =
+        ["confman_cli::nodes::serve", "confman_consensus::peer::incoming", "confman_server::node::bootstrap"];
     let filter = modules.map(|module| format!("{module}=debug")).join(",");
     cluster.nodes.iter().for_each(|node| node.edit(|text| format!("log = \"off,{filter}\"\n{text}")));
     let cluster = cluster.run_all();
@@ -115,6 +117,6 @@ fn filters_and_lines_name_modules_without_their_crates() {
         let log = String::from_iter(cluster.nodes.iter().map(|node| node.log_text()));
         let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         let targets = BTreeSet::from_iter(lines.map(|line| line["target"].as_str().expect("a target").to_owned()));
-        targets.such_that(|targets| targets.iter().eq(modules))
+        targets.such_that(|targets| targets.iter().eq(with_crates))
     });
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::process::Command;
 
 use confman::wire::{FileFormat, FileWriter, ValueType};
-use confman_cli::cli::probe_file;
+use confman_cli::probe_file;
 use confman_core::base::Encoding;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};

@@ -11,7 +11,7 @@ use axum::{Extension, Router};
 use bytes::Bytes;
 use confman_core::config::HttpConfig;
 use confman_core::host::CertificateNames;
-use confman_real::real::{PortTls, Watchdog, listen, serve_http};
+use confman_real::{PortTls, Watchdog, listen, serve_http};
 use http_body_util::BodyExt;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

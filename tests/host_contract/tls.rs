@@ -13,7 +13,7 @@ use axum::{Extension, Router};
 use bytes::Bytes;
 use confman_core::config::{HttpConfig, TlsConfig};
 use confman_core::host::{AnyVisitor, Host, contract};
-use confman_real::real::{PeerTls, Port, PortTls, ProcessLifeline, RealHost};
+use confman_real::{PeerTls, Port, PortTls, ProcessLifeline, RealHost};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};

@@ -23,6 +23,7 @@ fn an_import_upward_is_found_however_it_is_written() {
     assert_eq!(found("src/core/model/mod.rs", "use crate::host::Host;"), [1]);
     assert_eq!(found("src/core/base/ids.rs", "use crate::model::Key;"), [1]);
     assert_eq!(found("src/server/http/a.rs", "use confman_storage::keys::Scope;"), [1]);
+    assert_eq!(found("src/server/http/a.rs", "use confman_core::{base, model::Key};"), [0; 0]);
     assert_eq!(found("src/core/novel/mod.rs", "use crate::base::LogId;"), [1], "a module without a row");
     assert_eq!(found("src/lib.rs", "pub use crate::raft::Raft;"), [0; 0], "lib.rs names all");
     assert_eq!(

@@ -1,4 +1,4 @@
-//! Which modules of a crate may import which.
+//! Which modules may import which, in their own crate and in those below it.
 
 use std::collections::BTreeMap;
 
@@ -57,12 +57,6 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for source in sources {
         let Some(module) = source.module() else { continue };
-        for (at, line) in source.lines.iter().enumerate() {
-            if after_each(&line.code, "confman_").iter().any(|rest| rest.trim_start_matches(is_word).starts_with("::"))
-            {
-                findings.push(source.finding(at, "only lib.rs names other crates: write `crate::`".to_owned()));
-            }
-        }
         if SINGLE_MODULES.contains(&module) {
             continue;
         }
@@ -83,19 +77,17 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
                 findings.push(source.finding(at, what));
             }
         };
-        let root = "crate::";
-        for (at, line) in source.lines.iter().enumerate() {
-            for rest in after_each(&line.code, root) {
+        let lines = source.lines.iter().enumerate().map(|(at, line)| (at, &line.code));
+        for (at, code) in lines.chain(source.expanded.iter().map(|(at, path)| (*at, path))) {
+            let of_other_crates = after_each(code, "confman_")
+                .into_iter()
+                .filter_map(|rest| rest.trim_start_matches(is_word).strip_prefix("::"));
+            for rest in of_other_crates.chain(after_each(code, "crate::")) {
                 let imported = rest.split(|c: char| !is_word(c)).next().unwrap_or_default();
                 let is_macro = rest[imported.len()..].starts_with('!');
                 if !imported.is_empty() && !is_macro {
                     check(at, imported);
                 }
-            }
-        }
-        for (at, path) in &source.expanded {
-            if let Some(inside) = path.strip_prefix(root) {
-                check(*at, inside.split(':').next().unwrap_or_default());
             }
         }
         let depth = source.path.matches('/').count() - 1 - usize::from(source.path.ends_with("/mod.rs"));

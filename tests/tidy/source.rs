@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The crates that are one module. Their `lib.rs` says what they may import.
+/// The crates that count as one module. Their `Cargo.toml` says what they may import.
 pub const SINGLE_MODULES: &[&str] = &["cli", "client", "real"];
 
 /// A violation of a rule, and what to do about it.

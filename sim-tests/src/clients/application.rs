@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman_client::client::{Client, ClientConfig, Feed, LiveError, Selection, Source, Start, Update};
+use confman_client::{Client, ClientConfig, Feed, LiveError, Selection, Source, Start, Update};
 use confman_core::host::{BoxFuture, CacheFile, InstanceName};
 use confman_core::wire::Slug;
 use futures_util::future::{Either, join, select};

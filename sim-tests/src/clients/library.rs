@@ -1,4 +1,4 @@
-//! A user of Confman's own client, `confman_client::client`.
+//! A user of Confman's own client, `confman_client`.
 //!
 //! The model checks the responses of the nodes, with the session that the library must keep. This file checks what the
 //! library makes of them.
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::http::Response;
 use bytes::Bytes;
-use confman_client::client::{ChangeAction, Client, ClientConfig, Error, Pages, Watch};
+use confman_client::{ChangeAction, Client, ClientConfig, Error, Pages, Watch};
 use confman_core::base::{LogId, RequestId};
 use confman_core::wire::{self, Slug};
 use confman_plans::plan::Pace;

@@ -1,4 +1,4 @@
-//! The environment of Confman's own client, `confman_client::client`, on the simulated network.
+//! The environment of Confman's own client, `confman_client`, on the simulated network.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use axum::http::{Request as HttpRequest, Response};
 use bytes::Bytes;
-use confman_client::client::{Client, ClientConfig, Feed, Selection};
+use confman_client::{Client, ClientConfig, Feed, Selection};
 use confman_core::base::{GroupId, LogId};
 use confman_core::host::{BoxFuture, ClientHost, Connection, Entropy, InstanceName, Rng, SendError, Transport};
 use rand::RngExt;

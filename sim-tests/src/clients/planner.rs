@@ -1,7 +1,7 @@
 //! Makes, rehearses and executes a plan, as `promote`, `revert`, `rollback --to` and `import` do. The model checks its requests.
 
-use confman_client::client::Client;
-use confman_client::client::plans::{Event, Execution, Rehearsal, Review};
+use confman_client::Client;
+use confman_client::plans::{Event, Execution, Rehearsal, Review};
 use confman_core::wire::{FailedCompare, PlanRequest, TxnAnswer, TxnOp, TxnRequest};
 use confman_plans::plan::{self, Pace, Plan, Revert, Wish};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_client::client::{Client, ClientConfig, Error};
+use confman_client::{Client, ClientConfig, Error};
 use confman_core::base::LogId;
 use confman_core::wire::ValueType;
 

@@ -1,6 +1,6 @@
 //! What reaches a program that follows its configuration. `model/applications.rs` checks the first law.
 //!
-//! Source: the documentation of `confman_client::client::Live`, and Consul's on "Blocking Queries".
+//! Source: the documentation of `confman_client::Live`, and Consul's on "Blocking Queries".
 
 use std::time::Duration;
 

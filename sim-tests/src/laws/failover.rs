@@ -5,7 +5,7 @@ use super::prompt;
 /// A client waits only once for a node that does not respond. Its next operation is prompt, also if the node is the
 /// leader that it knew.
 ///
-/// Source: `confman_client::client`, which follows the leader and tries other nodes.
+/// Source: `confman_client`, which follows the leader and tries other nodes.
 pub const NAME: &str = "a client waits only once for a node that does not respond";
 
 /// Checks the operation after the one that found the node gone: its duration, or its error.

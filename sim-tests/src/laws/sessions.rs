@@ -1,7 +1,7 @@
 /// A session of the client library continues if the state that it has seen is lost, because an older backup was
 /// restored. One read may fail, and the next one starts a new session.
 ///
-/// Source: `confman_client::client`, "Consistency".
+/// Source: `confman_client`, "Consistency".
 pub const NAME: &str = "a session survives the loss of its version";
 
 /// `error` is that of the read after the one that may fail.

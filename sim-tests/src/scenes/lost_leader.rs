@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman_client::client::Error;
+use confman_client::Error;
 use futures_util::future::{join, try_join_all};
 use rand::RngExt;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman_client::client::Feed;
+use confman_client::Feed;
 
 use super::checked::{Checked, require};
 use super::new_cluster;

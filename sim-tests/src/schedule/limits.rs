@@ -182,8 +182,7 @@ fn place(limit: &str) -> Option<(&str, &str)> {
 
 /// Sets the limits for all nodes in this process.
 pub fn set(limits: &BTreeMap<String, usize>) {
-    let full_name =
-        |name: &String| place(name).map_or(name.clone(), |(module, name)| format!("confman::{module}::{name}"));
+    let full_name = |name: &String| place(name).map_or(name.clone(), |(module, name)| format!("{module}::{name}"));
     confman_core::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
 }
 

@@ -29,7 +29,7 @@ pub struct Workload {
     pub clients: u64,
     /// The timeout of a request.
     pub patience_ms: u64,
-    /// The number of clients that use `confman_client::client`. They come before those that send their own HTTP requests.
+    /// The number of clients that use `confman_client`. They come before those that send their own HTTP requests.
     #[serde(default, skip_serializing_if = "is_default")]
     pub with_library: u64,
     /// The number of additional clients that only watch changes.

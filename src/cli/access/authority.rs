@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use confman_real::{Readers, replace_file};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
@@ -10,15 +11,14 @@ use rcgen::{
 use time::{Duration, OffsetDateTime};
 use x509_parser::pem::parse_x509_pem;
 
-use crate::cli::Failure;
-use crate::real::{Readers, replace_file};
+use crate::Failure;
 
 const AUTHORITY_DAYS: i64 = 3650;
 const REPLACE: &str =
     "Create a new authority in another folder, and replace this one: see /docs/tls#renew-certificates on a node";
 
 /// The authority of one folder.
-pub(in crate::cli) struct Authority {
+pub(crate) struct Authority {
     folder: PathBuf,
     issuer: Issuer<'static, KeyPair>,
     expires_at: OffsetDateTime,
@@ -26,7 +26,7 @@ pub(in crate::cli) struct Authority {
 
 /// Who proves its identity with a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Holder<'a> {
+pub(crate) enum Holder<'a> {
     /// A node, with its host names and IP addresses.
     Node(&'a [String]),
     /// A client, with its name.
@@ -126,7 +126,7 @@ fn expiry(text: &str) -> Option<OffsetDateTime> {
 }
 
 /// Whether a file has the certificate of a node.
-pub(in crate::cli) fn is_of_node(file: &Path) -> bool {
+pub(crate) fn is_of_node(file: &Path) -> bool {
     let text = fs::read(file).unwrap_or_default();
     let Ok((_, pem)) = parse_x509_pem(&text) else { return false };
     let Ok(certificate) = pem.parse_x509() else { return false };

@@ -1,19 +1,19 @@
 //! `confman grant`: what the people who sign in may do.
 
 use clap::Subcommand;
+use confman_client::Client;
+use confman_core::wire::{ClusterGrant, Grant, GrantSource, NamespaceAccess, SetGrantRequest};
 use serde_json::json;
 
 use super::key::{self, grant_names, role_name};
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, plain};
-use crate::cli::terminal::times;
-use crate::client::Client;
-use crate::wire::{ClusterGrant, Grant, GrantSource, NamespaceAccess, SetGrantRequest};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Listing, plain};
+use crate::terminal::times;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -82,7 +82,7 @@ fn claim(text: &str) -> Result<(String, String), String> {
     }
 }
 
-pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.command {
         Command::Set { name, claim: (claim, value), grants, secrets, issuer, expires, yes, connection } => {
             let format = connection.format()?;

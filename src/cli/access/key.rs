@@ -1,18 +1,18 @@
 //! `confman key`: API keys of the cluster, and keys for the configuration files of the nodes.
 
 use clap::{Subcommand, ValueEnum};
+use confman_core::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, NewBackupKey, Role};
 use sha2::{Digest, Sha256};
 
 use super::{revoke, secrets};
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, plain};
-use crate::cli::terminal::times;
-use crate::wire::{ApiKey, ApiKeySecret, Grant, NewApiKey, NewBackupKey, Role};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Listing, plain};
+use crate::terminal::times;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -123,7 +123,7 @@ pub(super) fn grant(text: &str) -> Result<Grant, String> {
     Ok(Grant { role, prefix: prefix.map(str::to_owned) })
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::Create { name, grants, backups, secrets, principal, expires, connection } => {
             let format = connection.format()?;
@@ -145,7 +145,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         Command::Rotate { name, keep_old, connection } => {
             let format = connection.format()?;
             let rotate =
-                async |client: crate::client::Client| Ok(client.rotate_api_key(name, keep_old.as_deref()).await?);
+                async |client: confman_client::Client| Ok(client.rotate_api_key(name, keep_old.as_deref()).await?);
             show_secret(&connection.run_change(rotate)?, "rotated", format)
         }
         Command::Revoke { name, connection } => revoke::run(name, connection),

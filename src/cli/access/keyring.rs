@@ -6,19 +6,19 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use confman_client::Client;
+use confman_core::config::Loaded;
+use confman_core::wire::{ChangeState, Hook, Keyring, NodeKeys};
+use confman_service::secrets::MasterKeys;
 
 use super::secrets;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Screen, plain};
-use crate::cli::{Failure, input};
-use crate::client::Client;
-use crate::config::Loaded;
-use crate::secrets::MasterKeys;
-use crate::wire::{ChangeState, Hook, Keyring, NodeKeys};
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Screen, plain};
+use crate::{Failure, input};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -69,7 +69,7 @@ enum Command {
     },
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::NewKey { file } => add_key(file),
         Command::Status { connection } => {
@@ -156,7 +156,7 @@ fn show(format: Format, keyring: &Keyring) -> Result<(), Failure> {
 }
 
 /// The master keys of a node. The error says why they cannot be read.
-pub(in crate::cli) fn read_file(loaded: &Loaded) -> Result<MasterKeys, String> {
+pub(crate) fn read_file(loaded: &Loaded) -> Result<MasterKeys, String> {
     let Some(file) = &loaded.master_key_file else { return Ok(MasterKeys::default()) };
     let failed = |why: &dyn std::fmt::Display| format!("secrets.keyFile {}: {why}", file.display());
     let keys =

@@ -7,22 +7,22 @@ use std::io::{self, IsTerminal};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use confman_real::{Readers, replace_file};
 use serde::{Deserialize, Serialize};
 
 use super::sso::{self, Flow, Renewer};
-use crate::cli::connection::choice::{self, Choice, Key, Source};
-use crate::cli::connection::target::ClusterChoice;
-use crate::cli::connection::{ConnectionOptions, Endpoints, TlsFiles};
-use crate::cli::terminal::secret;
-use crate::cli::{Failure, input, output};
-use crate::real::{Readers, replace_file};
+use crate::connection::choice::{self, Choice, Key, Source};
+use crate::connection::target::ClusterChoice;
+use crate::connection::{ConnectionOptions, Endpoints, TlsFiles};
+use crate::terminal::secret;
+use crate::{Failure, input, output};
 
 /// The default name of a profile.
 const NAME_DEFAULT: &str = "default";
 
 #[derive(clap::Args)]
 #[command(after_help = LOGIN_EXAMPLES)]
-pub(in crate::cli) struct Login {
+pub(crate) struct Login {
     /// The name of the profile [env: CONFMAN_PROFILE] [default: default].
     name: Option<String>,
     /// Node addresses, separated by commas [env: CONFMAN_ADDRESS] [default: those of the profile].
@@ -63,7 +63,7 @@ Exit codes: 0 success, 1 no such profile, 2 usage, 3 refused, 4 unavailable.";
 
 #[derive(clap::Args)]
 #[command(after_help = LOGOUT_EXAMPLES)]
-pub(in crate::cli) struct Logout {
+pub(crate) struct Logout {
     /// The name of the profile [env: CONFMAN_PROFILE] [default: that of the last login].
     name: Option<String>,
 }
@@ -78,7 +78,7 @@ Examples:
 /// The addresses and the API key of a cluster, and the files for HTTPS.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::cli) struct Profile {
+pub(crate) struct Profile {
     pub addresses: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
@@ -138,7 +138,7 @@ fn unknown(name: &str, profiles: &Profiles) -> Failure {
 }
 
 /// A profile with its name. Without a name, the profile in use, if there is one.
-pub(in crate::cli) fn find(name: Option<&str>) -> Result<Option<(String, Profile)>, Failure> {
+pub(crate) fn find(name: Option<&str>) -> Result<Option<(String, Profile)>, Failure> {
     let Some(path) = Profiles::path() else { return Ok(None) };
     let profiles = Profiles::read(&path)?;
     let Some(wanted) = name.or(profiles.current.as_deref()) else { return Ok(None) };
@@ -149,7 +149,7 @@ pub(in crate::cli) fn find(name: Option<&str>) -> Result<Option<(String, Profile
     }
 }
 
-pub(in crate::cli) fn login(arguments: &Login) -> Result<(), Failure> {
+pub(crate) fn login(arguments: &Login) -> Result<(), Failure> {
     let Login { name: given_name, address, key_file, sso, device, tls } = arguments;
     let name = &choice::profile_name(given_name.as_deref()).unwrap_or_else(|| NAME_DEFAULT.to_owned());
     let path = path()?;
@@ -230,7 +230,7 @@ fn read_key() -> Result<String, Failure> {
     }
 }
 
-pub(in crate::cli) fn logout(arguments: &Logout) -> Result<(), Failure> {
+pub(crate) fn logout(arguments: &Logout) -> Result<(), Failure> {
     let path = path()?;
     let profiles = Profiles::read(&path)?;
     let name = choice::profile_name(arguments.name.as_deref()).or(profiles.current.clone());

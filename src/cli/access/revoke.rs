@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use confman_client::Client;
+use confman_core::wire::{ChangeState, KeyLeftovers};
 use futures_util::future::join;
 use serde::Serialize;
 use tokio::time::timeout;
 
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::{Failure, output};
-use crate::client::Client;
-use crate::wire::{ChangeState, KeyLeftovers};
+use crate::connection::ConnectionOptions;
+use crate::{Failure, output};
 
 /// A key may have leaked, so a group that does not respond delays its revocation only this long.
 const SEARCH_TIME: Duration = Duration::from_secs(3);

@@ -1,15 +1,16 @@
 //! Generates API keys, master keys, cluster secrets and names.
 
-use crate::cli::Failure;
-use crate::secrets::MasterKey;
+use confman_service::secrets::MasterKey;
+
+use crate::Failure;
 
 /// An API key: `cm_` and 32 random bytes in hexadecimal. Secret scanners can find leaked keys by the prefix.
-pub(in crate::cli) fn api_key() -> Result<String, Failure> {
+pub(crate) fn api_key() -> Result<String, Failure> {
     Ok(format!("cm_{}", random_hex::<32>()?))
 }
 
 /// The shared secret of the nodes of a cluster.
-pub(in crate::cli) fn cluster_secret() -> Result<String, Failure> {
+pub(crate) fn cluster_secret() -> Result<String, Failure> {
     random_hex::<32>()
 }
 
@@ -19,11 +20,11 @@ pub(super) fn unguessable() -> Result<String, Failure> {
 }
 
 /// Enough random digits for a name that nobody uses, but not for a secret.
-pub(in crate::cli) fn name() -> Result<String, Failure> {
+pub(crate) fn name() -> Result<String, Failure> {
     random_hex::<4>()
 }
 
-pub(in crate::cli) fn master_key() -> Result<MasterKey, Failure> {
+pub(crate) fn master_key() -> Result<MasterKey, Failure> {
     random().map(MasterKey::new)
 }
 

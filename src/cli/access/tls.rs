@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use clap::Subcommand;
 
 use super::authority::{Authority, Holder, is_of_node};
-use crate::cli::{Failure, output};
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -42,7 +42,7 @@ enum Command {
     },
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Command::New { authority: folder, host, client, days } = &arguments.command;
     let hosts: Vec<Vec<String>> = host.iter().map(|host| host.split('+').map(str::to_owned).collect()).collect();
     for name in hosts.iter().flatten().chain(client) {

@@ -1,18 +1,18 @@
 //! `confman whoami`.
 
+use confman_core::wire::{self, GrantSource};
 use serde::Serialize;
 
 use super::grant::{holder, origin};
 use super::key::grant_names;
-use crate::cli::Failure;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::connection::target::ClusterChoice;
-use crate::cli::output::{self, one_line};
-use crate::wire::{self, GrantSource};
+use crate::Failure;
+use crate::connection::ConnectionOptions;
+use crate::connection::target::ClusterChoice;
+use crate::output::{self, one_line};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -38,7 +38,7 @@ struct Identity {
     profile: Option<String>,
 }
 
-pub(in crate::cli) fn run(Arguments { connection }: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(Arguments { connection }: &Arguments) -> Result<(), Failure> {
     let format = connection.format()?;
     let profile = match connection.cluster()? {
         ClusterChoice::Profile(name, _) => Some(name),

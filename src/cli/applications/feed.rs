@@ -4,15 +4,14 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
+use confman_client::{Client, Feed, LiveError, Reporter, Selection, Source, Start, Update};
+use confman_core::host::InstanceName;
 use futures_util::future::select;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::cli::entries::references;
-use crate::cli::{Failure, namespaces, output};
-use crate::client::{Client, Feed, LiveError, Reporter, Selection, Source, Start, Update};
-use crate::host::InstanceName;
-use crate::real;
+use crate::entries::references;
+use crate::{Failure, namespaces, output};
 
 /// Changes that follow each other within this time cause one update: an import is several transactions.
 const QUIET_PERIOD: Duration = Duration::from_millis(500);
@@ -54,7 +53,7 @@ impl FeedOptions {
             own: self.own,
             resolve: self.resolve,
         };
-        let feed = Feed::new(client, selection, self.cache.clone().map(real::cache_file), self.cache_secrets);
+        let feed = Feed::new(client, selection, self.cache.clone().map(confman_real::cache_file), self.cache_secrets);
         feed.reporter().log_rejections(|warning| output::note(&warning.to_string()));
         Ok(if follows { feed.reporting(InstanceName::default())? } else { feed })
     }

@@ -8,12 +8,12 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
+use confman_real::unix::{exited_child, ignore_in, is_ignored};
 use rustix::process::{Pid, WaitOptions, waitpid};
 use tokio::process::Child;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::cli::signals::has_terminal;
-use crate::real::unix::{exited_child, ignore_in, is_ignored};
+use crate::signals::has_terminal;
 
 /// A supervisor may stop a child a moment before it stops confman. That does not count as a failure. Returns how long
 /// confman waits for its own signal after a child has failed.

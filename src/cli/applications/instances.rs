@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use confman_client::{Client, Error};
+use confman_core::config::format_duration;
+use confman_core::wire::{Instance, InstanceList, InstanceStatus};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Screen, Tone, one_line, plain};
-use crate::cli::{Failure, namespaces};
-use crate::client::{Client, Error};
-use crate::config::format_duration;
-use crate::wire::{Instance, InstanceList, InstanceStatus};
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Screen, Tone, one_line, plain};
+use crate::{Failure, namespaces};
 
 const WAIT_DEFAULT: Duration = Duration::from_secs(5 * 60);
 const PAUSE: Duration = Duration::from_millis(500);
@@ -21,7 +21,7 @@ const KEYS_NAMED_MAX: usize = 5;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The namespace.
     namespace: String,
     /// Wait until all instances that report are current. Fails on a rejection, or after --timeout [default: 5m].
@@ -46,7 +46,7 @@ Examples:
 Exit codes: 0 success, 1 namespace not found, or with --wait a rejection or the timeout, 2 usage, 3 refused,
 4 unavailable.";
 
-pub(in crate::cli) fn run(Arguments { namespace, wait, min, connection }: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(Arguments { namespace, wait, min, connection }: &Arguments) -> Result<(), Failure> {
     let (format, limit) = (connection.format()?, connection.endpoints(WAIT_DEFAULT)?.timeout);
     let (list, outcome) = connection.run_linearizable(async |client| {
         let mut list = client.instances(namespace).await?;
@@ -132,13 +132,13 @@ fn row(instance: &Instance) -> Vec<Cell> {
 }
 
 /// Like `pool.size: invalid value`.
-pub(in crate::cli) fn rejection(instance: &Instance) -> Option<String> {
+pub(crate) fn rejection(instance: &Instance) -> Option<String> {
     let rejected = instance.rejected.as_ref()?;
     Some(rejected.key.as_ref().map_or(rejected.error.clone(), |key| format!("{key}: {}", rejected.error)))
 }
 
 /// The keys for which these instances need a restart, like `db.url, listen`.
-pub(in crate::cli) fn restart_keys<'a>(instances: impl IntoIterator<Item = &'a Instance>) -> Option<String> {
+pub(crate) fn restart_keys<'a>(instances: impl IntoIterator<Item = &'a Instance>) -> Option<String> {
     let keys = BTreeSet::from_iter(instances.into_iter().flat_map(|it| &it.needs_restart));
     let keys = Vec::from_iter(keys.into_iter().map(|key| one_line(key)));
     (!keys.is_empty()).then(|| output::some_of(&keys, KEYS_NAMED_MAX))

@@ -12,6 +12,8 @@ use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use confman_real::signal_mask::BlockedSignals;
+use confman_real::unix::{own_group, send_by_number};
 use futures_util::future::{Either, select};
 use rustix::process::{self, Pid, Signal, WaitId, WaitIdOptions};
 use rustix::termios::{tcgetpgrp, tcsetpgrp};
@@ -20,9 +22,7 @@ use tokio::signal::unix::{Signal as Handler, SignalKind, signal};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::init::{pid_of, reap_orphans};
-use crate::cli::signals;
-use crate::real::signal_mask::BlockedSignals;
-use crate::real::unix::{own_group, send_by_number};
+use crate::signals;
 
 /// Enough time for the system to stop this process.
 const STOP_DELAY_MAX: Duration = Duration::from_millis(100);

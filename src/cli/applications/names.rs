@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use confman_core::wire::layers::Target;
+use confman_core::wire::{self, Entry, ValueType};
+use confman_plans::formats::nesting;
 use serde_json::value::RawValue;
 
 use super::run::Variables;
-use crate::cli::output;
-use crate::formats::nesting;
-use crate::wire::layers::Target;
-use crate::wire::{self, Entry, ValueType};
+use crate::output;
 
 /// Deeper lists and mappings remain JSON.
 const DEPTH_MAX: usize = 64;

@@ -9,6 +9,8 @@ use std::pin::pin;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use confman_client::{Client, Feed, LiveError, Reporter};
+use confman_core::wire::Death;
 use futures_util::future::{Either, join, select};
 use futures_util::stream::{self, LocalBoxStream, StreamExt};
 use rustix::process::Signal;
@@ -19,10 +21,8 @@ use super::health::Health;
 use super::init::{Forwarded, stop_skew_max};
 use super::job::Job;
 use super::run::{Arguments, Configuration, Variables};
-use crate::cli::signals::{self, Request, Signals};
-use crate::cli::{Failure, output};
-use crate::client::{Client, Feed, LiveError, Reporter};
-use crate::wire::Death;
+use crate::signals::{self, Request, Signals};
+use crate::{Failure, output};
 
 /// How long the command may take to stop before it is killed. The same for processes that it leaves behind.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -288,8 +288,9 @@ pub(super) fn check_size(arguments: &Arguments, variables: &Variables) -> Result
 
 #[cfg(test)]
 mod tests {
+    use confman_client::{ClientConfig, Selection};
+
     use super::*;
-    use crate::client::{ClientConfig, Selection};
 
     #[test]
     fn delays_spread_over_the_splay() {
@@ -301,7 +302,7 @@ mod tests {
     async fn a_delayed_restart_has_the_newest_variables_and_skips_a_reverted_change() {
         let variables = |value: &str| Variables::from([("A".to_owned(), value.to_owned())]);
         let with = |value| Configuration { variables: variables(value), mark: Default::default() };
-        let client = Client::new(ClientConfig::new(["http://unused"]).unwrap(), crate::real::client_host().unwrap());
+        let client = Client::new(ClientConfig::new(["http://unused"]).unwrap(), confman_real::client_host().unwrap());
         let selection = Selection { namespace: "app".to_owned(), ..Selection::default() };
         let feed = Feed::new(&client, selection, None, false);
         let updates =

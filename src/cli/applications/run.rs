@@ -7,18 +7,19 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use confman_client::{Feed, Mark, Reporter, Start, Update};
+use confman_core::wire::layers;
+
 use super::feed::{self, FeedOptions, keep};
 use super::health::{self, HealthOptions};
 use super::names::Names;
 use super::restart;
-use crate::cli::connection::ReadOptions;
-use crate::cli::{Failure, detached};
-use crate::client::{Feed, Mark, Reporter, Start, Update};
-use crate::wire::layers;
+use crate::connection::ReadOptions;
+use crate::{Failure, detached};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     pub(super) source: FeedOptions,
     /// How keys become the names of variables.
@@ -64,7 +65,7 @@ Exit codes: those of the command. If it was not started: 1 namespace not found, 
 variable name, 4 unavailable, 126 command not executable, 127 command not found.";
 
 /// Environment variables: name to value.
-pub(in crate::cli) type Variables = BTreeMap<String, String>;
+pub(crate) type Variables = BTreeMap<String, String>;
 
 /// Variables with which the command can be started, and the entries that they are from.
 pub(super) struct Configuration {
@@ -72,7 +73,7 @@ pub(super) struct Configuration {
     pub mark: Mark,
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     detached::start_stderr(detached::note_dropped)?;
     if arguments.watch {
         let code = arguments.options.run_indefinitely(async |client| restart::run(&client, arguments).await)?;
@@ -96,7 +97,7 @@ impl Arguments {
             accepted => accepted?,
         };
         for note in self.names.left_out(&update.entries).into_iter().chain(self.names.warning(&update.entries)) {
-            crate::cli::output::note(&note);
+            crate::output::note(&note);
         }
         Ok(configuration)
     }

@@ -2,21 +2,21 @@
 
 use std::pin::pin;
 
+use confman_client::{Client, Error, Watch};
+use confman_core::wire::{WatchAction, WatchEvent, WatchMessage};
 use futures_util::future::{Either, select};
 
 use super::feed::RECOVERED;
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::entries::{for_output, inheriting};
-use crate::cli::namespaces::below;
-use crate::cli::output::{self, Screen, plain};
-use crate::cli::signals::{self, Signals};
-use crate::client::{Client, Error, Watch};
-use crate::wire::{WatchAction, WatchEvent, WatchMessage};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::entries::{for_output, inheriting};
+use crate::namespaces::below;
+use crate::output::{self, Screen, plain};
+use crate::signals::{self, Signals};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The namespace [default: all].
     namespace: Option<String>,
     /// Watch only keys with this prefix.
@@ -46,7 +46,7 @@ Examples:
 Exit codes: 0 stopped, 2 usage, 3 refused, 4 unavailable at the start (later it waits for a node), 6 the requested
 history is no longer kept.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { namespace, prefix, from, own, connection } = arguments;
     let format = connection.format()?;
     connection.run(async |client| {

@@ -7,20 +7,20 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_client::Staleness;
+use confman_core::wire::Problem;
+use confman_real::ClientTls;
+use confman_real::replace::{Replacement, folder_of};
+use confman_server::inspect::{Report, SnapshotReport};
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use tokio::runtime::Runtime;
 
 use super::offline::{self, Seekable};
-use crate::cli::connection::{ConnectionOptions, Endpoints};
-use crate::cli::progress::Progress;
-use crate::cli::{Failure, output};
-use crate::client::Staleness;
-use crate::inspect::{Report, SnapshotReport};
-use crate::real::replace::{Replacement, folder_of};
-use crate::real::{self, ClientTls};
-use crate::wire::Problem;
+use crate::connection::{ConnectionOptions, Endpoints};
+use crate::progress::Progress;
+use crate::{Failure, output};
 
 /// The default timeout for connecting, and for the first response.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,7 +32,7 @@ const REFUSAL_BYTES_MAX: usize = 64 << 10;
 
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The file to write, or - for standard output. Nothing is written to it until the backup is complete and verified.
     file: PathBuf,
     /// Overwrite an existing file.
@@ -52,7 +52,7 @@ the transfer only. The backup contains the state of one revision: all values, th
 accepts writes in the meantime. Protect the file like the data itself. `confman inspect FILE` verifies it, `confman
 restore` creates a new cluster from it.";
 
-pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { file, force, connection } = arguments;
     let (endpoints, output) = (connection.endpoints(START_TIMEOUT)?, connection.format()?);
     let is_stdout = file == Path::new("-") || is_same_file(&file, Path::new("/dev/stdout"));
@@ -237,7 +237,7 @@ async fn request_from(
         request = request.header("x-api-key", key);
     }
     let request = request.body(Bytes::new()).map_err(|error| Failure::invalid(format!("invalid API key: {error}")))?;
-    let response = tokio::time::timeout(timeout, real::begin_response(base, tls, request)).await;
+    let response = tokio::time::timeout(timeout, confman_real::begin_response(base, tls, request)).await;
     response.unwrap_or_else(|_| Err("no response in time".to_owned())).map_err(|why| Failure {
         exit_code: UNAVAILABLE,
         ..Failure::failed(format!("{url}: {why}")).advise("Set --address to a running node, like http://10.0.0.1:7400")
@@ -259,7 +259,8 @@ async fn write(mut response: Response<Incoming>, partial: &PartialFile) -> Resul
                 let data = frame.into_data().unwrap_or_default();
                 out.write_all(&data).map_err(|error| partial.failed(error))?;
                 bytes += data.len();
-                crate::real::write_back::after(out, data.len(), bytes as u64).map_err(|error| partial.failed(error))?;
+                confman_real::write_back::after(out, data.len(), bytes as u64)
+                    .map_err(|error| partial.failed(error))?;
                 progress.show(bytes >> 10);
             }
             Ok(Some(Err(error))) => return Ok(Transfer::Interrupted { why: error.to_string() }),

@@ -3,20 +3,22 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
+use confman_core::base::LogId;
+use confman_real::StoreDamage;
+use confman_server::inspect::{
+    self, Damage, DirectoryReport, LogReport, Report, SegmentReport, StateReport, StoreFiles,
+};
 use serde::Serialize;
 
 use super::master_key;
 use super::offline::{self, Seekable, damage_line, put_line};
-use crate::base::LogId;
-use crate::cli::Failure;
-use crate::cli::connection::Format;
-use crate::cli::output::count;
-use crate::inspect::{self, Damage, DirectoryReport, LogReport, Report, SegmentReport, StateReport, StoreFiles};
-use crate::real::{self, StoreDamage};
+use crate::Failure;
+use crate::connection::Format;
+use crate::output::count;
 
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// A data directory, or one file: a backup, a snapshot, a segment of the log. - is standard input.
     path: PathBuf,
     /// Also check that this file has the master key that the secrets need.
@@ -51,7 +53,7 @@ struct Findings<'a> {
     master_key_fits: Option<bool>,
 }
 
-pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { path, master_key: key_file, output } = arguments;
     let keys = key_file.as_deref().map(master_key::read).transpose()?;
     let report = if path.is_dir() { check_directory(&path)? } else { offline::check_file(&Seekable::of(&path)?.path)? };
@@ -81,7 +83,7 @@ fn check_directory(path: &Path) -> Result<Report, Failure> {
     let files = offline::data_dir(path)?;
     let copies = std::env::temp_dir();
     let open_store = async |name: &str| {
-        let checked = real::check_store(path, name, &copies);
+        let checked = confman_real::check_store(path, name, &copies);
         let damage = |StoreDamage { file, offset, what }| Damage { file, offset, row: None, what };
         StoreFiles {
             store: checked.store,
@@ -89,7 +91,7 @@ fn check_directory(path: &Path) -> Result<Report, Failure> {
             bytes: checked.bytes,
         }
     };
-    let report = offline::block_on(inspect::directory::<real::Runtime>(&*files, open_store))?;
+    let report = offline::block_on(inspect::directory::<confman_real::Runtime>(&*files, open_store))?;
     let empty = report.directory.as_ref().is_some_and(|dir| {
         dir.identity.is_none()
             && dir.snapshots.is_empty()

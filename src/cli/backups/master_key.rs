@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use crate::cli::{Failure, input};
-use crate::inspect::{DirectoryReport, Report, StateReport};
-use crate::secrets::MasterKeys;
+use confman_server::inspect::{DirectoryReport, Report, StateReport};
+use confman_service::secrets::MasterKeys;
+
+use crate::{Failure, input};
 
 /// The result of the check.
 pub(super) struct Fit {

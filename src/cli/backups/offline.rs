@@ -6,17 +6,17 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::cli::Failure;
-use crate::cli::connection::Format;
-use crate::cli::progress::Progress;
-use crate::host::Files;
-use crate::inspect::{self, Damage, Report, SnapshotReport};
-use crate::real::{self, OpenError};
+use confman_core::host::Files;
+use confman_real::OpenError;
+use confman_server::inspect::{self, Damage, Report, SnapshotReport};
 
-pub(in crate::cli) use crate::cli::output::print;
+use crate::Failure;
+use crate::connection::Format;
+pub(crate) use crate::output::print;
+use crate::progress::Progress;
 
 /// Runs file operations on this thread.
-pub(in crate::cli) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
+pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()
@@ -25,9 +25,9 @@ pub(in crate::cli) fn block_on<T>(work: impl Future<Output = T>) -> Result<T, Fa
 }
 
 /// A file that can be read several times.
-pub(in crate::cli) struct Seekable {
+pub(crate) struct Seekable {
     pub path: PathBuf,
-    _folder: Option<real::Scratch>,
+    _folder: Option<confman_real::Scratch>,
 }
 
 impl Seekable {
@@ -55,21 +55,21 @@ impl Seekable {
     }
 }
 
-pub(in crate::cli) fn temporary_folder() -> Result<real::Scratch, Failure> {
-    real::Scratch::new(&std::env::temp_dir()).map_err(|error| {
+pub(crate) fn temporary_folder() -> Result<confman_real::Scratch, Failure> {
+    confman_real::Scratch::new(&std::env::temp_dir()).map_err(|error| {
         Failure::failed(format!("cannot create a temporary folder: {error}"))
             .advise("Set TMPDIR to a folder with enough space")
     })
 }
 
 /// Whether the path is `-`, a pipe or a device.
-pub(in crate::cli) fn is_stream(path: &Path) -> bool {
+pub(crate) fn is_stream(path: &Path) -> bool {
     path == "-" || path.metadata().is_ok_and(|found| !found.is_file() && !found.is_dir())
 }
 
 /// Locks the data directory of a stopped node, for reading.
-pub(in crate::cli) fn data_dir(path: &Path) -> Result<Arc<dyn Files>, Failure> {
-    real::read_only_data_dir(path).map_err(|error| match error {
+pub(crate) fn data_dir(path: &Path) -> Result<Arc<dyn Files>, Failure> {
+    confman_real::read_only_data_dir(path).map_err(|error| match error {
         OpenError::DataDirLocked { dir, .. } => {
             Failure::invalid(format!("the data directory {} is in use by another confman process", dir.display()))
                 .advise("Stop the node first. Do not copy the directory while the node runs: the copy can look damaged")
@@ -79,7 +79,7 @@ pub(in crate::cli) fn data_dir(path: &Path) -> Result<Arc<dyn Files>, Failure> {
 }
 
 /// Reads and checks one file. Fails only if the file cannot be read at all.
-pub(in crate::cli) fn check_file(path: &Path) -> Result<Report, Failure> {
+pub(crate) fn check_file(path: &Path) -> Result<Report, Failure> {
     let unreadable = |why: &dyn std::fmt::Display| Failure::invalid(format!("cannot read {}: {why}", path.display()));
     File::open(path).map_err(|error| unreadable(&error))?;
     let Some(name) = path.file_name().and_then(|name| name.to_str()) else {
@@ -89,12 +89,12 @@ pub(in crate::cli) fn check_file(path: &Path) -> Result<Report, Failure> {
         Some(folder) if !folder.as_os_str().is_empty() => folder,
         _ => Path::new("."),
     };
-    let files = real::read_only_folder(folder);
-    Progress::of("verifying", None).during(|| 0, || block_on(inspect::file::<real::Runtime>(&*files, name)))
+    let files = confman_real::read_only_folder(folder);
+    Progress::of("verifying", None).during(|| 0, || block_on(inspect::file::<confman_real::Runtime>(&*files, name)))
 }
 
 /// The summary of a backup.
-pub(in crate::cli) fn summary(backup: &SnapshotReport, output: Format) -> String {
+pub(crate) fn summary(backup: &SnapshotReport, output: Format) -> String {
     match output {
         Format::Json => json(backup),
         Format::Text => {
@@ -120,19 +120,19 @@ pub(in crate::cli) fn summary(backup: &SnapshotReport, output: Format) -> String
 }
 
 /// Names the key without which the secrets of a state cannot be read.
-pub(in crate::cli) fn put_master_key(text: &mut String, state: &crate::inspect::StateReport) {
+pub(crate) fn put_master_key(text: &mut String, state: &confman_server::inspect::StateReport) {
     if let Some(id) = &state.master_key {
         put_line(text, "master key", &format!("{id}, needed for its secrets"));
     }
 }
 
 /// Appends a line with a name and a value.
-pub(in crate::cli) fn put_line(text: &mut String, name: &str, value: &str) {
+pub(crate) fn put_line(text: &mut String, name: &str, value: &str) {
     let _ = writeln!(text, "{name:<13} {value}");
 }
 
 /// Describes damage: its location and what is wrong.
-pub(in crate::cli) fn damage_line(damage: &Damage) -> String {
+pub(crate) fn damage_line(damage: &Damage) -> String {
     let mut line = damage.file.clone();
     if let Some(offset) = damage.offset {
         let _ = write!(line, ", offset {offset}");
@@ -143,7 +143,7 @@ pub(in crate::cli) fn damage_line(damage: &Damage) -> String {
     format!("{line}: {}", damage.what)
 }
 
-pub(in crate::cli) fn json(value: &impl serde::Serialize) -> String {
+pub(crate) fn json(value: &impl serde::Serialize) -> String {
     let text = serde_json::to_string_pretty(value).expect("reports are plain data with string keys");
     format!("{text}\n")
 }

@@ -1,19 +1,18 @@
 //! `confman restore`: creates the data directory of the first node of a new cluster from a backup, or from what
 //! is left of a cluster.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use confman_server::inspect::SnapshotReport;
+use confman_server::node::restore;
+use confman_server::node::salvage::Entries;
 
 use super::offline::{self, Seekable, damage_line};
 use super::salvage;
-use crate::cli::connection::Format;
-use crate::cli::progress::Progress;
-use crate::cli::{Failure, output};
-use crate::inspect::SnapshotReport;
-use crate::node::restore;
-use crate::node::salvage::Entries;
-use crate::real;
+use crate::connection::Format;
+use crate::progress::Progress;
+use crate::{Failure, output};
 
 /// A data directory with only these counts as empty. A node that failed to start leaves its lock file, and a new volume
 /// has the other.
@@ -26,7 +25,7 @@ set again: see `confman change list` and `confman hook list`.
 
 #[derive(clap::Args)]
 #[command(after_help = AFTER_HELP)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The backup, or - for standard input; a snapshot; or the data directories of stopped nodes.
     #[arg(value_name = "FILE|DIR", required = true)]
     file: Vec<PathBuf>,
@@ -53,10 +52,10 @@ more nodes with `confman cluster add`, each with an empty data directory.
 If a majority is lost, name the data directory of a remaining node instead of a backup, or several: the newest replica
 of each Raft group is used. They are copied to a temporary folder (TMPDIR), and not changed.";
 
-pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     let Arguments { file: sources, with_uncommitted, data, output } = arguments;
     must_be_empty(&data)?;
-    real::create_only_private_files();
+    confman_real::create_only_private_files();
     let (seekable, missing) = match &sources[..] {
         _ if sources.iter().all(|source| source.is_dir()) => {
             let (made, entries) =
@@ -79,8 +78,8 @@ pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
     };
     let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
     let stage = async {
-        let source = real::read_only_folder(folder).open(name).await.map_err(|error| failed(&error))?;
-        let files = real::files_of(&data).map_err(|error| failed(&error))?;
+        let source = confman_real::read_only_folder(folder).open(name).await.map_err(|error| failed(&error))?;
+        let files = confman_real::files_of(&data).map_err(|error| failed(&error))?;
         restore::stage(&*files, source).await.map_err(|error| failed(&error))
     };
     let kibibytes = |path: &Path| path.metadata().map_or(0, |found| (found.len() >> 10) as usize);

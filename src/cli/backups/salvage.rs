@@ -4,14 +4,13 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use confman_server::node::identity;
+use confman_server::node::salvage::{Entries, salvage};
 use futures_util::TryStreamExt;
 
 use super::offline;
-use crate::cli::Failure;
-use crate::cli::output::count;
-use crate::node::identity;
-use crate::node::salvage::{Entries, salvage};
-use crate::real;
+use crate::Failure;
+use crate::output::count;
 
 /// Not copied. A node that starts on a directory with `restore` has not run there yet.
 const NOT_DATA: [&str; 3] = ["LOCK", "lost+found", "restore"];
@@ -47,10 +46,10 @@ fn attempt(directories: &[PathBuf], without: &[&str], entries: Entries, file: &P
         let mut hosts = Vec::new();
         for (number, directory) in directories.iter().enumerate() {
             let copy = copies.path().join(number.to_string());
-            real::copy_folder(directory, &copy, without).map_err(no_space)?;
-            hosts.push(real::offline_host(&copy).map_err(|error| failed(&error))?);
+            confman_real::copy_folder(directory, &copy, without).map_err(no_space)?;
+            hosts.push(confman_real::offline_host(&copy).map_err(|error| failed(&error))?);
         }
-        let groups = salvage::<real::Runtime>(&hosts, entries).await.map_err(|error| failed(&error))?;
+        let groups = salvage::<confman_real::Runtime>(&hosts, entries).await.map_err(|error| failed(&error))?;
         let (mut out, mut missing) = (File::create(file).map_err(no_space)?, Vec::new());
         for (group, state) in &groups {
             let mut section = state.section();

@@ -6,27 +6,27 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
 use clap::builder::PossibleValuesParser;
+use confman_client::Client;
+use confman_core::wire::Entry;
+use confman_core::wire::layers::{self, Target};
+use confman_plans::formats::export::StoreFormat;
+use confman_plans::formats::layout::Layout;
+use confman_plans::formats::{Line, ini_writer};
 
 use super::formats::LayoutOptions;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::entries::{completed, inheriting, references, resolving};
-use crate::cli::namespaces::below;
-use crate::cli::progress::Progress;
-use crate::cli::terminal::times;
-use crate::cli::{Failure, namespaces, output};
-use crate::client::Client;
-use crate::formats::export::StoreFormat;
-use crate::formats::layout::Layout;
-use crate::formats::{Line, ini_writer};
-use crate::wire::Entry;
-use crate::wire::layers::{self, Target};
+use crate::connection::ConnectionOptions;
+use crate::entries::{completed, inheriting, references, resolving};
+use crate::namespaces::below;
+use crate::progress::Progress;
+use crate::terminal::times;
+use crate::{Failure, namespaces, output};
 
 /// The maximum number of secrets that an error names.
 const NAMED_SECRETS_MAX: usize = 10;
 
 #[derive(clap::Args)]
 #[command(after_help = EXPORT_EXAMPLES)]
-pub(in crate::cli) struct Export {
+pub(crate) struct Export {
     /// The namespaces [default: all].
     namespaces: Vec<String>,
     /// Export the entries at a revision, like 5:42, or at a time, like 1h or 'today 19:16' [default: now]. Requires
@@ -160,7 +160,7 @@ fn export_as_file(arguments: &Export, namespace: &str, at: &str, format: &str) -
     output::print(&text)
 }
 
-pub(in crate::cli) fn export(arguments: &Export) -> Result<(), Failure> {
+pub(crate) fn export(arguments: &Export) -> Result<(), Failure> {
     let Export { namespaces, at, format, connection, .. } = arguments;
     if let Some(format) = format {
         let [namespace] = &namespaces[..] else {

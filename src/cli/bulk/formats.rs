@@ -2,16 +2,17 @@
 
 use std::path::Path;
 
-use crate::base::Encoding;
-use crate::cli::Failure;
-use crate::formats::export::StoreFormat;
-use crate::formats::layout::Layout;
-use crate::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
-use crate::wire::ValueType;
+use confman_core::base::Encoding;
+use confman_core::wire::ValueType;
+use confman_plans::formats::export::StoreFormat;
+use confman_plans::formats::layout::Layout;
+use confman_plans::formats::{self, Destination, Problems, Remedy, Source, Unreadable};
+
+use crate::Failure;
 
 /// How `export` and `render` write the keys of `--format`.
 #[derive(clap::Args, Default, PartialEq)]
-pub(in crate::cli) struct LayoutOptions {
+pub(crate) struct LayoutOptions {
     /// Write json or yaml as a nested document: the key db.url is url within db. toml is always nested.
     #[arg(long, requires = "format")]
     nested: bool,

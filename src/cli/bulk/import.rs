@@ -5,26 +5,26 @@ mod way_back;
 
 use std::path::PathBuf;
 
+use confman_client::plans::{Event, Review};
+use confman_core::wire::{PlanNote, TxnOutcome};
+use confman_plans::formats::{Remedy, Source};
+use confman_plans::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
 use serde_json::{Value, json};
 
 use super::formats::advice_for;
 use super::plan::consent::{Asking, WarningOptions};
 use super::plan::notes::{self, Files};
 use super::plan::{self, show, write};
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::input::InputOptions;
-use crate::cli::output::{self, ProgressLines, count};
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::Purpose;
-use crate::cli::{Failure, input};
-use crate::client::plans::{Event, Review};
-use crate::formats::{Remedy, Source};
-use crate::plan::{File, FileOptions, Notes, Pace, Plan, Step, Wish, kind};
-use crate::wire::{PlanNote, TxnOutcome};
+use crate::connection::{ConnectionOptions, Format};
+use crate::input::InputOptions;
+use crate::output::{self, ProgressLines, count};
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged::Purpose;
+use crate::{Failure, input};
 
 #[derive(clap::Args)]
 #[command(after_help = IMPORT_EXAMPLES)]
-pub(in crate::cli) struct Import {
+pub(crate) struct Import {
     /// The file, or - for standard input [default: -].
     file: Option<PathBuf>,
     /// The format of the file [default: detected from its name and content].
@@ -102,7 +102,7 @@ Examples:
 Exit codes: 0 success, 1 rollout aborted, 2 usage or an invalid entry, 3 refused, 4 unavailable, 5 outcome of the last
 transaction unknown, 130 and 143 interrupted.";
 
-pub(in crate::cli) fn import(arguments: &Import) -> Result<(), Failure> {
+pub(crate) fn import(arguments: &Import) -> Result<(), Failure> {
     let Import { dry_run, review, connection, .. } = arguments;
     let (format, file) = (connection.format()?, read(arguments, &[])?);
     let remedies = &file.parsed.problems.remedies | &file.parsed.warnings.remedies;

@@ -1,17 +1,18 @@
 //! `confman promote`: copies the entries of one environment to the next.
 
+use confman_core::wire::PlanPromotion;
+use confman_plans::plan::{Pace, Wish, kind};
+
 use super::plan::{self, PlanOptions};
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::namespaces::below;
-use crate::cli::review::change::ReviewOptions;
-use crate::cli::review::staged::Purpose;
-use crate::cli::{Failure, output};
-use crate::plan::{Pace, Wish, kind};
-use crate::wire::PlanPromotion;
+use crate::connection::ConnectionOptions;
+use crate::namespaces::below;
+use crate::review::change::ReviewOptions;
+use crate::review::staged::Purpose;
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The namespace to copy from.
     from: String,
     /// The namespace to copy to.
@@ -42,7 +43,7 @@ Examples:
 
 Exit codes: 0 success, 1 not found, cancelled or aborted, 2 usage, 3 refused, 4 unavailable, 5 outcome unknown.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { from, to, keys, prune, plan: options, review, connection } = arguments;
     let format = connection.format()?;
     if from == to {

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Subcommand;
+use confman_client::{Client, Error, Survey};
+use confman_core::wire::{Group, Slug, SplitPreview};
 
-use crate::cli::Failure;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::output::{self, Cell, Listing, Tone, plain};
-use crate::client::{Client, Error, Survey};
-use crate::wire::{Group, Slug, SplitPreview};
+use crate::Failure;
+use crate::connection::ConnectionOptions;
+use crate::output::{self, Cell, Listing, Tone, plain};
 
 /// A dry run reads all changes in the history.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -20,7 +20,7 @@ const HEADING: &[&str] = &["GROUP", "STATE", "LEADER", "VOTERS", "DOWN", "ROUTES
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -91,7 +91,7 @@ enum Command {
     },
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);
@@ -239,7 +239,7 @@ async fn wait(client: &Client, mut group: Group, is_done: impl Fn(&Group) -> boo
 }
 
 /// A warning for each group that lacks its leader or a voter.
-pub(in crate::cli) fn warnings(groups: &[Group]) -> impl Iterator<Item = String> {
+pub(crate) fn warnings(groups: &[Group]) -> impl Iterator<Item = String> {
     let running = groups.iter().filter(|group| group.state != "preparing");
     let failing = running.filter(|group| group.leader.is_none() || !group.down.is_empty());
     failing.map(|group| format!("warning: {}", failures(group))).chain(too_small(groups))
@@ -251,7 +251,7 @@ fn failures(Group { group, leader, voters, down, .. }: &Group) -> String {
 }
 
 /// A warning for each group that survives no failure, and will keep fewer voters than group 0.
-pub(in crate::cli) fn too_small(groups: &[Group]) -> impl Iterator<Item = String> {
+pub(crate) fn too_small(groups: &[Group]) -> impl Iterator<Item = String> {
     let enough = groups.first().map_or(0, |main| main.voters.len().min(3));
     groups.iter().filter_map(move |Group { group, voters, target, .. }| {
         let count = target.as_ref().unwrap_or(voters).len();

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Subcommand;
+use confman_client::Client;
+use confman_core::wire::{AddMemberRequest, Formats, MemberChanged, ReplaceMemberRequest};
 
 use super::status;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::{Failure, output};
-use crate::client::Client;
-use crate::wire::{AddMemberRequest, Formats, MemberChanged, ReplaceMemberRequest};
+use crate::connection::ConnectionOptions;
+use crate::{Failure, output};
 
 /// A change may have to wait for a node to catch up. Nodes respond within 20 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -21,7 +21,7 @@ const ABSENT_POLLS_MAX: u32 = 10;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -117,7 +117,7 @@ struct Change {
     connection: ConnectionOptions,
 }
 
-pub(in crate::cli) fn run(arguments: Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: Arguments) -> Result<(), Failure> {
     match arguments.command {
         Command::Status(arguments) => status::run(&arguments),
         Command::Add { new: NewNode { id, peer, url }, learner, change: Change { force, connection } } => {

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use confman_client::Error;
+use confman_core::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Slug, Warning};
 use serde::Serialize;
 
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Screen, Tone, plain};
-use crate::client::Error;
-use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Slug, Warning};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Screen, Tone, plain};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     connection: ConnectionOptions,
 }
@@ -29,7 +29,7 @@ Examples:
 
 Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.connection.format()?;
     let cluster = arguments.connection.run(async |client| client.survey().await.map_err(failure))?.cluster;
     match format {
@@ -49,7 +49,7 @@ fn failure(error: Error) -> Failure {
 
 /// The JSON of the command. Its alarms include the warnings, so that a script has one list to check.
 #[derive(Serialize)]
-pub(in crate::cli) struct Status {
+pub(crate) struct Status {
     cluster: String,
     node: u64,
     nodes: Vec<ClusterNode>,
@@ -83,7 +83,7 @@ fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
     named.chain(cluster.warnings.iter().cloned())
 }
 
-pub(in crate::cli) fn describe(cluster: &Cluster, screen: Screen) -> String {
+pub(crate) fn describe(cluster: &Cluster, screen: Screen) -> String {
     let mut text = String::new();
     if screen.is_terminal() {
         text += &screen.paint(&format!("cluster {}\n\n", cluster.cluster), Tone::Plain);
@@ -173,7 +173,7 @@ fn row(node: &ClusterNode) -> Vec<Cell> {
 
 #[cfg(test)]
 mod tests {
-    use crate::base::ALARMS;
+    use confman_core::base::ALARMS;
 
     #[test]
     fn each_alarm_has_a_runbook() {

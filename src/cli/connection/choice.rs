@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 
 use super::target::ClusterChoice;
 use super::{ADDRESS, CA, CLIENT_CERT, CLIENT_KEY, ConnectionOptions, DEV, KEY, KEY_FILE, PROFILE, TlsFiles, read_key};
-use crate::cli::Failure;
-use crate::cli::access::profile::{self, Profile};
-use crate::cli::nodes::dev;
+use crate::Failure;
+use crate::access::profile::{self, Profile};
+use crate::nodes::dev;
 
 /// The default address of `confman serve`.
 const ADDRESS_DEFAULT: &str = "http://127.0.0.1:7400";
 
 /// What the options say, or what the variables say.
 #[derive(Clone, Default)]
-pub(in crate::cli) struct Source {
+pub(crate) struct Source {
     pub addresses: Vec<String>,
     pub dev: Option<PathBuf>,
     pub profile: Option<String>,
@@ -26,13 +26,13 @@ pub(in crate::cli) struct Source {
 
 /// An API key or a token.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Key {
+pub(crate) enum Key {
     Text(String),
     File(PathBuf),
 }
 
 /// The cluster and the identity of a command.
-pub(in crate::cli) struct Choice {
+pub(crate) struct Choice {
     pub cluster: ClusterChoice,
     pub addresses: Vec<String>,
     pub key: Option<Key>,
@@ -114,7 +114,7 @@ fn saved_profile(name: Option<&str>) -> Result<Option<ClusterChoice>, Failure> {
 }
 
 /// The cluster of the options, or else that of the variables, the working directory, or the last login.
-pub(in crate::cli) fn cluster(options: &Source, variables: &Source) -> Result<ClusterChoice, Failure> {
+pub(crate) fn cluster(options: &Source, variables: &Source) -> Result<ClusterChoice, Failure> {
     let named = if options.names_cluster() { options } else { variables };
     let found = match named.cluster()? {
         None if dev::is_cluster(Path::new(dev::FOLDER_DEFAULT)) => Some(ClusterChoice::Dev(dev::FOLDER_DEFAULT.into())),
@@ -125,12 +125,12 @@ pub(in crate::cli) fn cluster(options: &Source, variables: &Source) -> Result<Cl
 }
 
 /// The name of the profile that the options or the variables name, for commands that are about a profile.
-pub(in crate::cli) fn profile_name(option: Option<&str>) -> Option<String> {
+pub(crate) fn profile_name(option: Option<&str>) -> Option<String> {
     option.map(str::to_owned).or_else(|| super::variable(PROFILE))
 }
 
 /// The cluster and the identity.
-pub(in crate::cli) fn choose(options: &Source, variables: &Source) -> Result<Choice, Failure> {
+pub(crate) fn choose(options: &Source, variables: &Source) -> Result<Choice, Failure> {
     let cluster = cluster(options, variables)?;
     let saved = Source::saved_with(&cluster)?;
     Ok(with_identity(cluster, options, variables, &saved))

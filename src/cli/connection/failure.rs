@@ -3,16 +3,16 @@
 //! The advice follows from the slug and the members of a problem. It may name options that only some commands have, each
 //! in a sentence of its own: see `help/advice.rs`.
 
-use crate::cli::Failure;
-use crate::cli::access::sso;
-use crate::cli::review::policy;
-use crate::client::{Error, Refusal};
-use crate::real;
-use crate::wire::{Problem, Slug, Violation};
+use confman_client::{Error, Refusal};
+use confman_core::wire::{Problem, Slug, Violation};
+
+use crate::Failure;
+use crate::access::sso;
+use crate::review::policy;
 
 impl Failure {
     /// Like `Failure::from`, but a 404 has exit code 1.
-    pub(in crate::cli) fn of_resource(error: Error) -> Failure {
+    pub(crate) fn of_resource(error: Error) -> Failure {
         let is_missing = error.slug() == Some(Slug::NotFound);
         let failure = Failure::from(error);
         if is_missing { Failure::not_found(failure.what) } else { failure }
@@ -87,7 +87,7 @@ fn advice(error: &Error) -> Option<String> {
         Error::Refused(Refusal { problem: Some(problem), .. }) => return advice_for(problem),
         // These three texts are of this process, not of a node.
         Error::Unavailable { why } if why.contains(sso::PROVIDER_IS_DOWN) => sso::PROVIDER_ADVICE,
-        Error::Unavailable { why } if why.contains(real::UNKNOWN_AUTHORITY) => {
+        Error::Unavailable { why } if why.contains(confman_real::UNKNOWN_AUTHORITY) => {
             "Name the file with the authority of the cluster with --ca or CONFMAN_CA"
         }
         Error::Unavailable { why } if why.contains("certificate") => "Nothing was changed",

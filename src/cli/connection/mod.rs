@@ -11,17 +11,17 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use clap::ValueEnum;
+use confman_client::{Client, ClientConfig, Consistency};
+use confman_core::config::parse_duration;
+use confman_real::{ClientTls, TlsOptions};
 use futures_util::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 
 use self::choice::{Choice, Key, Source};
 use self::target::{ClusterChoice, Target};
-use crate::cli::access::profile::Profile;
-use crate::cli::access::sso::Renewer;
-use crate::cli::{Failure, input, output};
-use crate::client::{Client, ClientConfig, Consistency};
-use crate::config::parse_duration;
-use crate::real::{self, ClientTls, TlsOptions};
+use crate::access::profile::Profile;
+use crate::access::sso::Renewer;
+use crate::{Failure, input, output};
 
 /// Environment variables for the options of client commands. An empty variable counts as unset.
 pub(super) const VARIABLES: &[&str] = &[
@@ -35,8 +35,8 @@ pub(super) const VARIABLES: &[&str] = &[
     PROFILE,
     TIMEOUT,
     OUTPUT,
-    real::instance::NAME,
-    real::instance::LABELS,
+    confman_real::instance::NAME,
+    confman_real::instance::LABELS,
 ];
 pub(super) const ADDRESS: &str = "CONFMAN_ADDRESS";
 const KEY: &str = "CONFMAN_KEY";
@@ -190,7 +190,8 @@ fn run_boxed<'a>(
     }
     let system = |error: std::io::Error| Failure::unavailable(format!("cannot start the client: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(system)?;
-    let host = if tls.is_empty() { real::client_host() } else { real::client_host_with_tls(&tls.options()) };
+    let host =
+        if tls.is_empty() { confman_real::client_host() } else { confman_real::client_host_with_tls(&tls.options()) };
     let host = host.map_err(|error| match error.kind() {
         ErrorKind::InvalidInput => Failure::invalid(error.to_string()),
         _ => system(error),
@@ -399,7 +400,7 @@ impl ConnectionOptions {
     pub fn run_change<T>(&self, work: impl AsyncFnOnce(Client) -> Result<T, Failure>) -> Result<T, Failure> {
         self.run(async |client| {
             if client.given_addresses().len() > 1
-                && let Err(unavailable @ crate::client::Error::Unavailable { .. }) = client.me().await
+                && let Err(unavailable @ confman_client::Error::Unavailable { .. }) = client.me().await
             {
                 return Err(unavailable.into());
             }
@@ -484,7 +485,7 @@ fn read_key(file: &Path) -> Result<String, Failure> {
 }
 
 /// Prints what the nodes have said about the writes and dry runs since the last call.
-pub(in crate::cli) fn print_warnings(client: &Client) {
+pub(crate) fn print_warnings(client: &Client) {
     for warning in &client.take_warnings() {
         output::note(&format!("warning: {warning}"));
     }

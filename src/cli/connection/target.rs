@@ -4,18 +4,18 @@ use std::fmt;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
-use crate::cli::access::profile::{self, Profile};
-use crate::cli::output;
+use crate::access::profile::{self, Profile};
+use crate::output;
 
 /// The cluster of a command.
-pub(in crate::cli) struct Target {
+pub(crate) struct Target {
     choice: ClusterChoice,
     /// The profile of the last login, if the working directory alone has overridden it.
     hidden_login: Option<String>,
 }
 
 #[derive(Clone)]
-pub(in crate::cli) enum ClusterChoice {
+pub(crate) enum ClusterChoice {
     Addresses(Vec<String>),
     /// The folder of a `confman dev` cluster.
     Dev(PathBuf),

@@ -1,12 +1,12 @@
 //! `confman erase`.
 
-use crate::cli::Failure;
-use crate::cli::connection::WriteOptions;
-use crate::cli::terminal::output;
+use crate::Failure;
+use crate::connection::WriteOptions;
+use crate::terminal::output;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The namespace.
     namespace: String,
     /// The key.
@@ -29,7 +29,7 @@ Examples:
 
 Exit codes: 0 success, 1 not found or cancelled, 2 usage, 3 refused, 4 unavailable (run it again), 5 outcome unknown.";
 
-pub(in crate::cli) fn run(Arguments { namespace, key, yes, options }: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(Arguments { namespace, key, yes, options }: &Arguments) -> Result<(), Failure> {
     let format = options.format()?;
     let erase = |is_dry_run| {
         options.run(async |client| client.erase(namespace, key, is_dry_run).await.map_err(Failure::of_resource))

@@ -2,28 +2,31 @@
 
 use std::cell::RefCell;
 
+use confman_client::{Client, Deleted, Error, RolledBack, Written};
+use confman_core::wire::{
+    DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Restore, Slug, TxnOp, TxnRequest, ValueType,
+};
+use confman_plans::plan::{Pace, Wish, kind};
+
 use super::warnings::Warnings;
 use super::{details, for_output, inheriting, masked, not_found, print_deleted};
-use crate::cli::Failure;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::bulk::plan::{self, PlanOptions};
-use crate::cli::connection::{ConnectionOptions, WriteOptions};
-use crate::cli::namespaces::below;
-use crate::cli::output::{self, Cell, Listing, Screen, plain};
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::{self, Purpose, WayBack};
-use crate::cli::terminal::diff::section;
-use crate::cli::terminal::times;
-use crate::client::{Client, Deleted, Error, RolledBack, Written};
-use crate::plan::{Pace, Wish, kind};
-use crate::wire::{DiffItem, Entry, HistoryItem, NewValue, PlanRollback, Restore, Slug, TxnOp, TxnRequest, ValueType};
+use crate::Failure;
+use crate::bulk::plan::notes::{self, Files};
+use crate::bulk::plan::{self, PlanOptions};
+use crate::connection::{ConnectionOptions, WriteOptions};
+use crate::namespaces::below;
+use crate::output::{self, Cell, Listing, Screen, plain};
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged::{self, Purpose, WayBack};
+use crate::terminal::diff::section;
+use crate::terminal::times;
 
 /// The exit code if no node responds.
 const UNAVAILABLE: u8 = 4;
 
 #[derive(clap::Args)]
 #[command(after_help = HISTORY_EXAMPLES)]
-pub(in crate::cli) struct History {
+pub(crate) struct History {
     /// The namespace.
     namespace: String,
     /// The key.
@@ -47,7 +50,7 @@ Exit codes: 0 success, 1 not found (the key was never set), 2 usage, 3 refused, 
 
 #[derive(clap::Args)]
 #[command(after_help = DIFF_EXAMPLES)]
-pub(in crate::cli) struct Diff {
+pub(crate) struct Diff {
     /// The namespace.
     namespace: String,
     /// Another namespace. The first one is then shown as before, and this one as after.
@@ -79,7 +82,7 @@ Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable, 6 the requested histor
 
 #[derive(clap::Args)]
 #[command(after_help = ROLLBACK_EXAMPLES)]
-pub(in crate::cli) struct Rollback {
+pub(crate) struct Rollback {
     /// The namespace.
     namespace: String,
     /// The key.
@@ -115,7 +118,7 @@ Examples:
 Exit codes: 0 success, 1 revision not found or rollout aborted, 2 usage, 3 refused, 4 unavailable (nothing was written),
 5 outcome unknown, 6 the requested history is no longer kept.";
 
-pub(in crate::cli) fn history(arguments: &History) -> Result<(), Failure> {
+pub(crate) fn history(arguments: &History) -> Result<(), Failure> {
     let History { namespace, key, limit, connection } = arguments;
     let format = connection.format()?;
     let mut listing = Listing::new(format, &["REVISION", "TIME", "BY", "ACTION", "TYPE", "VERSION", "VALUE"]);
@@ -169,7 +172,7 @@ impl LineChanges {
 
 const DIFF_COLUMNS: &[&str] = &["CHANGE", "KEY", "BEFORE", "AFTER"];
 
-pub(in crate::cli) fn diff_row(item: DiffItem) -> Vec<Cell> {
+pub(crate) fn diff_row(item: DiffItem) -> Vec<Cell> {
     let change = format!("{:?}", item.change).to_lowercase();
     let details = |entry: &Option<Entry>| entry.as_ref().map(details).unwrap_or_default();
     let differ = details(&item.before) != details(&item.after);
@@ -199,7 +202,7 @@ fn compared_row(item: DiffItem) -> Vec<Cell> {
     row
 }
 
-pub(in crate::cli) fn diff(arguments: &Diff) -> Result<(), Failure> {
+pub(crate) fn diff(arguments: &Diff) -> Result<(), Failure> {
     let Diff { namespace, other, from, effective, to, connection } = arguments;
     let (format, from, to) =
         (connection.format()?, from.as_deref().unwrap_or_default(), to.as_deref().unwrap_or_default());
@@ -274,7 +277,7 @@ fn rollback_all(arguments: &Rollback, to: &str) -> Result<(), Failure> {
     })
 }
 
-pub(in crate::cli) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
+pub(crate) fn rollback(arguments: &Rollback) -> Result<(), Failure> {
     let Rollback { namespace, key, revision, to, review, options, .. } = arguments;
     let (Some(key), Some(revision)) = (key, revision) else {
         return rollback_all(arguments, to.as_deref().unwrap_or_default());

@@ -10,19 +10,19 @@ pub(super) mod set;
 pub(super) mod txn;
 pub(super) mod warnings;
 
+use confman_client::{Client, Deleted, Page};
+use confman_core::wire::{Entry, FullEntry, TxnOp};
 use serde_json::json;
 
 use self::warnings::Warnings;
-use crate::cli::Failure;
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::connection::{Format, ReadOptions, WriteOptions};
-use crate::cli::namespaces::below;
-use crate::cli::output::{self, Listing, Screen, plain};
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged;
-use crate::cli::terminal::times;
-use crate::client::{Client, Deleted, Page};
-use crate::wire::{Entry, FullEntry, TxnOp};
+use crate::Failure;
+use crate::bulk::plan::consent::WarningOptions;
+use crate::connection::{Format, ReadOptions, WriteOptions};
+use crate::namespaces::below;
+use crate::output::{self, Listing, Screen, plain};
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged;
+use crate::terminal::times;
 
 #[derive(clap::Args)]
 #[command(after_help = GET_EXAMPLES)]

@@ -1,8 +1,8 @@
 //! The label `nested.joined` for `confman set`, on a key without a separator. The cluster derives that of other keys.
 
-use crate::model::nesting::has_separator;
-use crate::wire::nesting::{label_in, with_label};
-use crate::wire::{Entry, Labels, Variables};
+use confman_core::model::nesting::has_separator;
+use confman_core::wire::nesting::{label_in, with_label};
+use confman_core::wire::{Entry, Labels, Variables};
 
 /// The labels of the request. If the cluster derives the label, they are those given, so a repeat has the same body.
 pub(super) fn labels_to_send(key: &str, given: Option<Labels>, effective: Option<&Entry>) -> Option<Labels> {

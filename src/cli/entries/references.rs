@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Mutex;
 
-use crate::cli::output;
-use crate::model::references::syntax::references_in;
-use crate::wire::{Entry, ValueType};
+use confman_core::model::references::syntax::references_in;
+use confman_core::wire::{Entry, ValueType};
+
+use crate::output;
 
 /// A note names this many references of an entry.
 const NAMED_MAX: usize = 10;
@@ -14,7 +15,7 @@ const NAMED_MAX: usize = 10;
 static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Names the references in the `json` and `yaml` values of resolved entries.
-pub(in crate::cli) fn note_left<'a>(entries: impl IntoIterator<Item = &'a Entry>) {
+pub(crate) fn note_left<'a>(entries: impl IntoIterator<Item = &'a Entry>) {
     for note in entries.into_iter().filter_map(note_of) {
         let is_new = PRINTED.lock().expect("no holder of this lock can panic").insert(note.clone());
         if is_new {

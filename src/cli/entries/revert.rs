@@ -2,24 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::LogId;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::bulk::plan::{self, Made, PlanOptions};
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::{self, Purpose};
-use crate::cli::terminal::names;
-use crate::cli::terminal::times;
-use crate::cli::{Failure, output};
-use crate::client::{ChangeAction, Client};
-use crate::plan::{Pace, Plan, Revert, Wish, kind};
-use crate::wire::{AuditEvent, ChangeRequest, ChangeState, PlanNote};
+use confman_client::{ChangeAction, Client};
+use confman_core::base::LogId;
+use confman_core::wire::{AuditEvent, ChangeRequest, ChangeState, PlanNote};
+use confman_plans::plan::{Pace, Plan, Revert, Wish, kind};
+
+use crate::bulk::plan::notes::{self, Files};
+use crate::bulk::plan::{self, Made, PlanOptions};
+use crate::connection::{ConnectionOptions, Format};
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged::{self, Purpose};
+use crate::terminal::{names, times};
+use crate::{Failure, output};
 
 const SECRETS_NAMED_MAX: usize = 5;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// A revision, like 5:42. Several make one plan.
     #[arg(value_name = "REVISION", required = true, value_delimiter = ',', value_parser = revision)]
     revisions: Vec<LogId>,
@@ -62,7 +62,7 @@ fn revision(text: &str) -> Result<LogId, String> {
     })
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { revisions, secrets, namespace, plan: options, review, connection } = arguments;
     let format = connection.format()?;
     let revert = Revert {

@@ -1,13 +1,14 @@
 //! `confman search`.
 
-use crate::cli::Failure;
-use crate::cli::connection::ReadOptions;
-use crate::cli::output::{Listing, plain};
-use crate::wire::SearchItem;
+use confman_core::wire::SearchItem;
+
+use crate::Failure;
+use crate::connection::ReadOptions;
+use crate::output::{Listing, plain};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The text. No character has a special meaning.
     text: String,
     /// Maximum number of entries to show [default: all].
@@ -27,7 +28,7 @@ Examples:
 
 Exit codes: 0 success (also without a match), 2 usage, 3 refused, 4 unavailable.";
 
-pub(in crate::cli) fn run(Arguments { text, limit, options }: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(Arguments { text, limit, options }: &Arguments) -> Result<(), Failure> {
     let mut listing = Listing::new(options.format()?, &["NAMESPACE", "KEY", "MATCH"]);
     let row = |item: SearchItem| [item.namespace, item.key, item.matching].map(plain).to_vec();
     options.run(async |client| listing.print_pages(client.search(text), *limit, row, Failure::from).await)?;

@@ -5,23 +5,25 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use confman_client::{Client, Error};
+use confman_core::wire::nesting::LABEL as NESTING_LABEL;
+use confman_core::wire::{
+    ChangeRequest, DraftRequest, Entry, FullEntry, Labels, NewValue, TxnOp, TxnRequest, ValueType,
+};
+use confman_plans::plan::{Overridden, Typing, enclosing_keys};
 
 use super::warnings::Warnings;
 use super::{nesting, not_found};
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::connection::WriteOptions;
-use crate::cli::input::InputOptions;
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged;
-use crate::cli::{Failure, output};
-use crate::client::{Client, Error};
-use crate::plan::{Overridden, Typing, enclosing_keys};
-use crate::wire::nesting::LABEL as NESTING_LABEL;
-use crate::wire::{ChangeRequest, DraftRequest, Entry, FullEntry, Labels, NewValue, TxnOp, TxnRequest, ValueType};
+use crate::bulk::plan::consent::WarningOptions;
+use crate::connection::WriteOptions;
+use crate::input::InputOptions;
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged;
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Set {
+pub(crate) struct Set {
     /// The namespace. It is created if it does not exist.
     namespace: String,
     /// The key.
@@ -82,7 +84,7 @@ impl Set {
                 Ok((self.input.file(file).map_err(|error| cannot(&file.display().to_string(), error))?, true))
             }
             (None | Some("-"), _) if self.secret && io::stdin().is_terminal() => {
-                Ok((crate::cli::terminal::secret::prompt("Secret value: ")?, false))
+                Ok((crate::terminal::secret::prompt("Secret value: ")?, false))
             }
             (None | Some("-"), _) => Ok((self.input.stdin_of_request()?, true)),
             (Some(_), _) if self.secret => {
@@ -183,7 +185,7 @@ fn misfit(Set { namespace, key, .. }: &Set, value_type: ValueType) -> Failure {
         .advise(format!("Nothing was written. Give {valid}, or change the type with --type string"))
 }
 
-pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Set) -> Result<(), Failure> {
     let Set { namespace, key, review, options, .. } = arguments;
     let format = options.format()?;
     let input = Input::read(arguments)?;
@@ -216,7 +218,7 @@ pub(in crate::cli) fn run(arguments: &Set) -> Result<(), Failure> {
 }
 
 /// Adds a tip to the usage error of `confman set web PORT=80`.
-pub(in crate::cli) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
+pub(crate) fn with_tip(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
     let is_set = arguments.get(1).is_some_and(|command| command == "set");
     let is_miscounted = matches!(error.kind(), ErrorKind::MissingRequiredArgument | ErrorKind::UnknownArgument);
     let mut words = arguments.iter().skip(2).filter_map(|word| word.to_str());

@@ -1,18 +1,19 @@
 //! `confman txn`.
 
+use confman_client::Client;
+use confman_core::wire::{self, TxnOutcome, TxnRequest};
+
 use super::warnings::Warnings;
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::connection::{Format, WriteOptions};
-use crate::cli::input::InputOptions;
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged;
-use crate::cli::{Failure, output};
-use crate::client::Client;
-use crate::wire::{self, TxnOutcome, TxnRequest};
+use crate::bulk::plan::consent::WarningOptions;
+use crate::connection::{Format, WriteOptions};
+use crate::input::InputOptions;
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged;
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// A file with the transaction in JSON, or - for standard input.
     file: String,
     #[command(flatten)]
@@ -39,7 +40,7 @@ Exit codes: 0 success, 1 rollout aborted, 2 usage, 3 refused (for example, a com
 (nothing was changed), 5 outcome unknown (read the entries before you try again).";
 
 /// Reads a transaction from a file, or from standard input if the name is `-`.
-pub(in crate::cli) fn read(file: &str, input: &InputOptions) -> Result<TxnRequest, Failure> {
+pub(crate) fn read(file: &str, input: &InputOptions) -> Result<TxnRequest, Failure> {
     let text = match file {
         "-" => input.stdin_of_request()?,
         file => input.file(file.as_ref()).map_err(|error| Failure::invalid(format!("cannot read {file}: {error}")))?,
@@ -55,7 +56,7 @@ async fn check(client: &Client, txn: &mut TxnRequest, options: &WarningOptions) 
     warnings.pass(options, Some("Add \"secret\":true to store a value encrypted"))
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { file, input, warnings, review, options } = arguments;
     let format = options.format()?;
     let mut txn = read(file, input)?;

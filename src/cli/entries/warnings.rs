@@ -1,13 +1,14 @@
 //! The warnings of `set`, `delete`, `txn`, `rollback` and a draft. They are found before the write, and may stop it.
 
-use crate::cli::Failure;
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::client::{Client, Error};
-use crate::plan::{self, Excerpt, Secrets, kind};
-use crate::wire::{NewValue, PlanNote, TxnOp};
+use confman_client::{Client, Error};
+use confman_core::wire::{NewValue, PlanNote, TxnOp};
+use confman_plans::plan::{self, Excerpt, Secrets, kind};
 
-pub(in crate::cli) struct Warnings(Vec<PlanNote>);
+use crate::Failure;
+use crate::bulk::plan::consent::WarningOptions;
+use crate::bulk::plan::notes::{self, Files};
+
+pub(crate) struct Warnings(Vec<PlanNote>);
 
 impl From<Vec<PlanNote>> for Warnings {
     fn from(mut all: Vec<PlanNote>) -> Warnings {

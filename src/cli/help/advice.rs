@@ -5,11 +5,11 @@
 
 use clap::{ArgMatches, Command};
 
-use crate::cli::Failure;
+use crate::Failure;
 
 impl Failure {
     /// Leaves out the advice that the command of this command line cannot follow.
-    pub(in crate::cli) fn for_command_line(self, program: &Command, matches: &ArgMatches) -> Failure {
+    pub(crate) fn for_command_line(self, program: &Command, matches: &ArgMatches) -> Failure {
         match matches.subcommand().and_then(|(name, below)| Some((program.find_subcommand(name)?, below))) {
             Some((command, below)) => self.for_command_line(command, below),
             None => self.with_time_of_day(program, matches).for_command(program),
@@ -34,12 +34,12 @@ fn options(text: &str) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use clap::CommandFactory;
+    use confman_client::{Error, Refusal};
+    use confman_core::wire::{Problem, Slug};
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::cli::Arguments;
-    use crate::client::{Error, Refusal};
-    use crate::wire::{Problem, Slug};
+    use crate::Arguments;
 
     fn refused(slug: Slug, detail: &str, members: Value) -> Error {
         let Value::Object(members) = members else { panic!("members are an object") };
@@ -51,7 +51,7 @@ mod tests {
     fn no_command_advises_an_option_that_it_lacks() {
         let members = json!({ "policy": "prod", "ifForced": "does it anyway" });
         let mut errors = Vec::from_iter(Slug::ALL.iter().map(|slug| refused(*slug, "no", members.clone())));
-        let whys = ["no leader", crate::real::UNKNOWN_AUTHORITY];
+        let whys = ["no leader", confman_real::UNKNOWN_AUTHORITY];
         errors.extend(whys.map(|why| Error::Unavailable { why: why.to_owned() }));
         let program = Arguments::command();
         let mut commands = vec![&program];

@@ -3,11 +3,11 @@
 use clap::CommandFactory;
 use clap_complete::Shell;
 
-use crate::cli::{Failure, output};
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The shell.
     shell: Shell,
 }
@@ -18,8 +18,8 @@ Examples:
   confman completions zsh > \"${fpath[1]}/_confman\"
   confman completions fish > ~/.config/fish/completions/confman.fish";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(arguments.shell, &mut crate::cli::Arguments::command(), "confman", &mut script);
+    clap_complete::generate(arguments.shell, &mut crate::Arguments::command(), "confman", &mut script);
     output::print(&String::from_utf8_lossy(&script))
 }

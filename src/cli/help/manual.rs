@@ -34,7 +34,7 @@ pub(super) fn page_of(command: &str) -> Option<&'static str> {
 }
 
 /// Ends the help of each command with its page. A subcommand without one has that of its command.
-pub(in crate::cli) fn with_manual(program: Command) -> Command {
+pub(crate) fn with_manual(program: Command) -> Command {
     program.mut_subcommands(|command| match page_of(command.get_name()) {
         Some(page) => {
             let name = command.get_name().to_owned();

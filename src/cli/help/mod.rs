@@ -102,7 +102,7 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::cli::Arguments;
+    use crate::Arguments;
 
     #[test]
     fn the_help_shows_each_command_once_under_its_heading() {

@@ -6,7 +6,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use super::HEADINGS;
 use super::manual::page_of;
-use crate::cli::Arguments;
+use crate::Arguments;
 
 const HEAD: &str = "\
 # Commands

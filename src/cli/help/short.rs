@@ -11,7 +11,7 @@ use super::{HEADINGS, after_help};
 const LINES_MAX: usize = 24;
 
 /// The short help of the command that these words name, if they ask for it. `program` has its examples.
-pub(in crate::cli) fn for_words(mut program: Command, words: &[OsString]) -> Option<StyledStr> {
+pub(crate) fn for_words(mut program: Command, words: &[OsString]) -> Option<StyledStr> {
     let mut options = words.iter().take_while(|word| *word != "--");
     options.find(|word| *word == "-h" || *word == "--help").filter(|word| *word == "-h")?;
     // Building gives each command its full name.
@@ -88,8 +88,8 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::cli::Arguments;
-    use crate::cli::help::with_examples;
+    use crate::Arguments;
+    use crate::help::with_examples;
 
     fn help(words: &[&str]) -> Option<String> {
         let words = Vec::from_iter(["confman"].iter().chain(words).map(OsString::from));

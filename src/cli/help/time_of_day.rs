@@ -1,11 +1,11 @@
 //! A bare `19:16` is a revision. If a command cannot find that, its user has probably meant a time of day.
 
 use clap::{Arg, ArgMatches, Command};
+use confman_core::base::LogId;
+use confman_core::wire::Slug;
 
-use crate::base::LogId;
-use crate::cli::terminal::times;
-use crate::cli::{Failure, NOT_FOUND};
-use crate::wire::Slug;
+use crate::terminal::times;
+use crate::{Failure, NOT_FOUND};
 
 /// With these words, nodes of all versions begin to guess why a revision is unknown.
 const GUESS: &str = ": a backup was restored since";

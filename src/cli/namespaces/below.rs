@@ -1,14 +1,15 @@
 //! For grants, policies and hooks, a name covers the namespaces below it. For most commands it does not, so an empty
 //! result must not read as "there is nothing".
 
-use crate::cli::{Failure, NOT_FOUND, output};
-use crate::client::Client;
+use confman_client::Client;
+
+use crate::{Failure, NOT_FOUND, output};
 
 /// The number of namespaces in the note.
 const NAMED_MAX: usize = 3;
 
 /// Names the namespaces below this one that the key may read, if there are any. An error does not fail the command.
-pub(in crate::cli) async fn note(client: &Client, namespace: &str) {
+pub(crate) async fn note(client: &Client, namespace: &str) {
     let mut pages = client.namespaces(&format!("{namespace}/")).with_page_size(NAMED_MAX + 1);
     let mut names = Vec::new();
     while names.len() <= NAMED_MAX {
@@ -28,7 +29,7 @@ pub(in crate::cli) async fn note(client: &Client, namespace: &str) {
 }
 
 /// Prints the [`note`] if the result is "not found".
-pub(in crate::cli) async fn note_if_missing<T>(
+pub(crate) async fn note_if_missing<T>(
     client: &Client,
     namespace: &str,
     result: Result<T, Failure>,

@@ -4,18 +4,18 @@ pub(super) mod below;
 pub(super) mod quota;
 
 use clap::Subcommand;
+use confman_client::{Client, Deleted, Error, Written};
+use confman_core::wire::{Namespace, NamespaceSettings, Slug};
+use confman_plans::plan::{Pace, Unplanned, Wish};
 use serde_json::json;
 
-use crate::cli::Failure;
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::bulk::plan::{self, Made, PlanOptions};
-use crate::cli::connection::{ConnectionOptions, Format, ReadOptions};
-use crate::cli::output::{self, Cell, Listing, Screen, plain};
-use crate::cli::review::change::ReviewOptions;
-use crate::cli::review::staged::Purpose;
-use crate::client::{Client, Deleted, Error, Written};
-use crate::plan::{Pace, Unplanned, Wish};
-use crate::wire::{Namespace, NamespaceSettings, Slug};
+use crate::Failure;
+use crate::bulk::plan::consent::WarningOptions;
+use crate::bulk::plan::{self, Made, PlanOptions};
+use crate::connection::{ConnectionOptions, Format, ReadOptions};
+use crate::output::{self, Cell, Listing, Screen, plain};
+use crate::review::change::ReviewOptions;
+use crate::review::staged::Purpose;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -168,7 +168,7 @@ async fn check_parents(
     parents: &[String],
     options: &WarningOptions,
 ) -> Result<bool, Failure> {
-    match crate::plan::make(client, Wish::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
+    match confman_plans::plan::make(client, Wish::Parents(namespace.to_owned(), parents.to_vec()), Pace::Atomic).await {
         Ok(plan) if plan.notes.problems.is_empty() => {
             options.check(&plan.notes.warnings)?;
             Ok(!plan.effects_of_parents(namespace).is_empty())

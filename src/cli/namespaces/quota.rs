@@ -1,17 +1,17 @@
 //! `confman quota`.
 
 use clap::Subcommand;
+use confman_core::config::parse_bytes;
+use confman_core::wire::{Quota, SetQuotaRequest};
 use serde_json::json;
 
-use crate::cli::Failure;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::output::{self, Cell, Listing, Screen, plain};
-use crate::config::parse_bytes;
-use crate::wire::{Quota, SetQuotaRequest};
+use crate::Failure;
+use crate::connection::ConnectionOptions;
+use crate::output::{self, Cell, Listing, Screen, plain};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -65,7 +65,7 @@ fn size(text: &str) -> Result<u64, String> {
     parse_bytes(text).ok_or_else(|| "use a number of bytes, KiB, MiB or GiB, like 50MiB".to_owned())
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::{CommandFactory, Subcommand};
+use confman_core::config::{self, ConfigError, Loaded, NodeConfig, Sources};
 use unicode_width::UnicodeWidthStr;
 
 use super::serve::Tls;
 use super::{init, logging, nearby};
-use crate::cli::access::keyring;
-use crate::cli::{Failure, connection, input, output};
-use crate::config::{self, ConfigError, Loaded, NodeConfig, Sources};
+use crate::access::keyring;
+use crate::{Failure, connection, input, output};
 
 /// The configuration options of `serve` and `config check`.
 #[derive(clap::Args, Clone)]
-pub(in crate::cli) struct ConfigArguments {
+pub(crate) struct ConfigArguments {
     /// The node's configuration file.
     #[arg(long, value_name = "FILE", env = "CONFMAN_CONFIG")]
     pub config: PathBuf,
@@ -64,7 +64,7 @@ impl ConfigArguments {
 }
 
 /// Reads a configuration file, without environment variables and options.
-pub(in crate::cli) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
+pub(crate) fn read_config(path: &Path) -> Result<NodeConfig, Failure> {
     config::parse(path, &read_file(path)?, &input::file).map_err(invalid)
 }
 
@@ -83,7 +83,7 @@ fn read_file(path: &Path) -> Result<String, Failure> {
 /// options.
 fn environment() -> Vec<(String, String)> {
     let mut own: BTreeSet<String> = connection::VARIABLES.iter().map(|name| (*name).to_owned()).collect();
-    collect_variables(&crate::cli::Arguments::command(), &mut own);
+    collect_variables(&crate::Arguments::command(), &mut own);
     let text = |text: std::ffi::OsString| text.to_string_lossy().into_owned();
     let all = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
     let mut environment: Vec<_> = all.filter(|(name, _)| name.starts_with("CONFMAN_") && !own.contains(name)).collect();
@@ -99,7 +99,7 @@ fn collect_variables(command: &clap::Command, own: &mut BTreeSet<String>) {
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -120,7 +120,7 @@ enum Command {
     Reference,
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::Check(arguments) => {
             let loaded = arguments.load()?;
@@ -181,12 +181,13 @@ fn describe(loaded: &Loaded) -> String {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::config::SETTINGS;
+
     use super::*;
-    use crate::config::SETTINGS;
 
     #[test]
     fn serve_has_the_flags_in_the_table_of_settings() {
-        let command = crate::cli::Arguments::command();
+        let command = crate::Arguments::command();
         let serve = command.find_subcommand("serve").expect("serve is a command");
         let mut flags: Vec<String> = serve
             .get_arguments()

@@ -3,15 +3,15 @@
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
+use confman_core::config::LOG_DEFAULT;
+use confman_real::output::{OutputHealth, STDERR};
+use confman_server::node::{Journal, Metrics, Trouble};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
 use super::journal::WarningLayer;
-use crate::cli::{Failure, detached};
-use crate::config::LOG_DEFAULT;
-use crate::node::{Journal, Metrics, Trouble};
-use crate::real::output::{OutputHealth, STDERR};
+use crate::{Failure, detached};
 
 /// How long a node has a warning after it has dropped a line.
 const WARN_AFTER_DROP: Duration = Duration::from_secs(60);
@@ -41,7 +41,7 @@ impl io::Write for Queue {
 
 /// From now on, nothing waits for stderr. Call it before anything can fail.
 pub(super) fn detach() -> Result<(), Failure> {
-    detached::start_stderr(|lines| crate::warn!(lines, "dropped log lines that could not be written"))
+    detached::start_stderr(|lines| tracing::warn!(lines, "dropped log lines that could not be written"))
 }
 
 /// Starts logging. Must be called only once.
@@ -98,7 +98,18 @@ pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {
         Err(_) => log.to_owned(),
     };
     let cannot = |error| Failure::invalid(format!("invalid log filter {text:?}: {error}"));
-    EnvFilter::try_new(&text).map_err(cannot)
+    let directives: Vec<String> = text.split(',').flat_map(in_each_crate).collect();
+    EnvFilter::try_new(directives.join(",")).map_err(cannot)
+}
+
+/// An operator names a module without its crate: `confman::raft` stands for `confman_consensus::raft`, and
+/// `confman::real` for the crate `confman_real`.
+fn in_each_crate(directive: &str) -> Vec<String> {
+    const CRATES: [&str; 7] = ["", "core::", "plans::", "storage::", "consensus::", "service::", "server::"];
+    match directive.trim().strip_prefix("confman::") {
+        Some(module) => CRATES.iter().map(|name| format!("confman_{name}{module}")).collect(),
+        None => vec![directive.to_owned()],
+    }
 }
 
 #[cfg(test)]

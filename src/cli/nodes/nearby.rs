@@ -6,13 +6,13 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use confman_core::config::NodeConfig;
+use confman_server::node::identity::{self, IdentityContent};
+use confman_server::node::restore;
+
 use super::dev;
-use crate::cli::backups::offline;
-use crate::cli::{Failure, input};
-use crate::config::NodeConfig;
-use crate::node::identity::{self, IdentityContent};
-use crate::node::restore;
-use crate::real;
+use crate::backups::offline;
+use crate::{Failure, input};
 
 /// The data directory of `confman init` and of the packages.
 const DATA_DIR_USUAL: &str = "/var/lib/confman";
@@ -103,7 +103,7 @@ pub(super) fn owner(folder: &Path) -> Option<IdentityContent> {
     if !folder.join("identity").is_file() {
         return None;
     }
-    offline::block_on(identity::look(&*real::read_only_folder(folder))).ok()?.ok()?
+    offline::block_on(identity::look(&*confman_real::read_only_folder(folder))).ok()?.ok()?
 }
 
 /// Whether this is the data directory of a node, or one that was restored.

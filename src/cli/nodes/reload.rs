@@ -4,6 +4,9 @@
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 
+use confman_core::config::Loaded;
+use confman_real::{Detached, PortTls, STUCK_AFTER};
+use confman_server::node::{MasterKeys, Metrics, Node, Trouble};
 use futures_util::future::{Either, select};
 use tokio::time::timeout;
 
@@ -11,12 +14,9 @@ use super::configuration::ConfigArguments;
 use super::journal;
 use super::logging::Logging;
 use super::serve::Tls;
-use crate::cli::Failure;
-use crate::cli::access::keyring;
-use crate::cli::signals::{Request, Signals};
-use crate::config::Loaded;
-use crate::node::{MasterKeys, Metrics, Node, Trouble};
-use crate::real::{Detached, PortTls, STUCK_AFTER};
+use crate::Failure;
+use crate::access::keyring;
+use crate::signals::{Request, Signals};
 
 /// The configuration of the running node, and how to reload it.
 pub(super) struct Reloader<'a> {
@@ -52,7 +52,7 @@ impl<'a> Reloader<'a> {
         self.is_due = read.is_err();
         let keys = read.unwrap_or_else(|_| Err("reading secrets.keyFile hangs".to_owned()));
         keys.unwrap_or_else(|why| {
-            crate::warn!(why, "starting without master keys, and so without secrets");
+            tracing::warn!(why, "starting without master keys, and so without secrets");
             self.report(Some(why));
             MasterKeys::default()
         })
@@ -85,7 +85,7 @@ impl<'a> Reloader<'a> {
         let loaded = match loaded.and_then(|loaded| self.logging.change(&loaded.log).map(|()| loaded)) {
             Ok(loaded) => loaded,
             Err(failure) => {
-                crate::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
+                tracing::error!(why = failure.what, "SIGHUP: invalid configuration, nothing was changed");
                 // The reason may quote the file, and every client can read the report.
                 return self.report(Some(format!("{file} is invalid, and `confman config check` says why")));
             }
@@ -95,14 +95,14 @@ impl<'a> Reloader<'a> {
         self.report(master_keys.as_ref().err().cloned());
         match master_keys {
             Ok(keys) => node.reload_master_keys(keys),
-            Err(why) => crate::error!(why, "SIGHUP: the master keys were not changed"),
+            Err(why) => tracing::error!(why, "SIGHUP: the master keys were not changed"),
         }
         let need_restart = loaded.settings_that_need_a_restart(&self.loaded);
         journal::reloaded(&self.logging.journal, &loaded, &need_restart);
         let keys = loaded.node.api_keys.len() + loaded.node.backup_keys.len();
-        crate::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
+        tracing::info!(keys, log = loaded.log, "SIGHUP: reloaded API keys and log level");
         if !need_restart.is_empty() {
-            crate::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
+            tracing::warn!(settings = need_restart.join(", "), "SIGHUP: these changed settings need a restart");
         }
         // The other settings stay those of the running node, for the comparison at the next reload.
         self.loaded.log = loaded.log;
@@ -114,7 +114,7 @@ impl<'a> Reloader<'a> {
         if let Ok(result) = timeout(STUCK_AFTER, read.as_mut()).await {
             return result;
         }
-        crate::error!("SIGHUP: reading {file} hangs");
+        tracing::error!("SIGHUP: reading {file} hangs");
         self.report(Some(format!("reading {file} hangs")));
         read.await
     }

@@ -5,6 +5,11 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_core::base::limits::THREAD_STACK_BYTES;
+use confman_core::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
+use confman_core::host::{BoxFuture, Host, Transport};
+use confman_real::{Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
+use confman_server::node::{Metrics, Node, StartError, Startup, Trouble};
 use futures_util::future::{self, Either};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Handle};
@@ -12,17 +17,12 @@ use tokio::runtime::{Builder, Handle};
 use super::configuration::ConfigArguments;
 use super::reload::{Reloader, detach};
 use super::{journal, logging, nearby};
-use crate::base::limits::THREAD_STACK_BYTES;
-use crate::cli::Failure;
-use crate::cli::signals::{self, Signals};
-use crate::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
-use crate::host::{BoxFuture, Host, Transport};
-use crate::node::{Metrics, Node, StartError, Startup, Trouble};
-use crate::real::{self, Finding, OpenError, PeerTls, Port, PortTls, RealHost, TlsError, TlsOptions};
+use crate::Failure;
+use crate::signals::{self, Signals};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     config: ConfigArguments,
 }
@@ -44,14 +44,14 @@ const PROCESSORS_PER_ACTOR_THREAD: usize = 4;
 /// for speed. So the root package does that.
 pub type StartNode = fn(Host, NodeConfig, Startup) -> BoxFuture<'static, Result<Node, StartError>>;
 
-pub(in crate::cli) fn run(arguments: &Arguments, on_runtime: StartNode) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments, on_runtime: StartNode) -> Result<(), Failure> {
     logging::detach()?;
     let loaded = arguments.config.load()?;
     nearby::check_node(&loaded.node, &arguments.config.config)?;
-    real::create_only_private_files();
+    confman_real::create_only_private_files();
     let logging = logging::start(&loaded.log, journal::begin(&loaded))?;
     if !loaded.ignored.is_empty() {
-        crate::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
+        tracing::warn!(variables = loaded.ignored.join(", "), "ignoring unknown environment variables");
     }
     let start = |threads: &mut Builder| {
         threads.thread_stack_size(THREAD_STACK_BYTES);
@@ -74,7 +74,7 @@ pub(in crate::cli) fn run(arguments: &Arguments, on_runtime: StartNode) -> Resul
 
 /// TLS of both ports, and to the identity providers. `None` where it is not used.
 #[derive(Clone)]
-pub(in crate::cli) struct Tls {
+pub(crate) struct Tls {
     http: Option<PortTls>,
     peer: Option<PeerTls>,
     issuers: Vec<(IssuerConfig, Arc<dyn Transport>)>,
@@ -94,9 +94,9 @@ impl Tls {
         for issuer in &config.issuers {
             let options = TlsOptions { authority: issuer.oidc.authority.clone(), ..TlsOptions::default() };
             let mut transport =
-                real::transport_by_proxy(&options).map_err(|error| Failure::invalid(error.to_string()))?;
+                confman_real::transport_by_proxy(&options).map_err(|error| Failure::invalid(error.to_string()))?;
             if let Some(file) = &issuer.token_file {
-                transport = real::with_token_file(transport, issuer.url(), file);
+                transport = confman_real::with_token_file(transport, issuer.url(), file);
             }
             issuers.push((issuer.clone(), transport));
         }
@@ -111,10 +111,10 @@ impl Tls {
         for (issuer, _) in &self.issuers {
             if issuer.oidc.authority.is_none() && issuer.url().starts_with("https://") {
                 let table = if issuer.is_main() { "auth.oidc" } else { "auth.issuers" };
-                let found = real::check_system_authorities();
+                let found = confman_real::check_system_authorities();
                 findings.extend(found.map(|it| Finding { what: it.what.replace("auth.oidc", table), ..it }));
             }
-            let unreadable = issuer.token_file.as_ref().and_then(|file| real::read_token_file(file).err());
+            let unreadable = issuer.token_file.as_ref().and_then(|file| confman_real::read_token_file(file).err());
             findings.extend(unreadable.map(|what| Finding { what, is_certain: false }));
         }
         findings
@@ -149,7 +149,7 @@ async fn unless_stopped<T>(signals: &mut Signals, step: impl Future<Output = T>)
     match future::select(pin!(step), pin!(signals.next_stop())).await {
         Either::Left((done, _)) => Some(done),
         Either::Right((signal, _)) => {
-            crate::info!(signal, "stopped during startup");
+            tracing::info!(signal, "stopped during startup");
             None
         }
     }
@@ -170,7 +170,7 @@ async fn run_node(
     for port in reloader.tls.ports() {
         tokio::spawn(port.clone().follow_files());
     }
-    crate::info!(
+    tracing::info!(
         node = config.node.0,
         cluster = config.cluster,
         version = env!("CARGO_PKG_VERSION"),
@@ -182,16 +182,16 @@ async fn run_node(
     warn_if_unencrypted(&config);
     let (tls, checked) = (reloader.tls.clone(), config.clone());
     // The check reads token files, which the start does not need.
-    let check = tokio::time::timeout(real::STUCK_AFTER, detach(move || Ok(tls.check(&checked))));
+    let check = tokio::time::timeout(confman_real::STUCK_AFTER, detach(move || Ok(tls.check(&checked))));
     let read = unless_stopped(&mut signals, future::join(check, reloader.first_master_keys())).await;
     let Some((findings, master_keys)) = read else { return Ok(()) };
     for Finding { what, .. } in findings.unwrap_or(Ok(Vec::new()))? {
-        crate::warn!("{what}");
+        tracing::warn!("{what}");
     }
     let mut http_config = config.http.clone();
-    let connections_max = real::connections_within_file_limit(http_config.connections_max);
+    let connections_max = confman_real::connections_within_file_limit(http_config.connections_max);
     if connections_max < http_config.connections_max {
-        crate::warn!(
+        tracing::warn!(
             connections = connections_max,
             "accepting fewer connections than http.connectionsMax, because the limit of open files is too low: raise \
              it (LimitNOFILE=65536 in systemd, ulimit -n 65536 in a shell), or lower http.connectionsMax"
@@ -202,13 +202,17 @@ async fn run_node(
     let journal = reloader.logging.journal.clone();
     let startup = startup.with_journal(journal.clone());
     logging::register(startup.metrics());
-    real::register_process_metrics(startup.metrics());
+    confman_real::register_process_metrics(startup.metrics());
     let among_actors = actors.enter();
-    real::watch_runtime(startup.metrics());
+    confman_real::watch_runtime(startup.metrics());
     drop(among_actors);
     let authorities = reloader.tls.issuers.iter().filter_map(|(issuer, _)| issuer.oidc.authority.as_deref());
-    let provider_authority = real::first_to_expire(authorities);
-    real::register_expiry_metrics(startup.metrics(), reloader.tls.ports().cloned().collect(), provider_authority);
+    let provider_authority = confman_real::first_to_expire(authorities);
+    confman_real::register_expiry_metrics(
+        startup.metrics(),
+        reloader.tls.ports().cloned().collect(),
+        provider_authority,
+    );
     let startup = match &config.monitoring.traces {
         Some(traces) => {
             let node = [
@@ -216,22 +220,23 @@ async fn run_node(
                 ("service.namespace", config.cluster.clone()),
                 ("service.instance.id", config.node.to_string()),
             ];
-            startup.with_traces(real::export_traces(&traces.endpoint, &node).map_err(|error| failed(&error))?)
+            startup.with_traces(confman_real::export_traces(&traces.endpoint, &node).map_err(|error| failed(&error))?)
         }
         None => startup,
     };
     let startup = startup.with_issuers(reloader.tls.issuers.clone());
     let targets = reloader.loaded.hooks.clone();
-    let startup = if targets.is_empty() { startup } else { startup.with_receivers(real::hook_receivers(targets)) };
+    let startup =
+        if targets.is_empty() { startup } else { startup.with_receivers(confman_real::hook_receivers(targets)) };
     let startup = startup.with_master_keys(master_keys);
     reloader.register(startup.metrics());
     reloader.tls.register(startup.metrics(), &config);
-    real::watch_resolver(startup.metrics());
-    let watchdog = real::Watchdog::default();
+    confman_real::watch_resolver(startup.metrics());
+    let watchdog = confman_real::Watchdog::default();
     let address = http.local_addr().map_err(|error| failed(&error))?;
     actors.spawn(watchdog.clone().run(address, startup.metrics().clone()));
     let mut outcome = Ok(None);
-    real::serve_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
+    confman_real::serve_http(http, startup.service(), &http_config, client_tls, &watchdog, async {
         // The start may take long: it waits for the disk, or reads a long log. In the meantime the server responds to
         // clients, and a signal can stop the node.
         let starting = actors.spawn(start_node(on_runtime, host, config, startup.clone()));
@@ -241,21 +246,21 @@ async fn run_node(
             Either::Left((Err(lost), _)) => return outcome = Err(failed(&lost)),
             Either::Right((signal, starting)) => {
                 starting.abort();
-                return crate::info!(signal, "stopped during startup");
+                return tracing::info!(signal, "stopped during startup");
             }
         };
         journal::keep_in(&reloader.loaded.node.data_dir, journal.clone());
-        crate::info!(url = http_config.url, "serving");
+        tracing::info!(url = http_config.url, "serving");
         let signal = reloader.serve(&node, &mut signals).await;
         node.end_watches();
-        crate::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
+        tracing::info!(signal, "stopping: finishing requests in flight, accepting no new ones");
         outcome = Ok(Some(node));
     })
     .await;
     if let Some(node) = outcome? {
         node.stop().await;
         journal::stopped(&journal);
-        crate::info!("stopped");
+        tracing::info!("stopped");
     }
     Ok(())
 }
@@ -267,7 +272,8 @@ async fn open_host(
     actors: &Handle,
 ) -> Result<(TcpListener, Host, SocketAddr), Failure> {
     // The port is checked first, because it fails fast.
-    let http = once_released(async || real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
+    let http =
+        once_released(async || confman_real::listen("http.listen", &config.http.listen, CLIENT_BACKLOG).await).await?;
     let (host, peers) = once_released(async || {
         let (dir, listen, tls) = (config.data_dir.clone(), config.peer.listen.clone(), peer_tls.clone());
         let opened = actors.spawn(async move { RealHost::open(&dir, &listen, tls).await });
@@ -300,7 +306,7 @@ fn warn_if_unencrypted(config: &NodeConfig) {
     let ports: Vec<String> =
         ports.iter().filter(|(_, is_open, _)| *is_open).map(|(name, _, at)| format!("{name}.listen {at}")).collect();
     if !ports.is_empty() {
-        crate::warn!(
+        tracing::warn!(
             ports = ports.join(", "),
             "accepting connections from other machines without TLS: keys and values can be read on the network. \
              `confman tls new` creates certificates"

@@ -1,16 +1,17 @@
 //! `confman audit`.
 
-use crate::cli::Failure;
-use crate::cli::connection::ReadOptions;
-use crate::cli::namespaces::below;
-use crate::cli::output::{self, Cell, Listing, Screen, plain};
-use crate::cli::terminal::times;
-use crate::client::{Error, Pages};
-use crate::wire::{AuditEvent, Slug};
+use confman_client::{Error, Pages};
+use confman_core::wire::{AuditEvent, Slug};
+
+use crate::Failure;
+use crate::connection::ReadOptions;
+use crate::namespaces::below;
+use crate::output::{self, Cell, Listing, Screen, plain};
+use crate::terminal::times;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The namespace, without those below it [default: all that the key may read, which requires an admin key].
     namespace: Option<String>,
     /// Also show the events of ancestors that have changed what the namespace inherits.
@@ -77,7 +78,7 @@ Examples:
 
 Exit codes: 0 success, 2 usage, 3 refused, 4 unavailable.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { namespace, effective, limit, filters, options } = arguments;
     let mut listing = Listing::new(options.format()?, &["TIME", "ACTION", "NAMESPACE", "KEY", "ACTOR", "REVISION"]);
     options.run(async |client| {

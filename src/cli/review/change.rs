@@ -9,27 +9,27 @@ mod text;
 use std::io::{self, IsTerminal};
 
 use clap::{ArgGroup, Subcommand};
+use confman_client::{ChangeAction, Client};
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::wire::{ChangeRequest, ChangeState, DraftRequest, EditRequest, EntryName, Slug, TxnOp, TxnRequest};
 
 use self::editor::{Edited, Sheet, Workspace};
-pub(in crate::cli) use self::text::result as result_line;
+pub(crate) use self::text::result as result_line;
 use super::staged;
 use super::stages::{self, RolloutOptions};
-use crate::base::limits::TXN_OPS_MAX;
-use crate::cli::Failure;
-use crate::cli::bulk::plan::consent::WarningOptions;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
-use crate::cli::entries::txn;
-use crate::cli::entries::warnings::Warnings;
-use crate::cli::input::InputOptions;
-use crate::cli::output::{self, Listing, plain};
-use crate::cli::terminal::times;
-use crate::client::{ChangeAction, Client};
-use crate::wire::{ChangeRequest, ChangeState, DraftRequest, EditRequest, EntryName, Slug, TxnOp, TxnRequest};
+use crate::Failure;
+use crate::bulk::plan::consent::WarningOptions;
+use crate::bulk::plan::notes::{self, Files};
+use crate::connection::{ConnectionOptions, Format, WriteOptions};
+use crate::entries::txn;
+use crate::entries::warnings::Warnings;
+use crate::input::InputOptions;
+use crate::output::{self, Listing, plain};
+use crate::terminal::times;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -237,7 +237,7 @@ struct Decision {
 /// Options of commands that write entries, for namespaces whose policy requires approvals or stages.
 #[derive(clap::Args, Default)]
 #[command(group = ArgGroup::new("staged").args(stages::OPTIONS).multiple(true).requires("propose").conflicts_with("override_reason"))]
-pub(in crate::cli) struct ReviewOptions {
+pub(crate) struct ReviewOptions {
     /// Write nothing, and create a draft with this reason instead. See `confman change`.
     #[arg(long, value_name = "REASON", help_heading = "Review")]
     pub propose: Option<String>,
@@ -272,7 +272,7 @@ impl ReviewOptions {
 }
 
 /// The names of the states on the command line are those in JSON.
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::New(arguments) => new(arguments),
         Command::Edit(arguments) => edit(arguments),
@@ -345,7 +345,7 @@ pub(super) fn draft(reason: &str, TxnRequest { compare, ops }: TxnRequest) -> Dr
 }
 
 /// Creates a draft of a transaction.
-pub(in crate::cli) async fn propose(
+pub(crate) async fn propose(
     client: &Client,
     review: &ReviewOptions,
     reason: &str,
@@ -356,7 +356,7 @@ pub(in crate::cli) async fn propose(
 }
 
 /// Creates a draft of earlier values.
-pub(in crate::cli) async fn propose_way_back(
+pub(crate) async fn propose_way_back(
     client: &Client,
     review: &ReviewOptions,
     reason: &str,
@@ -367,7 +367,7 @@ pub(in crate::cli) async fn propose_way_back(
 }
 
 /// Creates a draft of one operation.
-pub(in crate::cli) async fn propose_op(
+pub(crate) async fn propose_op(
     client: &Client,
     review: &ReviewOptions,
     reason: &str,
@@ -386,7 +386,7 @@ fn check_size(txn: &TxnRequest) -> Result<(), Failure> {
 }
 
 /// The members that a command prints of a draft that it has written. `confman change show` prints all.
-pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
+pub(crate) fn summary(mut change: ChangeRequest) -> ChangeRequest {
     for item in &mut change.diff {
         item.inherited = None;
         item.erased.clear();
@@ -404,11 +404,11 @@ pub(in crate::cli) fn summary(mut change: ChangeRequest) -> ChangeRequest {
     }
 }
 
-pub(in crate::cli) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
+pub(crate) fn print_created(format: Format, change: &ChangeRequest) -> Result<(), Failure> {
     output::print_result(format, change, &created_line(change))
 }
 
-pub(in crate::cli) fn created_line(change: &ChangeRequest) -> String {
+pub(crate) fn created_line(change: &ChangeRequest) -> String {
     text::result("created", change)
 }
 

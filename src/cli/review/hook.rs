@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use clap::Subcommand;
+use confman_core::wire::{Hook, HookFormat, HookResponse, SetHookRequest};
 use serde_json::json;
 
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, plain};
-use crate::wire::{Hook, HookFormat, HookResponse, SetHookRequest};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Listing, plain};
 
 /// The default of `--timeout` for a test. The node waits for the receiver.
 const TEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -102,7 +102,7 @@ struct Named {
     connection: ConnectionOptions,
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
             let heading = &["NAME", "HOST", "NAMESPACE", "ACTIONS", "FORMAT", "STATE"];

@@ -4,16 +4,16 @@ mod reverts;
 mod write;
 
 use clap::Subcommand;
+use confman_core::wire::{Policy, PolicyCheck, Violation};
 use serde_json::json;
 
-use crate::cli::Failure;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, Cell, Listing, Screen, count, plain};
-use crate::wire::{Policy, PolicyCheck, Violation};
+use crate::Failure;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, Cell, Listing, Screen, count, plain};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(subcommand)]
     command: Command,
 }
@@ -70,7 +70,7 @@ enum Command {
 
 const HEADING: &[&str] = &["PREFIX", "APPROVALS", "SELF-APPROVAL", "UPDATED", "BY", "SCHEMAS", "STAGES"];
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     match &arguments.command {
         Command::List { connection } => {
             let mut listing = Listing::new(connection.format()?, HEADING);
@@ -141,7 +141,7 @@ fn check(prefix: Option<&str>, connection: &ConnectionOptions) -> Result<(), Fai
     Err(Failure::refused(format!("found {}{more}", count(lines.len(), "violation", "violations"))))
 }
 
-pub(in crate::cli) fn violation_line(violation: &Violation) -> String {
+pub(crate) fn violation_line(violation: &Violation) -> String {
     let Violation { namespace, key, policy, pointer, message } = violation;
     let at = if pointer.is_empty() { "" } else { " at " };
     format!("{namespace}/{key}{at}{pointer}: {message} (policy {policy})").replace('\n', "\\n")

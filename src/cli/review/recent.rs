@@ -4,17 +4,17 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
-use crate::base::WallTime;
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::cli::Failure;
-use crate::cli::connection::{Format, ReadOptions};
-use crate::cli::output::{self, Screen, Tone, count, one_line};
-use crate::cli::terminal::names;
-use crate::cli::terminal::times;
-use crate::client::{Client, Error, RecentRequest};
-use crate::plan::Source;
-use crate::real::time_zone;
-use crate::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision};
+use confman_client::{Client, Error, RecentRequest};
+use confman_core::base::WallTime;
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::wire::{RecentDiff, RecentList, RecentProblem, RecentRevision};
+use confman_plans::plan::Source;
+use confman_real::time_zone;
+
+use crate::Failure;
+use crate::connection::{Format, ReadOptions};
+use crate::output::{self, Screen, Tone, count, one_line};
+use crate::terminal::{names, times};
 
 const ROWS_DEFAULT: usize = 10;
 /// The number of namespaces that a row or a problem names.
@@ -24,7 +24,7 @@ const SECRETS_MAX: usize = 20;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// Only this namespace, those below it, and what they inherit [default: all that the key may read].
     namespace: Option<String>,
     /// Only changes since this time, like 1h or "today 19:16".
@@ -47,7 +47,7 @@ Examples:
 
 Exit codes: 0 success (also if something is wrong), 2 usage, 3 refused, 4 unavailable.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.options.format()?;
     let (list, elsewhere) = arguments.options.run(async |client| {
         let list = read(&client, arguments, format).await?;

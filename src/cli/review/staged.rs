@@ -9,24 +9,24 @@ mod way_back;
 
 use std::pin::pin;
 
-use futures_util::future::{Either, select};
-
-use self::draft::Prepared;
-pub(in crate::cli) use self::way_back::{WayBack, repair_or_roll_out, tell_why_staged};
-use super::change::{self, follow};
-use crate::base::LogId;
-use crate::cli::connection::WriteOptions;
-use crate::cli::signals::{self, Signals};
-use crate::cli::{Failure, output};
-use crate::client::{ChangeAction, Client, Error};
-use crate::wire::{
+use confman_client::{ChangeAction, Client, Error};
+use confman_core::base::LogId;
+use confman_core::wire::{
     ChangeDiff, ChangeRequest, ChangeState, FullEntry, Problem, Slug, TxnAnswer, TxnOp, TxnOutcome, TxnRequest,
     TxnResult,
 };
+use futures_util::future::{Either, select};
+
+use self::draft::Prepared;
+pub(crate) use self::way_back::{WayBack, repair_or_roll_out, tell_why_staged};
+use super::change::{self, follow};
+use crate::connection::WriteOptions;
+use crate::signals::{self, Signals};
+use crate::{Failure, output};
 
 /// What a command writes.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Purpose<'a> {
+pub(crate) enum Purpose<'a> {
     NewValues,
     /// Earlier values. They skip the stages if the cluster accepts them as a repair.
     Rollback {
@@ -35,7 +35,7 @@ pub(in crate::cli) enum Purpose<'a> {
 }
 
 /// A transaction whose values are live: its change is published, or the entries already had them.
-pub(in crate::cli) struct StagedWrite {
+pub(crate) struct StagedWrite {
     change: ChangeRequest,
 }
 
@@ -97,7 +97,7 @@ impl StagedWrite {
 }
 
 /// The result of a direct write. `None` if it needs stages.
-pub(in crate::cli) fn unless_required<T>(written: Result<T, Error>) -> Result<Option<T>, Error> {
+pub(crate) fn unless_required<T>(written: Result<T, Error>) -> Result<Option<T>, Error> {
     match written {
         Err(error) if error.is_rollout_required() => Ok(None),
         written => written.map(Some),
@@ -105,17 +105,17 @@ pub(in crate::cli) fn unless_required<T>(written: Result<T, Error>) -> Result<Op
 }
 
 /// Like [`write()`], for a command that has one transaction.
-pub(in crate::cli) fn run(options: &WriteOptions, txn: TxnRequest) -> Result<StagedWrite, Failure> {
+pub(crate) fn run(options: &WriteOptions, txn: TxnRequest) -> Result<StagedWrite, Failure> {
     options.connection().run_linearizable(async |client| write(&client, txn, options.idempotency_key()).await)
 }
 
 /// Like [`write()`], for a command that has one operation.
-pub(in crate::cli) fn run_op(options: &WriteOptions, op: TxnOp) -> Result<StagedWrite, Failure> {
+pub(crate) fn run_op(options: &WriteOptions, op: TxnOp) -> Result<StagedWrite, Failure> {
     run(options, TxnRequest { compare: Vec::new(), ops: vec![op] })
 }
 
 /// Takes a transaction through its stages. Succeeds only when its values are live.
-pub(in crate::cli) async fn write(
+pub(crate) async fn write(
     client: &Client,
     txn: TxnRequest,
     idempotency_key: Option<&str>,
@@ -132,7 +132,7 @@ pub(in crate::cli) async fn write(
 }
 
 /// Publishes a change if it is a draft, and waits for its publication.
-pub(in crate::cli) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
+pub(crate) async fn publish(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     let (id, digest) = (change.id.clone(), change.digest.clone());
     let is_default = !change.rollout_required;
     output::note(&if is_default {

@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::Failure;
-use crate::config::{format_duration, parse_duration};
-use crate::wire::{ChangeRequest, DraftRequest, Rollout, RolloutStage};
+use confman_core::config::{format_duration, parse_duration};
+use confman_core::wire::{ChangeRequest, DraftRequest, Rollout, RolloutStage};
+
+use crate::Failure;
 
 /// The ids of the options.
 pub(super) const OPTIONS: [&str; 5] =
     ["rollout", "rollout_timeout", "rollout_tolerate", "rollout_principal", "rollout_min_outcomes"];
 
 #[derive(clap::Args, Default, PartialEq)]
-pub(in crate::cli) struct RolloutOptions {
+pub(crate) struct RolloutOptions {
     /// Roll out in stages, like 5%:5m,100%:10m. Each has a share of the instances, how long they must run the change, and
     /// optional labels: 5%:5m:zone=a:tier=web. A stage without a time waits for `change advance`.
     /// '' removes the stages.

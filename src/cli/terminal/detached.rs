@@ -4,8 +4,9 @@ use std::backtrace::{Backtrace, BacktraceStatus};
 use std::time::{Duration, Instant};
 use std::{panic, thread};
 
-use crate::cli::Failure;
-use crate::real::output::{EVENTS, Output, STDERR, STDOUT, to_descriptor};
+use confman_real::output::{EVENTS, Output, STDERR, STDOUT, to_descriptor};
+
+use crate::Failure;
 
 /// How long a command waits for a line, so that it comes before the output of a program that the command starts next.
 const LINE_PATIENCE: Duration = Duration::from_millis(100);
@@ -13,7 +14,7 @@ const LINE_PATIENCE: Duration = Duration::from_millis(100);
 const EXIT_PATIENCE: Duration = Duration::from_secs(3);
 
 /// From now on, a thread writes remarks and the messages of panics. `recovered` reports the number of dropped lines.
-pub(in crate::cli) fn start_stderr(recovered: fn(u64)) -> Result<(), Failure> {
+pub(crate) fn start_stderr(recovered: fn(u64)) -> Result<(), Failure> {
     STDERR.start(to_descriptor(rustix::stdio::stderr()), recovered).map_err(no_thread)?;
     panic::set_hook(Box::new(|panic| {
         let mut text = format!("thread '{}' {panic}", thread::current().name().unwrap_or("<unnamed>"));
@@ -26,7 +27,7 @@ pub(in crate::cli) fn start_stderr(recovered: fn(u64)) -> Result<(), Failure> {
     Ok(())
 }
 
-pub(in crate::cli) fn start_stdout() -> Result<(), Failure> {
+pub(crate) fn start_stdout() -> Result<(), Failure> {
     STDOUT.start(to_descriptor(rustix::stdio::stdout()), note_dropped).map_err(no_thread)
 }
 
@@ -34,17 +35,17 @@ fn no_thread(error: std::io::Error) -> Failure {
     Failure::failed(format!("cannot start threads: {error}"))
 }
 
-pub(in crate::cli) fn note_dropped(lines: u64) {
+pub(crate) fn note_dropped(lines: u64) {
     STDERR.push(format!("confman: dropped {lines} lines of output that could not be written\n").into());
 }
 
-pub(in crate::cli) fn print_line(output: &Output, text: &str) {
+pub(crate) fn print_line(output: &Output, text: &str) {
     output.push(format!("{text}\n").into());
     output.settle(LINE_PATIENCE);
 }
 
 /// Waits for the last lines. Call it before the process exits, or becomes another program.
-pub(in crate::cli) fn flush() {
+pub(crate) fn flush() {
     let deadline = Instant::now() + EXIT_PATIENCE;
     for output in [&STDERR, &STDOUT, &EVENTS] {
         output.flush(deadline);
@@ -52,7 +53,7 @@ pub(in crate::cli) fn flush() {
 }
 
 /// Calls [`flush`] when it is dropped, also in a panic.
-pub(in crate::cli) struct FlushAtEnd;
+pub(crate) struct FlushAtEnd;
 
 impl Drop for FlushAtEnd {
     fn drop(&mut self) {

@@ -14,13 +14,13 @@ const LINE_BYTES_MAX: usize = 200;
 const SHORT_LINES: usize = 8;
 
 /// `+`, `-` or a space, and a text.
-pub(in crate::cli) type Line<'a> = (char, &'a str);
+pub(crate) type Line<'a> = (char, &'a str);
 
 /// Stands for equal lines that are left out.
-pub(in crate::cli) const GAP: Line<'static> = (' ', "  ...");
+pub(crate) const GAP: Line<'static> = (' ', "  ...");
 
 /// The lines of a text. A long one is divided after each comma and each escaped line break.
-pub(in crate::cli) fn pieces(text: &str) -> Vec<&str> {
+pub(crate) fn pieces(text: &str) -> Vec<&str> {
     let mut all = Vec::new();
     for line in text.split('\n') {
         if line.len() <= LINE_BYTES_MAX {
@@ -33,13 +33,13 @@ pub(in crate::cli) fn pieces(text: &str) -> Vec<&str> {
 }
 
 /// The difference of two values, unless both are short, or equal.
-pub(in crate::cli) fn of_long<'a>(old: &'a str, new: &'a str) -> Option<Vec<Line<'a>>> {
+pub(crate) fn of_long<'a>(old: &'a str, new: &'a str) -> Option<Vec<Line<'a>>> {
     let (old, new) = (pieces(old), pieces(new));
     (old.len().max(new.len()) > SHORT_LINES).then(|| lines(&old, &new))
 }
 
 /// The difference of two values under a heading, if one has several lines. A cell of a table cannot show that.
-pub(in crate::cli) fn section(heading: &str, old: &str, new: &str) -> String {
+pub(crate) fn section(heading: &str, old: &str, new: &str) -> String {
     if old == new || ![old, new].iter().any(|value| value.trim_end().contains('\n')) {
         return String::new();
     }
@@ -50,7 +50,7 @@ pub(in crate::cli) fn section(heading: &str, old: &str, new: &str) -> String {
 }
 
 /// The first line, the lines that differ, and a few equal ones around those.
-pub(in crate::cli) fn lines<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<Line<'a>> {
+pub(crate) fn lines<'a>(old: &[&'a str], new: &[&'a str]) -> Vec<Line<'a>> {
     let ops = similar::capture_diff_slices_deadline(Algorithm::Myers, old, new, Some(Instant::now() + SEARCH_TIME));
     let (mut lines, mut shown) = (Vec::new(), 0);
     for (tag, in_old, in_new) in

@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
-use crate::base::Encoding;
-use crate::base::limits::BODY_BYTES_MAX;
-use crate::cli::Failure;
+use confman_core::base::Encoding;
+use confman_core::base::limits::BODY_BYTES_MAX;
+
+use crate::Failure;
 
 /// The maximum size of a value, a transaction, a schema, a template or a file of settings: a request in UTF-16, with
 /// as much white space.
@@ -16,16 +17,16 @@ const TEXT_BYTES_MAX: usize = 4 * BODY_BYTES_MAX;
 pub(super) const TERMINAL_LINE_BYTES_MAX: usize = if cfg!(target_os = "linux") { 4095 } else { 1023 };
 
 /// Reads a file for which the command has no `--encoding`, like a key file.
-pub(in crate::cli) fn file(path: &Path) -> io::Result<String> {
+pub(crate) fn file(path: &Path) -> io::Result<String> {
     decode(&bounded(File::open(path)?)?, Encoding::UTF_8, "save it as UTF-8")
 }
 
 /// Like [`file()`], for standard input.
-pub(in crate::cli) fn stdin() -> io::Result<String> {
+pub(crate) fn stdin() -> io::Result<String> {
     decode(&bounded(io::stdin().lock())?, Encoding::UTF_8, "convert it to UTF-8")
 }
 
-pub(in crate::cli) fn stdin_bytes() -> io::Result<Vec<u8>> {
+pub(crate) fn stdin_bytes() -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     io::stdin().lock().read_to_end(&mut bytes)?;
     refuse_cut_line(io::stdin().is_terminal(), &bytes)?;
@@ -41,7 +42,7 @@ fn refuse_cut_line(is_terminal: bool, bytes: &[u8]) -> io::Result<()> {
 
 /// How a command reads the files that a user gives it.
 #[derive(clap::Args)]
-pub(in crate::cli) struct InputOptions {
+pub(crate) struct InputOptions {
     /// The encoding of the input, like windows-1252. A byte order mark overrides it.
     #[arg(long, value_name = "LABEL", default_value = "utf-8")]
     pub encoding: Encoding,

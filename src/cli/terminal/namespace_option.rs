@@ -11,7 +11,7 @@ const NO_VALUE: &str = "--namespace needs the name of a namespace";
 const TWICE: &str = "the namespace is given twice: use --namespace, or the first argument";
 
 /// The first argument of a command, if it is a namespace and the command has no such option of its own.
-pub(in crate::cli) fn argument_of(command: &Command) -> Option<&Arg> {
+pub(crate) fn argument_of(command: &Command) -> Option<&Arg> {
     if command.get_arguments().any(|it| it.get_long() == Some("namespace")) {
         return None;
     }
@@ -28,7 +28,7 @@ pub(super) fn is_option(word: &str) -> bool {
 }
 
 /// Makes the value of the option an argument. The error says what is wrong with the option.
-pub(in crate::cli) fn as_argument(program: &Command, words: &[OsString]) -> Result<Vec<OsString>, &'static str> {
+pub(crate) fn as_argument(program: &Command, words: &[OsString]) -> Result<Vec<OsString>, &'static str> {
     let (mut command, mut place) = (program, 1);
     while let Some(below) = words.get(place).and_then(|word| command.find_subcommand(word)) {
         command = below;
@@ -80,7 +80,7 @@ mod tests {
     use clap::CommandFactory;
 
     use super::*;
-    use crate::cli::Arguments;
+    use crate::Arguments;
 
     #[test]
     fn the_option_becomes_an_argument() {

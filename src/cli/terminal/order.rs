@@ -8,7 +8,7 @@ use super::namespace_option;
 
 /// Moves options that precede the command to the place after it. If they are not options of that command, the line
 /// stays unchanged, and clap reports the error.
-pub(in crate::cli) fn move_options_after_command(command: &Command, words: Vec<OsString>) -> Vec<OsString> {
+pub(crate) fn move_options_after_command(command: &Command, words: Vec<OsString>) -> Vec<OsString> {
     let (mut leading, mut rest) = (Vec::new(), words.iter().skip(1).peekable());
     let Some(first) = words.iter().skip(1).find_map(|word| command.find_subcommand(word)) else { return words };
     while let Some(word) = rest.next_if(|word| command.find_subcommand(word).is_none()) {
@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn options_are_accepted_before_the_command() {
-        let command = crate::cli::Arguments::command();
+        let command = crate::Arguments::command();
         let ordered = |line: &str| {
             let words = line.split(' ').map(OsString::from).collect();
             move_options_after_command(&command, words).join(" ".as_ref()).into_string().expect("UTF-8")

@@ -5,19 +5,18 @@ use std::borrow::Cow;
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use confman_client::{Client, Error, Pages};
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::base::with_short_quotes;
+use confman_real::output::STDERR;
 use rustix::event::{PollFd, PollFlags, poll};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use unicode_width::UnicodeWidthStr;
 
 use super::names;
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::base::with_short_quotes;
-use crate::cli::Failure;
-use crate::cli::connection::Format;
-use crate::client::Client;
-use crate::client::{Error, Pages};
-use crate::real::output::STDERR;
+use crate::Failure;
+use crate::connection::Format;
 
 /// Exit code: standard output cannot be written (`EX_IOERR` of sysexits.h).
 const UNWRITABLE: u8 = 74;
@@ -30,12 +29,12 @@ const COLUMN_BYTES_MAX: usize = 16;
 
 /// Writes all of the text to stdout. If the reader has closed the pipe, the process exits with 0: use this only for
 /// commands that have nothing left to do but print.
-pub(in crate::cli) fn print(text: &str) -> Result<(), Failure> {
+pub(crate) fn print(text: &str) -> Result<(), Failure> {
     print_painted(&for_stdout(text))
 }
 
 /// Like [`print()`], for the text of a [`Screen`], which may have colours.
-pub(in crate::cli) fn print_painted(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_painted(text: &str) -> Result<(), Failure> {
     match write(text) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => std::process::exit(0),
         written => written.map_err(unwritable),
@@ -48,7 +47,7 @@ fn for_stdout(text: &str) -> Cow<'_, str> {
 }
 
 /// Escapes the characters that a terminal would execute, or that would reorder the text. JSON stays valid.
-pub(in crate::cli) fn harmless(text: &str) -> String {
+pub(crate) fn harmless(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for (at, c) in text.char_indices() {
         let is_layout = matches!(c, '\n' | '\t') || text[at..].starts_with("\r\n");
@@ -75,7 +74,7 @@ fn unwritable(error: io::Error) -> Failure {
 }
 
 /// Completes when stdout has lost its reader: the pipe was closed or the terminal is gone. Never completes for a file.
-pub(in crate::cli) async fn closed() {
+pub(crate) async fn closed() {
     let (sender, receiver) = tokio::sync::oneshot::channel();
     let wait_for_hangup = move || {
         let mut stdout = [PollFd::from_borrowed_fd(rustix::stdio::stdout(), PollFlags::empty())];
@@ -93,7 +92,7 @@ pub(in crate::cli) async fn closed() {
 }
 
 /// Progress lines on stdout. The command's work continues if nobody reads them.
-pub(in crate::cli) struct ProgressLines {
+pub(crate) struct ProgressLines {
     /// The first failed write. Nothing is written after it.
     error: Option<io::Error>,
 }
@@ -124,7 +123,7 @@ impl ProgressLines {
 }
 
 /// Prints a line on stderr, ignoring write errors.
-pub(in crate::cli) fn remark(text: &str) {
+pub(crate) fn remark(text: &str) {
     if STDERR.is_started() {
         return super::detached::print_line(&STDERR, &harmless(text));
     }
@@ -132,12 +131,12 @@ pub(in crate::cli) fn remark(text: &str) {
 }
 
 /// A [`remark`] that names this program.
-pub(in crate::cli) fn note(text: &str) {
+pub(crate) fn note(text: &str) {
     remark(&format!("confman: {}", with_short_quotes(text)));
 }
 
 /// Names the secrets that a node has left out.
-pub(in crate::cli) fn note_withheld(keys: &[String]) {
+pub(crate) fn note_withheld(keys: &[String]) {
     if !keys.is_empty() {
         note(&format!(
             "left out the secrets that your key may not read, or the node cannot decrypt: {}",
@@ -147,7 +146,7 @@ pub(in crate::cli) fn note_withheld(keys: &[String]) {
 }
 
 /// Asks whether to go on, if a person is there to answer.
-pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
+pub(crate) fn confirm(question: &str) -> Result<(), Failure> {
     if !can_ask() {
         return Ok(());
     }
@@ -161,24 +160,24 @@ pub(in crate::cli) fn confirm(question: &str) -> Result<(), Failure> {
 }
 
 /// Whether a person is there to answer a question.
-pub(in crate::cli) fn can_ask() -> bool {
+pub(crate) fn can_ask() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 static HAS_ASKED: AtomicBool = AtomicBool::new(false);
 
 /// Whether this process has waited for a person. Its running time then says nothing about the cluster.
-pub(in crate::cli) fn has_asked() -> bool {
+pub(crate) fn has_asked() -> bool {
     HAS_ASKED.load(Ordering::Relaxed)
 }
 
 /// Whether a person is there, and agrees.
-pub(in crate::cli) fn offer(question: &str) -> bool {
+pub(crate) fn offer(question: &str) -> bool {
     can_ask() && confirm(question).is_ok()
 }
 
 /// Like [`confirm`], for what cannot be undone. Without a terminal, only `--yes` agrees.
-pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Failure> {
+pub(crate) fn confirm_loss(question: &str, yes: bool) -> Result<(), Failure> {
     match (yes, can_ask()) {
         (true, _) => Ok(()),
         (false, true) => confirm(question),
@@ -190,7 +189,7 @@ pub(in crate::cli) fn confirm_loss(question: &str, yes: bool) -> Result<(), Fail
 
 /// Lets a `set` remove limits that it does not name only if the caller agrees. Each has its option, and says whether it
 /// would be lost.
-pub(in crate::cli) fn confirm_lost_limits(limits: &[(&str, bool)], yes: bool) -> Result<(), Failure> {
+pub(crate) fn confirm_lost_limits(limits: &[(&str, bool)], yes: bool) -> Result<(), Failure> {
     let lost: Vec<&str> = limits.iter().filter(|(_, is_lost)| *is_lost).map(|(option, _)| *option).collect();
     let what = format!("the earlier {}", lost.join(" and "));
     if lost.is_empty() || yes {
@@ -204,7 +203,7 @@ pub(in crate::cli) fn confirm_lost_limits(limits: &[(&str, bool)], yes: bool) ->
 }
 
 /// The first names, and the number of the others: `a, b and 3 more`.
-pub(in crate::cli) fn some_of(names: &[String], named_max: usize) -> String {
+pub(crate) fn some_of(names: &[String], named_max: usize) -> String {
     match names.split_at_checked(named_max) {
         Some((first, rest)) if !rest.is_empty() => format!("{} and {} more", first.join(", "), rest.len()),
         _ => names.join(", "),
@@ -212,12 +211,12 @@ pub(in crate::cli) fn some_of(names: &[String], named_max: usize) -> String {
 }
 
 /// A number with its noun: `1 change`, `2 changes`.
-pub(in crate::cli) fn count(number: usize, singular: &str, plural: &str) -> String {
+pub(crate) fn count(number: usize, singular: &str, plural: &str) -> String {
     format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
 /// Prints a JSON document on one line.
-pub(in crate::cli) fn print_json(value: &impl Serialize) -> Result<(), Failure> {
+pub(crate) fn print_json(value: &impl Serialize) -> Result<(), Failure> {
     print(&(json(value) + "\n"))
 }
 
@@ -226,7 +225,7 @@ fn json(value: &impl Serialize) -> String {
 }
 
 /// Prints the result of a command: the value as JSON, or the text.
-pub(in crate::cli) fn print_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+pub(crate) fn print_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
     match format {
         Format::Json => print_json(value),
         Format::Text => print(text),
@@ -234,7 +233,7 @@ pub(in crate::cli) fn print_result(format: Format, value: &impl Serialize, text:
 }
 
 /// Like [`print_result`], for the text of a [`Screen`].
-pub(in crate::cli) fn print_painted_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
+pub(crate) fn print_painted_result(format: Format, value: &impl Serialize, text: &str) -> Result<(), Failure> {
     match format {
         Format::Json => print_json(value),
         Format::Text => print_painted(text),
@@ -242,7 +241,7 @@ pub(in crate::cli) fn print_painted_result(format: Format, value: &impl Serializ
 }
 
 /// A list that is printed page by page: as a table, or as a JSON array with one line per item.
-pub(in crate::cli) struct Listing {
+pub(crate) struct Listing {
     screen: Screen,
     format: Format,
     heading: &'static [&'static str],
@@ -336,18 +335,18 @@ impl Listing {
 }
 
 /// A cell of a table.
-pub(in crate::cli) type Cell = (String, Tone);
+pub(crate) type Cell = (String, Tone);
 
 /// The capabilities of stdout.
 #[derive(Clone, Copy)]
-pub(in crate::cli) struct Screen {
+pub(crate) struct Screen {
     is_terminal: bool,
     colours: bool,
 }
 
 /// The style of a cell.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Tone {
+pub(crate) enum Tone {
     Plain,
     /// Plain, and never cut.
     Whole,
@@ -419,13 +418,13 @@ impl Screen {
 }
 
 /// A cell without a style.
-pub(in crate::cli) fn plain(text: impl Into<String>) -> Cell {
+pub(crate) fn plain(text: impl Into<String>) -> Cell {
     (text.into(), Tone::Plain)
 }
 
 /// Escapes line breaks, tabs and control characters, which would end the line or the cell, or be interpreted by the
 /// terminal.
-pub(in crate::cli) fn one_line(text: &str) -> String {
+pub(crate) fn one_line(text: &str) -> String {
     let mut line = String::with_capacity(text.len());
     for c in text.chars() {
         match c {

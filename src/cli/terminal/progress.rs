@@ -8,7 +8,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 /// The time before the first frame, so that a short command shows no bar. Also the time between two frames.
 const FRAME: Duration = Duration::from_millis(150);
 
-pub(in crate::cli) struct Progress {
+pub(crate) struct Progress {
     /// What is counted, or what is being done.
     label: &'static str,
     total: Option<usize>,

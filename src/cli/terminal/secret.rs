@@ -14,7 +14,7 @@ use rustix::termios::{InputModes, LocalModes, OptionalActions, SpecialCodeIndex,
 
 use super::input::TERMINAL_LINE_BYTES_MAX;
 use super::signals;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// A paste has ended when nothing arrives for this time.
 const QUIET: Timespec = Timespec { tv_sec: 0, tv_nsec: 500_000_000 };
@@ -33,7 +33,7 @@ const BACKSPACE: u8 = 0x7f;
 
 /// Asks for a secret, and does not show it. Standard input must be a terminal. One line is returned without its line
 /// break, and several lines with at most one at their end.
-pub(in crate::cli) fn prompt(question: &str) -> Result<String, Failure> {
+pub(crate) fn prompt(question: &str) -> Result<String, Failure> {
     let typed = read(question).map_err(|error| Failure::invalid(format!("cannot read the secret: {error}")))?;
     if typed.is_cancelled {
         return Err(signals::interrupted("SIGINT"));

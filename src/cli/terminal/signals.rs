@@ -7,13 +7,13 @@ use std::io;
 use std::sync::mpsc;
 use std::task::Poll;
 
+use confman_real::unix::is_ignored;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use crate::cli::Failure;
-use crate::real::unix::is_ignored;
+use crate::Failure;
 
 /// Handlers for these signals, installed when this is created.
-pub(in crate::cli) struct Signals {
+pub(crate) struct Signals {
     stop: Vec<(&'static str, Signal)>,
     hangup: Option<Signal>,
     /// Whether SIGHUP can mean that the terminal was closed. Not without a terminal, or under `nohup`.
@@ -22,7 +22,7 @@ pub(in crate::cli) struct Signals {
 
 /// What a signal asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Request {
+pub(crate) enum Request {
     /// To stop. Contains the name of the signal.
     Stop(&'static str),
     Reload,
@@ -81,17 +81,17 @@ impl Signals {
 }
 
 /// The failure if the system does not let this process handle signals.
-pub(in crate::cli) fn unhandled(error: io::Error) -> Failure {
+pub(crate) fn unhandled(error: io::Error) -> Failure {
     Failure::failed(format!("cannot handle signals: {error}"))
 }
 
 /// The failure of a command that this signal has stopped.
-pub(in crate::cli) fn interrupted(name: &str) -> Failure {
+pub(crate) fn interrupted(name: &str) -> Failure {
     Failure { exit_code: exit_code(name), ..Failure::failed(format!("interrupted by {name}")) }
 }
 
 /// The exit code of a process that was stopped by this signal, in the convention of shells.
-pub(in crate::cli) fn exit_code(name: &str) -> u8 {
+pub(crate) fn exit_code(name: &str) -> u8 {
     let number = match name {
         "SIGINT" => libc::SIGINT,
         "SIGHUP" => libc::SIGHUP,
@@ -100,14 +100,14 @@ pub(in crate::cli) fn exit_code(name: &str) -> u8 {
     128 + number as u8
 }
 
-pub(in crate::cli) fn has_terminal() -> bool {
+pub(crate) fn has_terminal() -> bool {
     File::open("/dev/tty").is_ok()
 }
 
 /// Makes the kernel send SIGTERM to the child when confman dies. The kernel watches the *thread* that spawns the child:
 /// it must be the main thread.
 #[cfg(target_os = "linux")]
-pub(in crate::cli) fn stop_with_parent(command: &mut std::process::Command) {
+pub(crate) fn stop_with_parent(command: &mut std::process::Command) {
     use std::os::unix::process::CommandExt;
 
     use rustix::process::{self, getpid, getppid};
@@ -123,7 +123,7 @@ pub(in crate::cli) fn stop_with_parent(command: &mut std::process::Command) {
 }
 
 /// For code without an async runtime: every signal, also SIGHUP, asks to stop, and arrives as a message.
-pub(in crate::cli) fn on_thread() -> io::Result<mpsc::Receiver<&'static str>> {
+pub(crate) fn on_thread() -> io::Result<mpsc::Receiver<&'static str>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let mut signals = runtime.block_on(async { Signals::catch() })?;
     let (sender, receiver) = mpsc::channel();

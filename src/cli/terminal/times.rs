@@ -5,16 +5,15 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
+use confman_core::base::{VersionVector, WallTime};
+use confman_real::time_zone;
 use time::macros::format_description;
 use time::{Date, OffsetDateTime, PrimitiveDateTime, Time};
-
-use crate::base::{VersionVector, WallTime};
-use crate::real::time_zone;
 
 const DAY_SECONDS: i64 = 86_400;
 
 /// A revision, or a time that has passed. A bare `19:16` is a revision. The command decides what an empty text means.
-pub(in crate::cli) fn revision_or_time(text: &str) -> Result<String, String> {
+pub(crate) fn revision_or_time(text: &str) -> Result<String, String> {
     if text.is_empty() || text.parse::<VersionVector>().is_ok() {
         return Ok(text.to_owned());
     }
@@ -22,27 +21,27 @@ pub(in crate::cli) fn revision_or_time(text: &str) -> Result<String, String> {
 }
 
 /// A time that has passed. `1h` is an hour ago.
-pub(in crate::cli) fn past(text: &str) -> Result<String, String> {
+pub(crate) fn past(text: &str) -> Result<String, String> {
     LocalClock::of_system().parse(text, Tense::Past)
 }
 
 /// Like [`past`], for the end of a period, which may be in the future.
-pub(in crate::cli) fn end_of_period(text: &str) -> Result<String, String> {
+pub(crate) fn end_of_period(text: &str) -> Result<String, String> {
     LocalClock::of_system().parse(text, Tense::Any)
 }
 
 /// A time in the future. `1h` is in an hour.
-pub(in crate::cli) fn future(text: &str) -> Result<String, String> {
+pub(crate) fn future(text: &str) -> Result<String, String> {
     LocalClock::of_system().parse(text, Tense::Future)
 }
 
 /// Like [`future`], and accepts an empty text.
-pub(in crate::cli) fn future_or_empty(text: &str) -> Result<String, String> {
+pub(crate) fn future_or_empty(text: &str) -> Result<String, String> {
     if text.is_empty() { Ok(String::new()) } else { future(text) }
 }
 
 /// Parses `6:05` or `19:16:30`.
-pub(in crate::cli) fn time_of_day(text: &str) -> Option<Time> {
+pub(crate) fn time_of_day(text: &str) -> Option<Time> {
     Time::parse(text, format_description!(version = 2, "[hour padding:none]:[minute][optional [:[second]]]")).ok()
 }
 

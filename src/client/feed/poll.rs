@@ -6,18 +6,18 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::host::until;
+use confman_core::wire::instance::REPORT_LEVEL;
+use confman_core::wire::{Entry, InstanceReport, InstanceValues, Slug};
 use futures_util::future::{Either, select};
 use http::{Method, Response, StatusCode};
 
 use super::{Feed, Listing, LiveError, Mark, QUIET_PERIOD_WAIT_MAX, Selection, Update, refusal};
-use crate::client::call::{Call, Confirmation};
-use crate::client::error::TOO_OLD;
-use crate::client::exchange::X_CONFMAN_VERSION;
-use crate::client::operations::{found, json, parse};
-use crate::client::{Error, Refusal, path};
-use crate::host::until;
-use crate::wire::instance::REPORT_LEVEL;
-use crate::wire::{Entry, InstanceReport, InstanceValues, Slug};
+use crate::call::{Call, Confirmation};
+use crate::error::TOO_OLD;
+use crate::exchange::X_CONFMAN_VERSION;
+use crate::operations::{found, json, parse};
+use crate::{Error, Refusal, path};
 
 /// How long a node may hold a poll. Only then can the client notice that the node is frozen.
 const LONG_POLL: Duration = Duration::from_secs(5);

@@ -5,17 +5,17 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use confman_core::base::Monotonic;
+use confman_core::host::InstanceName;
+use confman_core::wire::instance::{ERROR_CHARS_MAX, RESTART_KEYS_MAX};
+use confman_core::wire::{AppliedValues, Death, InstanceReport, Outcomes, Rejection};
 use rand::RngExt;
 use tokio::sync::watch;
 
 use super::{LiveError, Selection, Update, poll};
-use crate::base::Monotonic;
-use crate::client::cache::CacheWriter;
-use crate::client::call::{Call, Confirmation};
-use crate::client::{Client, Error};
-use crate::host::InstanceName;
-use crate::wire::instance::{ERROR_CHARS_MAX, RESTART_KEYS_MAX};
-use crate::wire::{AppliedValues, Death, InstanceReport, Outcomes, Rejection};
+use crate::cache::CacheWriter;
+use crate::call::{Call, Confirmation};
+use crate::{Client, Error};
 
 /// How long a process that ends tries to say so.
 const LAST_REPORT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -241,7 +241,7 @@ impl Reporter {
     }
 
     /// The rejection of a rollout that has not been logged yet.
-    pub(in crate::client) fn take_warning(&self) -> Option<LiveError> {
+    pub(crate) fn take_warning(&self) -> Option<LiveError> {
         let mut warning = None;
         self.0.state.send_if_modified(|state| {
             warning = state.warning.take();
@@ -302,7 +302,7 @@ impl Reporter {
     }
 
     /// Whether the newest entries are published and rejected.
-    pub(in crate::client) fn is_stuck(&self) -> bool {
+    pub(crate) fn is_stuck(&self) -> bool {
         let state = self.0.state.borrow();
         !state.seen.is_overlay() && state.rejection_of(&state.seen).is_some()
     }
@@ -331,7 +331,7 @@ impl Reporter {
     }
 
     /// Takes note if the current thread is panicking.
-    pub(in crate::client) fn notice_panic(&self) {
+    pub(crate) fn notice_panic(&self) {
         if self.0.client.inner.host.transport.is_panicking() {
             self.change(|state, now| state.panicked_at = Some(now));
         }

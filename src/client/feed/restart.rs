@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::key_matches;
+use confman_core::wire::{Entry, ValueType};
+
 use super::{Mark, Update};
-use crate::model::key_matches;
-use crate::wire::{Entry, ValueType};
 
 #[derive(Clone, Default)]
 #[doc(hidden)]

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use confman_core::base::{LogId, WallTime};
+
 use super::{Feed, Listing, LiveError, Update};
-use crate::base::{LogId, WallTime};
-use crate::client::cache::{Cached, Provenance};
-use crate::client::call::Confirmation;
-use crate::client::{Client, Error, Staleness};
+use crate::cache::{Cached, Provenance};
+use crate::call::Confirmation;
+use crate::{Client, Error, Staleness};
 
 /// With a usable cache, the nodes have at least the timeout divided by this to respond: 0.7 s by default.
 const PROBE_DIVISOR: u32 = 15;

@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
+use confman_core::wire::layers::{self, Target};
+use confman_core::wire::{Entry, nesting};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::client::feed::Update;
-use crate::wire::layers::{self, Target};
-use crate::wire::{Entry, nesting};
+use crate::feed::Update;
 
 #[derive(Clone, Copy)]
 pub(super) enum Shape {

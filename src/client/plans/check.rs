@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use confman_core::host::until;
+use confman_core::wire::{self, PlanNote, TxnOp};
+use confman_plans::plan;
+
 use super::reach::check_call;
-use crate::client::exchange::Round;
-use crate::client::operations::{found, parse};
-use crate::client::{Client, Error};
-use crate::host::until;
-use crate::plan;
-use crate::wire::{self, PlanNote, TxnOp};
+use crate::exchange::Round;
+use crate::operations::{found, parse};
+use crate::{Client, Error};
 
 /// The time for a check, or a fifth of the timeout if that is less.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);

@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use confman_core::wire::{FailedCompare, Namespace, Slug, TxnAnswer, TxnRequest};
+use confman_plans::plan::{Pace, Plan, Write};
+
 use super::{Refused, changed_by_others};
-use crate::client::Client;
-use crate::plan::{Pace, Plan, Write};
-use crate::wire::{FailedCompare, Namespace, Slug, TxnAnswer, TxnRequest};
+use crate::Client;
 
 /// See the module. It builds one transaction at a time.
 pub struct Execution<'a> {

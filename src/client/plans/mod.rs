@@ -1,4 +1,4 @@
-//! Makes, rehearses and executes [plans](crate::plan). Not a stable interface.
+//! Makes, rehearses and executes [plans](confman_plans::plan). Not a stable interface.
 //!
 //! | file | contents |
 //! |---|---|
@@ -17,6 +17,12 @@ mod rehearsal;
 use std::pin::pin;
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::wire::{
+    self, AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
+    PlanRequest, PlanRevert, SetNamespaceRequest, Settings, Slug,
+};
+use confman_plans::plan::{Events, Listed, Source};
 use futures_util::future::{Either, select};
 use http::Method;
 
@@ -25,12 +31,6 @@ pub use self::rehearsal::{Rehearsal, Review};
 use super::call::Call;
 use super::operations::{json, parse};
 use super::{Client, Error, Pages, path};
-use crate::base::LogId;
-use crate::plan::{Events, Listed, Source};
-use crate::wire::{
-    self, AuditEvent, ChangeRequest, ChangeState, Entry, FailedCompare, Group, Namespace, NamespaceSettings, PlanNote,
-    PlanRequest, PlanRevert, SetNamespaceRequest, Settings, Slug,
-};
 
 /// How long a list over groups may take before the client asks whether all of them work.
 const GROUPS_CHECK_EVERY: Duration = Duration::from_millis(300);

@@ -1,12 +1,13 @@
 //! Asks a node for the warnings of a plan that only it can find.
 
+use confman_core::base::limits::{BODY_BYTES_MAX, TXN_OPS_MAX};
+use confman_core::wire::{self, PlanNote, PlanOutline, PlanRequest, Slug, TxnOp};
+use confman_plans::plan::{self, kind};
+
 use super::plan_call;
-use crate::base::limits::{BODY_BYTES_MAX, TXN_OPS_MAX};
-use crate::client::call::Call;
-use crate::client::operations::parse;
-use crate::client::{Client, Error};
-use crate::plan::{self, kind};
-use crate::wire::{self, PlanNote, PlanOutline, PlanRequest, Slug, TxnOp};
+use crate::call::Call;
+use crate::operations::parse;
+use crate::{Client, Error};
 
 /// The request for the warnings of some operations.
 pub(super) fn check_call(ops: &[TxnOp]) -> Call {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::{DraftRequest, Role, Settings, Slug, TxnOp, TxnRequest};
+use confman_plans::plan::{Plan, Route, Write, is_within};
+
 use super::Refused;
-use crate::client::{Client, Error};
-use crate::plan::{Plan, Route, Write, is_within};
-use crate::wire::{DraftRequest, Role, Settings, Slug, TxnOp, TxnRequest};
+use crate::{Client, Error};
 
 /// When a plan is proposed instead of written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

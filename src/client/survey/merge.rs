@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::wire::diagnosis::{self, diagnose, log_id};
-use crate::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Warning};
+use confman_core::wire::diagnosis::{self, diagnose, log_id};
+use confman_core::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Warning};
 
 const IF_MAJORITY_IS_SILENT: &str =
     "They may still serve in another part of the network. Only if they are lost for good, see `confman restore`";

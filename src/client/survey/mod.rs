@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::host::until;
+use confman_core::wire::{Cluster, Group, Keyring, Warning};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use http::{Response, StatusCode};
 use serde::de::DeserializeOwned;
@@ -16,8 +18,6 @@ use super::call::Call;
 use super::exchange::Attempt;
 use super::operations::{found, parse};
 use super::{Client, Error, Staleness, verdict};
-use crate::host::until;
-use crate::wire::{Cluster, Group, Keyring, Warning};
 
 pub(super) const PATH: &str = "/api/v1/cluster";
 /// How much longer than the first node the others may take. A node waits half a second for a silent member.

@@ -1,11 +1,11 @@
 //! The verdicts for views that disagree.
 
+use confman_core::wire::diagnosis::CallFailure;
+use confman_core::wire::{Alarm, AlarmKind, Formats};
 use serde_json::json;
 
 use super::merge::merge;
 use super::*;
-use crate::wire::diagnosis::CallFailure;
-use crate::wire::{Alarm, AlarmKind, Formats};
 
 /// The view of a node that reaches these of three nodes. Without a leader, they lack five entries.
 fn view(node: u64, reached: &[u64], leader: Option<u64>) -> Cluster {

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::MutexGuard;
 
+use confman_core::host::InstanceName;
+use confman_core::wire::instance::REPORT_LEVEL;
 use tokio::time::{Instant, sleep};
 
 use super::*;
-use crate::host::InstanceName;
-use crate::wire::instance::REPORT_LEVEL;
 
 const NODES: [&str; 3] = ["http://a:1", "http://b:1", "http://c:1"];
 

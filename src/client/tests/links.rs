@@ -3,10 +3,10 @@
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use confman_core::host::CacheFile;
 use tokio::time::{Instant, sleep};
 
 use super::*;
-use crate::host::CacheFile;
 
 #[derive(Clone, Copy, Default)]
 pub struct Node {
@@ -157,7 +157,7 @@ impl Link {
         };
         let status = if seen == Some(node.index) { 204 } else { 200 };
         let response = Response::builder().status(status).header("x-confman-version", revision);
-        let response = response.header(crate::wire::instance::REPORT_LEVEL, "6");
+        let response = response.header(confman_core::wire::instance::REPORT_LEVEL, "6");
         let response = node.stale_ms.into_iter().fold(response, |it, age| it.header("x-confman-stale-ms", age));
         response.body(body.to_string().into()).unwrap()
     }

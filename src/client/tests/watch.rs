@@ -1,8 +1,9 @@
 //! A watch continues at its position, whatever nodes do.
 
+use confman_core::wire::WatchMessage;
+
 use super::*;
-use crate::client::Watch;
-use crate::wire::WatchMessage;
+use crate::Watch;
 
 /// A page of events, each written `revision key`.
 fn page(events: &[&str], next: &str) -> Value {
@@ -104,7 +105,7 @@ async fn after_an_error_or_a_dropped_future_it_continues_at_the_same_position() 
     net.state().bodies = [vec![page(&[], "5:1")], wrong.to_vec(), vec![page(&["5:2 b"], "5:4")]].concat().into();
     let mut watch = client.watch(None, "", Some("5:1")).await.expect("a watch");
     let error = watch.next().await.expect_err("the history was removed");
-    assert_eq!((error.slug(), error.oldest()), (Some(crate::wire::Slug::Compacted), Some("5:3")));
+    assert_eq!((error.slug(), error.oldest()), (Some(confman_core::wire::Slug::Compacted), Some("5:3")));
     for _ in wrong {
         let error = watch.next().await.expect_err("out of order");
         assert!(error.to_string().contains("out of order"), "{error}");

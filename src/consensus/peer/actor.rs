@@ -3,6 +3,10 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, HeardTime, Level, Monotonic, NodeId};
+use confman_core::config::Secret;
+use confman_core::host::{Host, Rng, TaskHandle};
+use confman_core::metrics::{Durations, Metrics};
 use rand::Rng as _;
 
 use super::clocks::MajorityClock;
@@ -15,10 +19,6 @@ use super::refusals::LastRefusals;
 use super::{
     Frame, FrameError, Identity, Lane, PeerError, PeerGuard, PeerRefusal, PeerService, PeerTarget, Refusal, RefusalCode,
 };
-use crate::base::{GroupId, HeardTime, Level, Monotonic, NodeId};
-use crate::config::Secret;
-use crate::host::{Host, Rng, TaskHandle};
-use crate::metrics::{Durations, Metrics};
 
 /// Calls other nodes and accepts their calls. Cheap to clone. All links are closed when the last clone is dropped.
 #[derive(Clone)]

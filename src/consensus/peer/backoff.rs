@@ -1,9 +1,8 @@
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::host::Rng;
 use rand::RngExt;
-
-use crate::base::limits::limits;
-use crate::host::Rng;
 
 limits! {
     /// The pause after the first failed attempt, without jitter.

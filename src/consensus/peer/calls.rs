@@ -3,13 +3,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{LINK_CALLS, SEND_BYTES, limits};
+use confman_core::base::{GroupId, Monotonic};
 use tokio::sync::oneshot;
 
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::{PeerError, text};
-use crate::base::limits::limits;
-use crate::base::limits::{LINK_CALLS, SEND_BYTES};
-use crate::base::{GroupId, Monotonic};
 
 limits! {
     /// The size of the frames of a link that are queued or being sent. Two frames of the maximum size.

@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId, WallTime};
+use confman_core::host::{BoxFuture, Clock, Host};
 use smallvec::SmallVec;
 use tokio::sync::watch;
-
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId, WallTime};
-use crate::host::{BoxFuture, Clock, Host};
 
 limits! {
     /// Two clocks agree if they differ by at most this, besides the round trip between them.
@@ -158,8 +157,9 @@ impl Clock for MajorityClock {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::host::fake;
 
     const NOW: u64 = 1_700_000_000_000;
     const YEAR: u64 = 365 * 24 * 3_600_000;

@@ -1,6 +1,5 @@
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-
-use crate::base::{GroupId, WallTime, limits};
+use confman_core::base::{GroupId, WallTime, limits};
 
 /// The frame format that this node writes, and the newest that it can read.
 pub const FRAME_FORMAT: u8 = 1;
@@ -298,8 +297,9 @@ mod tests {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
-    use crate::base::pins::Pins;
 
     #[test]
     fn bytes() {

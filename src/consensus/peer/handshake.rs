@@ -25,6 +25,9 @@
 //! A message that is identical to the previous one is ignored, because networks can repeat messages.
 
 use bytes::{BufMut, Bytes, BytesMut};
+use confman_core::base::limits::HELLO_BYTES_MAX;
+use confman_core::base::{Level, LogId, NodeId, StorageId};
+use confman_core::config::Secret;
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
@@ -33,9 +36,6 @@ use super::frame::{FRAME_FORMAT, FrameError, KIND_HANDSHAKE, check_format};
 use super::refusal::{Refusal, RefusalCode};
 use super::text::one_line;
 use super::{Addresses, Identity, Lane, PeerClaim, PeerGuard};
-use crate::base::limits::HELLO_BYTES_MAX;
-use crate::base::{Level, LogId, NodeId, StorageId};
-use crate::config::Secret;
 
 /// The protocol versions that a node supports after the handshake, from `min` to `max`. They are its format levels. A
 /// node that cannot read the formats of its cluster is refused.
@@ -557,8 +557,9 @@ mod tests;
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
-    use crate::base::pins::Pins;
 
     #[test]
     fn bytes() {

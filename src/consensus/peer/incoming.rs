@@ -4,6 +4,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::NodeId;
+use confman_core::base::limits::{HELLO_BYTES_MAX, LINK_REQUESTS, limits};
+use confman_core::host::{Link, LinkSender, TaskHandle};
 use futures_util::future::{Either, select};
 use tokio::sync::{Semaphore, mpsc};
 
@@ -13,10 +16,6 @@ use super::frame::{BODY_BYTES_MAX, Frame, FrameRole};
 use super::handshake::{Acceptor, Remote, Step, refusal_in};
 use super::load::{Load, Permit};
 use super::{Caller, Lane, PeerGuard, Refusal, RepeatWindow, progress, text};
-use crate::base::NodeId;
-use crate::base::limits::limits;
-use crate::base::limits::{HELLO_BYTES_MAX, LINK_REQUESTS};
-use crate::host::{Link, LinkSender, TaskHandle};
 
 limits! {
     /// The time for a caller to complete the handshake, besides the round trip to the farthest peer.
@@ -82,7 +81,7 @@ impl Sessions {
                 continue;
             };
             let Remote { node, lane, .. } = session.remote;
-            crate::info!(peer = %node, ?lane, code = %refusal.code, "closed the link of a peer: {}", refusal.message);
+            tracing::info!(peer = %node, ?lane, code = %refusal.code, "closed the link of a peer: {}", refusal.message);
             session.task.abort();
         }
     }
@@ -110,10 +109,10 @@ pub(super) async fn accept(context: Arc<Context>) {
                         drop(permit);
                     });
                 }
-                Err(_) => crate::debug!(remote = %link.remote, "too many links in the handshake: closed one"),
+                Err(_) => tracing::debug!(remote = %link.remote, "too many links in the handshake: closed one"),
             },
             Err(error) => {
-                crate::warn!("cannot accept a link from another node: {error}");
+                tracing::warn!("cannot accept a link from another node: {error}");
                 context.host.sleep(ACCEPT_PAUSE.get()).await;
             }
         }
@@ -128,13 +127,13 @@ async fn authenticate(context: &Arc<Context>, mut link: Link) {
     match context.host.until(end, perform_handshake(context, &mut link)).await {
         Some(Ok(remote)) => {
             context.refusals.clear(remote.node, Caller::Them);
-            crate::debug!(peer = %remote.node, lane = ?remote.lane, remote = %link.remote, "a peer has connected");
+            tracing::debug!(peer = %remote.node, lane = ?remote.lane, remote = %link.remote, "a peer has connected");
             context.handshake_done(remote);
             context.peer_connected(remote.node);
             context.sessions.start(context, remote, link);
         }
-        Some(Err(what)) => crate::debug!(remote = %link.remote, "a link ended during the handshake: {what}"),
-        None => crate::debug!(remote = %link.remote, "the handshake took too long: closed the link"),
+        Some(Err(what)) => tracing::debug!(remote = %link.remote, "a link ended during the handshake: {what}"),
+        None => tracing::debug!(remote = %link.remote, "the handshake took too long: closed the link"),
     }
 }
 
@@ -170,11 +169,11 @@ async fn perform_handshake(context: &Context, link: &mut Link) -> Result<Remote,
 /// A refused caller without a node id is logged only at the debug level. Otherwise anyone could fill the log.
 fn refused(context: &Context, claimed: Option<NodeId>, remote: &str, refusal: &Refusal, what: &str) {
     let Some(node) = claimed else {
-        crate::debug!(%remote, code = %refusal.code, "{what}: {}", refusal.message);
+        tracing::debug!(%remote, code = %refusal.code, "{what}: {}", refusal.message);
         return;
     };
     if context.refusals.record(node, Caller::Them, refusal, context.host.clock.now()) {
-        crate::warn!(claims = %node, %remote, code = %refusal.code, "{what}: {}", refusal.message);
+        tracing::warn!(claims = %node, %remote, code = %refusal.code, "{what}: {}", refusal.message);
     }
 }
 
@@ -194,7 +193,7 @@ async fn serve(context: Arc<Context>, remote: Remote, link: Link, serial: u64) {
     let why = match select(reads, writes).await {
         Either::Left((why, _)) | Either::Right((why, _)) => why,
     };
-    crate::debug!(peer = %remote.node, lane = ?remote.lane, remote = %address, "the link of a peer ended: {why}");
+    tracing::debug!(peer = %remote.node, lane = ?remote.lane, remote = %address, "the link of a peer ended: {why}");
     context.sessions.ended(remote, serial);
 }
 
@@ -243,7 +242,7 @@ async fn read_requests(
 }
 
 fn broken_protocol(remote: Remote, address: &str, what: &str) -> String {
-    crate::warn!(peer = %remote.node, remote = %address, "closed the link of a peer after a protocol error: {what}");
+    tracing::warn!(peer = %remote.node, remote = %address, "closed the link of a peer after a protocol error: {what}");
     what.to_owned()
 }
 

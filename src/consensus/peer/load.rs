@@ -1,8 +1,8 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
+use confman_core::base::limits::{LINK_REQUESTS, limits};
+
 use super::FrameKind;
-use crate::base::limits::LINK_REQUESTS;
-use crate::base::limits::limits;
 
 limits! {
     /// The total size of these requests and responses. A single request is always admitted, whatever its size.

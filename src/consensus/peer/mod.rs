@@ -1,6 +1,6 @@
 //! Communication between nodes: requests and responses, many at a time, over links that can fail in any way.
 //!
-//! [`host::PeerNet`](crate::host::PeerNet) transports whole frames, which may be lost, delayed, repeated or reordered.
+//! [`host::PeerNet`](confman_core::host::PeerNet) transports whole frames, which may be lost, delayed, repeated or reordered.
 //! The files, from the lowest layer up:
 //!
 //! | file | content |
@@ -42,15 +42,14 @@ mod tests;
 pub use actor::PeerHandle;
 use bytes::Bytes;
 pub(crate) use clocks::{ClockReading, MajorityClock};
+use confman_core::base::{GroupId, LogId, NodeId, StorageId};
+use confman_core::host::BoxFuture;
 pub use frame::{BODY_BYTES_MAX, FRAME_FORMAT, Frame, FrameError, FrameKind, FrameRole};
 pub use handshake::{Acceptor, Claims, Credentials, Initiator, Nonce, Remote, Step, VERSIONS, Versions};
 pub use refusal::{Refusal, RefusalCode};
 pub use refusals::{Caller, PeerRefusal};
 use serde::{Deserialize, Serialize};
 pub use window::RepeatWindow;
-
-use crate::base::{GroupId, LogId, NodeId, StorageId};
-use crate::host::BoxFuture;
 
 /// The identity of this node.
 #[derive(Clone, Debug, PartialEq, Eq)]

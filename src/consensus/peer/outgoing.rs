@@ -3,6 +3,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{HELLO_BYTES_MAX, limits};
+use confman_core::base::{GroupId, Monotonic, NodeId};
+use confman_core::host::{Link, LinkSender};
+use confman_core::metrics::Durations;
 use futures_util::future::{Either, select};
 use tokio::sync::mpsc;
 
@@ -12,11 +16,6 @@ use super::calls::{CallResult, Calls, GiveUp};
 use super::frame::{Frame, FrameKind, FrameRole};
 use super::handshake::{Claims, Initiator, Step};
 use super::{Caller, Lane, PeerError, PeerTarget, Refusal, progress};
-use crate::base::limits::HELLO_BYTES_MAX;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic, NodeId};
-use crate::host::{Link, LinkSender};
-use crate::metrics::Durations;
 
 limits! {
     /// The time limit for connecting, besides its round trips. A call does not wait longer for a connection that hangs.
@@ -165,7 +164,7 @@ impl Actor {
                         // Every waiting caller has a handle, so there are none.
                         return;
                     }
-                    crate::info!(peer = %self.to.node, lane = ?self.lane, "the link to a peer ended: {why}");
+                    tracing::info!(peer = %self.to.node, lane = ?self.lane, "the link to a peer ended: {why}");
                     if was_useful {
                         // The peer was reachable a moment ago, so the next call may connect immediately.
                         self.backoff.succeeded();
@@ -194,7 +193,7 @@ impl Actor {
         if self.trouble.as_ref() != Some(&what) {
             // Refusals are logged separately.
             if !matches!(error, PeerError::Refused(_)) {
-                crate::warn!(peer = %self.to.node, address = %self.to.address, lane = ?self.lane, "{what}");
+                tracing::warn!(peer = %self.to.node, address = %self.to.address, lane = ?self.lane, "{what}");
             }
             self.trouble = Some(what);
         }
@@ -223,7 +222,7 @@ impl Actor {
             .unwrap_or_else(|| Err(PeerError::Unreachable(format!("the handshake with {address} took too long"))))?;
         self.calls.link_opened(host.clock.now());
         self.context.refusals.clear(*node, Caller::Us);
-        crate::info!(peer = %node, %address, lane = ?self.lane, "connected to a peer");
+        tracing::info!(peer = %node, %address, lane = ?self.lane, "connected to a peer");
         self.trouble = None;
         Ok(link)
     }
@@ -270,7 +269,7 @@ impl Actor {
     fn refused(&self, refusal: Refusal, what: &str) -> PeerError {
         let PeerTarget { node, address } = &self.to;
         if self.context.refusals.record(*node, Caller::Us, &refusal, self.context.host.clock.now()) {
-            crate::warn!(peer = %node, %address, code = %refusal.code, "{what}: {}", refusal.message);
+            tracing::warn!(peer = %node, %address, code = %refusal.code, "{what}: {}", refusal.message);
         }
         PeerError::Refused(refusal)
     }

@@ -8,11 +8,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{FRAME_BYTES_MAX, limits};
+use confman_core::base::{GroupId, Monotonic};
+use confman_core::host::{Clock, LinkReceiver};
 
 use super::{Frame, FrameKind, FrameRole};
-use crate::base::limits::{FRAME_BYTES_MAX, limits};
-use crate::base::{GroupId, Monotonic};
-use crate::host::{Clock, LinkReceiver};
 
 limits! {
     /// How often the progress of a frame is reported. A faster frame causes no report.

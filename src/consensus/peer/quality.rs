@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId};
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId};
 
 limits! {
     /// The round trip is the least of this many samples. A busy node or a lost packet only makes a sample longer.

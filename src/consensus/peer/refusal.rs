@@ -1,7 +1,8 @@
 use std::fmt;
 
+use confman_core::base::{LogId, StorageId};
+
 use super::text::one_line;
-use crate::base::{LogId, StorageId};
 
 /// The reason for a refused handshake, for programs. The numbers are on the wire: never reuse one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

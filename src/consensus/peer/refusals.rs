@@ -2,9 +2,10 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId};
+
 use super::Refusal;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId};
 
 limits! {
     /// The number of unknown callers that are remembered and logged. Callers can claim any node id.

@@ -1,5 +1,6 @@
-use crate::base::limits::limits;
 use std::collections::BTreeSet;
+
+use confman_core::base::limits::limits;
 
 limits! {
     /// The number of remembered calls. Much larger than the number of calls in progress on a link.

@@ -8,9 +8,9 @@
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::base::Monotonic;
-use crate::base::limits::limits;
-use crate::host::Clock;
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
+use confman_core::host::Clock;
 
 limits! {
     /// A longer sync may be a single stall. It counts only as far as the sync before it was as slow.

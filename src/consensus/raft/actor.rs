@@ -5,6 +5,12 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 
+use confman_core::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
+use confman_core::config::RaftConfig;
+use confman_core::host::Host;
+use confman_core::model::{Applied, Command, GroupOp, Op, Requester, Write};
+use confman_storage::apply::ApplyHandle;
+use confman_storage::log::{Replication, Steps, Wal};
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ClientWriteError, InitializeError, RaftError};
@@ -20,12 +26,6 @@ use super::stamp;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftRole, RaftStatus, Standing};
 use super::types::{Reply, Types};
-use crate::apply::ApplyHandle;
-use crate::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId};
-use crate::config::RaftConfig;
-use crate::host::Host;
-use crate::log::{Replication, Steps, Wal};
-use crate::model::{Applied, Command, GroupOp, Op, Requester, Write};
 use crate::peer::{MajorityClock, PeerHandle};
 
 /// The Raft actor of one group.
@@ -196,9 +196,9 @@ impl RaftHandle {
         // timeouts.
         let transferred = status.wait_for(|status| status.role != RaftRole::Leader && status.leader.is_some());
         match self.host.until(deadline, transferred).await {
-            Some(Ok(status)) => crate::info!(leader = status.leader.map(|id| id.0), "leadership transferred"),
+            Some(Ok(status)) => tracing::info!(leader = status.leader.map(|id| id.0), "leadership transferred"),
             Some(Err(_)) => {}
-            None => crate::info!("no other node became the leader in time"),
+            None => tracing::info!("no other node became the leader in time"),
         }
     }
 
@@ -445,7 +445,7 @@ impl<R: AsyncRuntime> Actor<R> {
         if let Some(to) = best
             && let Err(stopped) = self.raft.trigger().transfer_leader(to).await
         {
-            crate::debug!(%stopped, "cannot transfer the leadership: consensus has stopped");
+            tracing::debug!(%stopped, "cannot transfer the leadership: consensus has stopped");
         }
     }
 
@@ -497,7 +497,7 @@ impl<R: AsyncRuntime> Actor<R> {
             response.send(outcome).ok();
         });
         if let Err(stopped) = self.raft.client_write_ff(Arc::new(command), Some(reply)).await {
-            crate::debug!(%stopped, "cannot propose: consensus has stopped");
+            tracing::debug!(%stopped, "cannot propose: consensus has stopped");
         }
     }
 }
@@ -515,9 +515,10 @@ async fn initialize<R: AsyncRuntime>(
 
 #[cfg(test)]
 mod tests {
+    use confman_core::model::{Slots, Take};
+
     use super::super::test_cluster::TestCluster;
     use super::*;
-    use crate::model::{Slots, Take};
 
     #[tokio::test(start_paused = true)]
     async fn a_split_is_retried_until_a_new_cluster_has_its_secrets() {

@@ -5,20 +5,19 @@
 //! acknowledged before it asked. This needs no common clock, and works with leaders of all versions.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, Monotonic};
+use confman_core::host::Clock;
+use confman_storage::apply::ApplyStatus;
 use openraft::AsyncRuntime;
 use tokio::sync::watch;
 
 use super::RaftSettings;
 use super::read_index::Round;
-use crate::apply::ApplyStatus;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic};
-use crate::host::Clock;
 use crate::raft::Timing;
 
 limits! {

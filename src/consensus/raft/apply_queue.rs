@@ -4,9 +4,10 @@
 //! the queue is long, and a follower learns of further commits only as its store advances. A leader whose store hangs
 //! gives way long before the queue is full.
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, LogIndex};
+
 use super::types::{RaftLogId, log_id_of, raft_log_id};
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex};
 
 limits! {
     /// The commits in the queue. It needs memory only for those that it has.

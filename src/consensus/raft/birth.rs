@@ -8,6 +8,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use confman_core::base::limits::{APPEND_BYTES, BATCH_ENTRIES, limits};
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::{DiskWork, Host, Work};
+use confman_storage::apply::{ApplyEntry, ApplyHandle, ApplyPayload, DiskSpace, Fork};
+use confman_storage::log::{LogEntry, SnapshotMeta, Wal};
 use futures_util::future::try_join;
 use openraft::entry::RaftEntry as _;
 use openraft::{AsyncRuntime, EntryPayload};
@@ -16,12 +21,6 @@ use tokio::sync::{mpsc, oneshot};
 use super::state_machine::{StateMachine, apply_entry};
 use super::types::{Membership, RaftEntry, StoredMembership, raft_log_id};
 use super::{GroupStorage, codec};
-use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, DiskSpace, Fork};
-use crate::base::limits::limits;
-use crate::base::limits::{APPEND_BYTES, BATCH_ENTRIES};
-use crate::base::{LogId, LogIndex};
-use crate::host::{DiskWork, Host, Work};
-use crate::log::{LogEntry, SnapshotMeta, Wal};
 
 limits! {
     /// A replica that lags by more entries than this would delay the switch.

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic, NodeId};
 use futures_util::future::{Either, select};
 use openraft::AsyncRuntime;
 use openraft::async_runtime::WatchReceiver;
 
 use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic, NodeId};
 
 limits! {
     /// A learner that makes no progress for this long remains a learner.

@@ -5,15 +5,15 @@ use std::pin::pin;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, WallTime};
+use confman_core::host::Host;
 use futures_util::StreamExt;
 use futures_util::future::{pending, select};
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::watch;
 
 use super::{RaftStatus, Standing};
-use crate::base::limits::limits;
-use crate::base::{GroupId, WallTime};
-use crate::host::Host;
 use crate::peer::{ClockReading, FrameKind, Lane, PeerHandle, PeerTarget};
 
 limits! {

@@ -9,6 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId};
+use confman_core::host::Clock;
 use futures_util::future::{join, join_all};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{AsyncRuntime, Instant, RaftMetrics, ServerState};
@@ -20,9 +23,6 @@ use super::state_machine::StateMachine;
 use super::succession::{Attempts, Follower, HOLD_BACK, Handicap, Handicaps, Trouble, is_fit, only_votes, successor};
 use super::types::{Types, Vote};
 use super::{RaftRole, RaftStatus};
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId};
-use crate::host::Clock;
 use crate::peer::PeerTarget;
 
 limits! {
@@ -195,7 +195,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 && is_majority(&seen, follows)
                 && let Some(to) = successor.filter(|to| is_up_to_date(*to))
             {
-                crate::warn!(to = to.0, "{trouble}: handing the leadership over");
+                tracing::warn!(to = to.0, "{trouble}: handing the leadership over");
                 self.transfer(vote, to).await;
                 return Some(trouble);
             }
@@ -206,7 +206,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
             let may_store = |node| may_help(node) || (node == seen.id && would_follow);
             let may_be_replaced = successor.is_some() || (is_of_replication && !fit.is_empty());
             if may_be_replaced && is_majority(&seen, may_vote) && is_majority(&seen, may_store) {
-                crate::warn!("{trouble}: pausing, so that the others can elect a leader");
+                tracing::warn!("{trouble}: pausing, so that the others can elect a leader");
                 self.wait_for_successor(vote, |end| *self.network.silence.lock() = Some((vote, end))).await;
                 return Some(trouble);
             }
@@ -238,7 +238,7 @@ impl<R: AsyncRuntime> GiveWay<R> {
                 let can_test = handicaps.own != Handicap::NoDescriptors;
                 let passes = !can_test || large_frames_pass(host, peers, &target).await;
                 if passes && self.metrics(before.vote).is_some() {
-                    crate::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);
+                    tracing::warn!(to = to.0, "this node {}: handing the leadership over", handicaps.own);
                     succession.lock().postponed = None;
                     return self.transfer(before.vote, to).await;
                 }

@@ -7,6 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId};
+use confman_core::host::Pace;
 use futures_util::future::join_all;
 use openraft::AsyncRuntime;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -18,9 +21,6 @@ use super::ping::{Pong, ping};
 use super::state_machine::StateMachine;
 use super::types::Types;
 use super::{RaftRole, RaftStatus};
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId};
-use crate::host::Pace;
 use crate::peer::PeerTarget;
 
 limits! {

@@ -9,13 +9,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use confman_core::config::RaftConfig;
+use confman_core::host::Host;
 use openraft::AsyncRuntime;
 use tokio::sync::watch;
 
 use super::state_machine::StateMachine;
 use super::{RaftRole, RaftStatus, Types};
-use crate::config::RaftConfig;
-use crate::host::Host;
 
 /// Runs until consensus stops.
 pub(super) async fn run<R: AsyncRuntime>(
@@ -42,11 +42,11 @@ pub(super) async fn run<R: AsyncRuntime>(
 mod tests {
     use std::time::Duration;
 
+    use confman_core::base::NodeId;
+    use confman_core::config::RaftConfig;
     use tokio::time::{Instant, sleep};
 
     use super::super::test_cluster::{TestCluster, raft_settings};
-    use crate::base::NodeId;
-    use crate::config::RaftConfig;
     use crate::peer::FrameKind;
 
     /// The election timeouts are 300 to 600 ms.

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::NodeId;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::raft::ClientWriteResponse;
 use openraft::{AsyncRuntime, ChangeMembers, Precondition};
@@ -12,7 +13,6 @@ use openraft::{AsyncRuntime, ChangeMembers, Precondition};
 use super::state_machine::StateMachine;
 use super::status::Member;
 use super::types::{Membership, Payload, StoredMembership, Types};
-use crate::base::NodeId;
 
 /// Changes the membership, if it is still `base`. Voters change with [`ChangeMembers::ReplaceAllVoters`].
 pub(super) async fn change<R: AsyncRuntime>(

@@ -3,6 +3,10 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
+use confman_core::base::LogIndex;
+use confman_core::base::limits::{APPEND_BYTES, limits};
+use confman_core::host::Host;
+use confman_storage::log::Wal;
 use futures_util::{Stream, TryStreamExt, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{AsyncRuntime, OptionalSend, RaftLogReader};
@@ -11,10 +15,6 @@ use super::abstention::Abstention;
 use super::codec;
 use super::recent::RecentEntries;
 use super::types::{Payload, RaftEntry, RaftLogId, Types, Vote, log_id_of, raft_log_id};
-use crate::base::LogIndex;
-use crate::base::limits::{APPEND_BYTES, limits};
-use crate::host::Host;
-use crate::log::Wal;
 
 limits! {
     /// A command waits for the state machine in memory if its values are at most this long...

@@ -12,12 +12,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::{LogId, NodeId};
 use openraft::{AsyncRuntime, RaftMetrics};
 use serde::{Deserialize, Serialize};
 
 use super::status::Member;
 use super::types::Types;
-use crate::base::{LogId, NodeId};
 
 /// A change that an operator requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

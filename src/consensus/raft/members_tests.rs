@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use confman_core::base::NodeId;
+
 use super::test_cluster::{TestCluster, TestNode, address, url};
 use super::{ChangeError, ChangeRequest, Changed, MemberChange, RaftRole};
-use crate::base::NodeId;
 
 /// The delay of a frame.
 const DELAY: Duration = Duration::from_millis(5);

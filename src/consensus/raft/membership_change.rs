@@ -4,6 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use confman_core::base::{GroupId, LogId, Monotonic, NodeId, StorageId};
+use confman_core::host::Host;
+use confman_core::model::Requester;
+use confman_storage::apply::ApplyHandle;
 use futures_util::future::{Either, join_all, select};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
@@ -22,10 +26,6 @@ use super::stamp::Stamper;
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
 use super::types::{RaftLogId, Types, log_id_of};
-use crate::apply::ApplyHandle;
-use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId};
-use crate::host::Host;
-use crate::model::Requester;
 use crate::peer::{PeerError, PeerHandle, PeerTarget};
 
 /// Describes the risk of a forced change. Part of the message that refuses an unforced one.
@@ -75,10 +75,10 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         match &outcome {
             Ok(changed) => {
                 let at = changed.at.map(|at| at.to_string());
-                crate::info!(at, "membership: finished {what}");
+                tracing::info!(at, "membership: finished {what}");
             }
-            Err(ChangeError::NotLeader) => crate::info!("membership: {what} is left to the next leader"),
-            Err(why) => crate::warn!("membership: {what} failed: {why}"),
+            Err(ChangeError::NotLeader) => tracing::info!("membership: {what} is left to the next leader"),
+            Err(why) => tracing::warn!("membership: {what} failed: {why}"),
         }
         // This tells the actor that the change is over, before the requester can ask for the next one.
         drop(self);
@@ -217,7 +217,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         }
         member.storage = self.probe_empty(node, &member).await?;
         self.check_quorum(&base, &base.target_voters(None, None), force).await?;
-        crate::info!(member = node.0, peer = member.peer, storage = %member.storage, "adding a learner");
+        tracing::info!(member = node.0, peer = member.peer, storage = %member.storage, "adding a learner");
         let nodes = BTreeMap::from([(node, member)]);
         self.propose(&base, ChangeMembers::AddNodes(nodes), true).await.map(Some)
     }
@@ -326,7 +326,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
     /// Finishes a joint membership that an earlier leader left.
     pub async fn finish(mut self) {
         if let Err(why) = self.finish_joint(false).await {
-            crate::debug!(%why, "membership: cannot finish the change yet");
+            tracing::debug!(%why, "membership: cannot finish the change yet");
         }
     }
 
@@ -337,7 +337,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         if base.voters.len() < 2 {
             return Ok(());
         }
-        crate::info!("membership: finishing a change of an earlier leader");
+        tracing::info!("membership: finishing a change of an earlier leader");
         let target = base.target_voters(None, None);
         if !target.contains(&self.node) {
             let responding = self.check_quorum(&base, &target, force).await?;
@@ -358,7 +358,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         match base.check_quorum(target, &responding) {
             Err(why) if !force => Err(ChangeError::Forceable(Forceable { why, effect: FORCE.to_owned() })),
             Err(why) => {
-                crate::warn!("membership: the change is forced although {why}");
+                tracing::warn!("membership: the change is forced although {why}");
                 Ok(responding)
             }
             Ok(()) => Ok(responding),
@@ -455,7 +455,7 @@ impl<R: AsyncRuntime> MembershipChange<R> {
 
     /// Transfers the leadership to a voter, and waits until this node is no longer the leader.
     async fn transfer(&mut self, to: NodeId) -> Result<(), ChangeError> {
-        crate::info!(to = to.0, "transferring the leadership");
+        tracing::info!(to = to.0, "transferring the leadership");
         self.raft.trigger().transfer_leader(to).await.map_err(|_| ChangeError::NotLeader)?;
         let until = self.host.clock.now().after(self.election_timeout_max * 4);
         let mut metrics = self.raft.metrics();

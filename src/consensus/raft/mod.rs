@@ -5,8 +5,8 @@
 //! | `types` | openraft's type configuration, generic over the async runtime |
 //! | `codec` | log payloads, votes and memberships as versioned bytes |
 //! | `stored` | stored votes and memberships, for code outside of consensus |
-//! | `log_store`, `recent` | openraft's log storage on [`crate::log::Wal`], and its last entries in memory |
-//! | `state_machine` | openraft's state machine on [`crate::apply::ApplyHandle`] and snapshot files |
+//! | `log_store`, `recent` | openraft's log storage on [`confman_storage::log::Wal`], and its last entries in memory |
+//! | `state_machine` | openraft's state machine on [`confman_storage::apply::ApplyHandle`] and snapshot files |
 //! | `network` | openraft's calls to other nodes, on [`crate::peer::PeerHandle`] |
 //! | `retries` | the pauses between attempts to replicate to a node that has failed |
 //! | `pipeline`, `turns` | several appends in flight: how the leader sends them, and their order at the follower |
@@ -89,8 +89,8 @@ mod voter;
 pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
 pub use birth::{CopyDoesNotFit, derive_replica};
-pub use members::Forceable;
-pub use members::{ChangeError, ChangeRequest, Changed, MemberChange};
+pub use confman_storage::log::{Replication, Steps};
+pub use members::{ChangeError, ChangeRequest, Changed, Forceable, MemberChange};
 pub use ping::{is_ping, large_frames_pass};
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;
@@ -104,5 +104,3 @@ pub use timing::Timing;
 pub(crate) use type_config::type_config;
 pub(crate) use types::{EntryOf, LeaderId, PayloadOf, Reply};
 pub use types::{Types, Vote, log_id_of};
-
-pub use crate::log::{Replication, Steps};

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::BUSY_APPENDS;
+use confman_core::model::Op;
 use futures_util::future::{join, join_all};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::test_cluster::{TestCluster, TestNode, default_config};
 use super::{RaftRole, Staleness};
-use crate::base::limits::BUSY_APPENDS;
-use crate::model::Op;
 use crate::peer::FrameKind;
 
 fn ms(ms: u64) -> Duration {

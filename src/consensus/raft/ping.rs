@@ -5,13 +5,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Monotonic};
+use confman_core::host::Host;
 use futures_util::future::join_all;
 
 use super::codec;
 use super::health::Health;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic};
-use crate::host::Host;
 use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
 limits! {

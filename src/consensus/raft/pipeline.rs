@@ -13,6 +13,10 @@ use std::future::pending;
 use std::pin::pin;
 use std::time::Duration;
 
+use confman_core::base::limits::{APPEND_BYTES, BUSY_APPENDS, LINK_CALLS, limits};
+use confman_core::base::{LogIndex, Monotonic};
+use confman_core::host::BoxFuture;
+use confman_storage::log::Replication;
 use futures_util::future::{Either, FutureExt, select, try_join};
 use futures_util::stream::{self, BoxStream, FuturesOrdered, StreamExt};
 use openraft::raft::AppendEntriesRequest;
@@ -21,10 +25,6 @@ use openraft::{AsyncRuntime, LogIdOptionExt};
 use super::network::{Appended, CallResult, Client};
 use super::types::{AppendResponse, RaftLogId, Types};
 use super::{codec, refusals};
-use crate::base::limits::{APPEND_BYTES, BUSY_APPENDS, LINK_CALLS, limits};
-use crate::base::{LogIndex, Monotonic};
-use crate::host::BoxFuture;
-use crate::log::Replication;
 
 limits! {
     /// How long a notice waits. Timers can add another millisecond. A longer time from a response to the next append is

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId, StorageId};
+use confman_core::host::Host;
+use confman_storage::log::Wal;
 use serde::{Deserialize, Serialize};
 
 use super::status::Member;
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId, StorageId};
-use crate::host::Host;
-use crate::log::Wal;
 use crate::peer::{Addresses, FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 
 limits! {

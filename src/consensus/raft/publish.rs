@@ -3,6 +3,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_core::base::limits::{SNAPSHOT_ENTRIES, limits};
+use confman_core::base::{LogId, LogIndex, Monotonic, Term};
+use confman_core::host::Host;
+use confman_storage::apply::ApplyHandle;
+use confman_storage::log::{Snapshots, Wal};
 use futures_util::future::{Either, select};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{AsyncRuntime, Instant, RaftMetrics, ServerState};
@@ -13,12 +18,6 @@ use super::stamp::{self, Stamper};
 use super::state_machine::StateMachine;
 use super::status::{RaftRole, RaftStatus, Standing};
 use super::types::{Types, log_id_of};
-use crate::apply::ApplyHandle;
-use crate::base::limits::SNAPSHOT_ENTRIES;
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex, Monotonic, Term};
-use crate::host::Host;
-use crate::log::{Snapshots, Wal};
 use crate::peer::MajorityClock;
 
 limits! {
@@ -118,7 +117,7 @@ impl<R: AsyncRuntime> Publisher<R> {
             let leader = seen.current_leader.filter(|_| self.leader_is_alive(seen));
             if role != status.role || leader != status.leader {
                 let leader = leader.map(|id| id.0);
-                crate::info!(term = seen.current_term, role = ?role, leader, "role or leader changed");
+                tracing::info!(term = seen.current_term, role = ?role, leader, "role or leader changed");
             }
             // A term has one leader at most.
             if leader.is_some() && *led_at != Some(seen.current_term) {

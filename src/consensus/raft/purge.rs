@@ -6,6 +6,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, NodeId};
+use confman_core::host::Host;
 use futures_util::future::{Either, select};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use openraft::AsyncRuntime;
@@ -17,9 +20,6 @@ use super::network::Appended;
 use super::state_machine::StateMachine;
 use super::types::Types;
 use super::{RaftRole, RaftStatus};
-use crate::base::limits::limits;
-use crate::base::{LogIndex, NodeId};
-use crate::host::Host;
 
 limits! {
     CHECK_INTERVAL: Duration = Duration::from_secs(1);

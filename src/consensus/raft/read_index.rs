@@ -15,6 +15,10 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, Monotonic, NodeId};
+use confman_core::host::{BoxFuture, Host};
+use confman_storage::apply::ApplyStatus;
 use futures_util::future::{Either, FutureExt, select};
 use openraft::errors::{ForwardToLeader, LinearizableReadError, RaftError};
 use openraft::{AsyncRuntime, LinearizerOption, ReadPolicy};
@@ -26,10 +30,6 @@ use super::codec::{self, Coded};
 use super::state_machine::StateMachine;
 use super::status::{Member, RaftStatus};
 use super::types::{Types, log_id_of};
-use crate::apply::ApplyStatus;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic, NodeId};
-use crate::host::{BoxFuture, Host};
 use crate::peer::{FrameKind, Lane, PeerHandle, PeerTarget};
 
 limits! {
@@ -413,7 +413,7 @@ impl<R: AsyncRuntime> Round<R> {
                 let _ = ended.send(Vec::new()).await;
             }
             Err(why) => {
-                crate::debug!(%why, "no read index; will retry");
+                tracing::debug!(%why, "no read index; will retry");
                 self.wait_for_another_leader(known).await;
                 let _ = ended.send(readers).await;
             }

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::LogId;
 use futures_util::future::join_all;
 
-use super::codec;
 use super::read_index::{PEER_ROUNDS_MAX, READERS_MAX, ReadIndexRequest, ReadIndexResponse};
 use super::test_cluster::{TestCluster, TestNode};
-use super::{ChangeRequest, MemberChange, ReadIndexError};
-use crate::base::LogId;
+use super::{ChangeRequest, MemberChange, ReadIndexError, codec};
 use crate::peer::FrameKind;
 
 /// The delay of a frame.

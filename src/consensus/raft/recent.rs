@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
 
+use confman_core::base::limits::RECENT_ENTRIES_BYTES;
+
 use super::types::RaftEntry;
-use crate::base::limits::RECENT_ENTRIES_BYTES;
 
 /// What an entry needs in memory besides its encoded length, in bytes.
 const ENTRY_BYTES: usize = 512;
@@ -96,9 +97,10 @@ impl Entries {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::LogId;
+
     use super::super::types::{Payload, raft_log_id};
     use super::*;
-    use crate::base::LogId;
 
     fn entries(term: u64, indexes: std::ops::Range<u64>) -> Vec<(RaftEntry, usize)> {
         let entry = |index| RaftEntry { log_id: raft_log_id(LogId::new(term, index)), payload: Payload::Blank };

@@ -4,14 +4,14 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
 use openraft::AsyncRuntime;
 use openraft::errors::NetworkError;
 
 use super::network::{CallResult, Client};
 use super::reserve::{REFUSAL, shortage_of};
 use super::types::AppendResponse;
-use crate::base::Monotonic;
-use crate::base::limits::limits;
 
 limits! {
     /// After this time the entries are sent in any case. The follower may have got a smaller reserve.

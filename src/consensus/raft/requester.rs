@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use confman_core::base::GroupId;
+use confman_core::model::{Command, Op, Requester, Resource};
 use openraft::AsyncRuntime;
 use openraft::raft::ClientWriteResult;
 use tokio::sync::oneshot;
@@ -10,8 +12,6 @@ use super::members::ChangeError;
 use super::membership_change::MembershipChange;
 use super::stamp;
 use super::types::{Reply, Types};
-use crate::base::GroupId;
-use crate::model::{Command, Op, Requester, Resource};
 
 impl<R: AsyncRuntime> MembershipChange<R> {
     /// Appends the requester to the log. There is no need to wait for the commit: each log that has the next membership

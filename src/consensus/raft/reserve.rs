@@ -9,17 +9,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{VALUE_BYTES_MAX, limits};
+use confman_core::base::{GroupId, Monotonic};
+use confman_core::config::StorageConfig;
+use confman_core::host::Host;
+use confman_core::model::{GroupOp, Op, TxnOp};
 use futures_util::future::join_all;
 use openraft::EntryPayload;
 use tokio::sync::{Notify, watch};
 
 use super::types::{RaftEntry, RaftLogId};
 use super::{ProposeError, RaftRole, RaftStatus};
-use crate::base::limits::{VALUE_BYTES_MAX, limits};
-use crate::base::{GroupId, Monotonic};
-use crate::config::StorageConfig;
-use crate::host::Host;
-use crate::model::{GroupOp, Op, TxnOp};
 use crate::peer::{FrameKind, Lane, PeerHandle, PeerTarget};
 
 limits! {

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
 use openraft::network::Backoff;
-
-use crate::base::limits::limits;
 
 limits! {
     /// The first pause. Each attempt reads and encodes entries, even if the node cannot be reached.

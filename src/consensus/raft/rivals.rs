@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
-use crate::base::{LogId, NodeId};
+use confman_core::base::{LogId, NodeId};
 
 /// The candidates that go before this node, each with the last term for which this node has granted its pre-vote.
 #[derive(Default)]

@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Monotonic, NodeId};
 use openraft::AsyncRuntime;
 use openraft::errors::Unreachable;
 
 use super::network::{CallResult, Client};
 use super::types::{AppendResponse, RaftLogId, Vote};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic, NodeId};
 
 limits! {
     /// How long a member is named after the last proof. Each heartbeat repeats it.

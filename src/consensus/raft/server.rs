@@ -2,6 +2,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{COMPUTE_HERE_BYTES, limits};
+use confman_core::base::{LogId, Pauses, RaisedTroubles, Trouble};
+use confman_core::host::{BoxFuture, DiskWork, Host};
+use confman_storage::apply::DiskSpace;
+use confman_storage::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
 use futures_util::future::{Either, select};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::AppendEntriesRequest;
@@ -20,11 +25,6 @@ use super::turns::{Turn, Turns};
 use super::types::{AppendResponse, Types, Vote};
 use super::voter::Voter;
 use super::{RaftStatus, clock_readings, ping};
-use crate::apply::DiskSpace;
-use crate::base::limits::{COMPUTE_HERE_BYTES, limits};
-use crate::base::{LogId, Pauses, RaisedTroubles, Trouble};
-use crate::host::{BoxFuture, DiskWork, Host};
-use crate::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
 use crate::peer::FrameKind;
 
 /// Executes the Raft requests of other nodes. Hides the runtime.
@@ -187,7 +187,7 @@ impl<R: AsyncRuntime> Server<R> {
     /// The leader would send the whole file again at once.
     async fn pause_after_failed_snapshot(&self, why: &str) {
         let pause = self.failed_snapshots.lock().await.after_failure();
-        crate::warn!(why, "cannot store the snapshot of the leader");
+        tracing::warn!(why, "cannot store the snapshot of the leader");
         let detail =
             format!("cannot store the snapshot of its leader: {why}. It keeps trying. Check its disk and its log");
         let _alarm = self.troubles.raise(Trouble::new("snapshot-failing", detail));
@@ -215,7 +215,7 @@ impl<R: AsyncRuntime> Server<R> {
             // This also removes the partial file of an earlier attempt, so it comes before the wait for space.
             let receiver = self.snapshots.receive(meta).await.map_err(text)?;
             self.wait_for_space(chunk.last, chunk.total).await?;
-            crate::info!(snapshot = %chunk.last, bytes = chunk.total, "receiving a snapshot from the leader");
+            tracing::info!(snapshot = %chunk.last, bytes = chunk.total, "receiving a snapshot from the leader");
             *incoming = Some(Incoming { last: chunk.last, total: chunk.total, receiver, written: 0 });
         }
         let held = incoming.as_mut().expect("set above where it was not");

@@ -5,6 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::APPEND_BYTES;
+use confman_core::base::{GroupId, LogId, LogIndex, NodeId, RequestId, StorageId, WallTime};
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::host::{BoxFuture, Direction};
+use confman_core::model::{Command, Content, Key, Namespace, Op, ValueType};
+use confman_storage::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, ApplySettings};
+use confman_storage::log::{LogEntry, SnapshotFile, SnapshotMeta, Snapshots, Wal, WalSettings};
 use futures_util::FutureExt;
 use openraft::RaftSnapshotBuilder;
 use openraft::network::{RaftNetworkFactory, RaftNetworkV2};
@@ -17,13 +24,6 @@ use super::state_machine::{StateMachine, apply_entry, apply_log, as_raft_snapsho
 use super::test_cluster::raft_settings;
 use super::types::{Payload, RaftEntry, StoredMembership, Vote, raft_log_id};
 use super::{GroupStorage, RaftHandle, codec};
-use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, ApplySettings};
-use crate::base::limits::APPEND_BYTES;
-use crate::base::{GroupId, LogId, LogIndex, NodeId, RequestId, StorageId, WallTime};
-use crate::host::fake::{self, FakeHost};
-use crate::host::{BoxFuture, Direction};
-use crate::log::{LogEntry, SnapshotFile, SnapshotMeta, Snapshots, Wal, WalSettings};
-use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
 use crate::peer::{FrameKind, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal, RefusalCode};
 
 const GROUP: GroupId = GroupId::MAIN;
@@ -252,7 +252,7 @@ async fn installing_waits_while_the_disk_is_full_and_sets_an_invalid_snapshot_as
     fill(&lying, 12).await;
     rot(&other, &lying).await;
     let (parts, _, range) = lying.apply.snapshot_view().unwrap();
-    let meta = crate::log::SnapshotMeta { last: parts.last, membership: parts.membership };
+    let meta = confman_storage::log::SnapshotMeta { last: parts.last, membership: parts.membership };
     let raw = lying.apply.view().stored();
     let sent = lying.snapshots.build(meta, raw, range).await.unwrap();
     let mut receiver = storage.snapshots.receive(sent.meta().clone()).await.unwrap();

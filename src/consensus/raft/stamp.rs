@@ -1,9 +1,10 @@
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::base::limits::limits;
-use crate::base::{Monotonic, WallTime};
-use crate::host::Clock;
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, WallTime};
+use confman_core::host::Clock;
+
 use crate::peer::MajorityClock;
 
 limits! {
@@ -55,7 +56,7 @@ impl Stamper {
         let own = clock.uncorrected_wall();
         if now >= self.next_warning && (stamp.capped || own > stamp.at.after(AHEAD_MAX.get())) {
             self.next_warning = now.after(WARN_EVERY.get());
-            crate::warn!(
+            tracing::warn!(
                 clock = %own, stamped = %stamp.at,
                 "this node's clock runs ahead of the cluster's log time: its timestamps are limited. Correct the clock"
             );
@@ -124,9 +125,10 @@ pub(super) fn not_before(stamp: WallTime, heard: WallTime, is_tick: bool) -> Wal
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::NodeId;
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::base::NodeId;
-    use crate::host::fake;
     use crate::peer::ClockReading;
 
     fn at(seconds: u64) -> Monotonic {

@@ -4,6 +4,12 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, NodeId, Pauses};
+use confman_core::config::{RaftConfig, StorageConfig};
+use confman_core::host::Host;
+use confman_storage::apply::{ApplyHandle, DiskSpace};
+use confman_storage::log::{Snapshots, Wal};
 use openraft::{AsyncRuntime, SnapshotPolicy};
 use rand::RngExt;
 use tokio::sync::{mpsc, watch};
@@ -21,12 +27,6 @@ use super::{
     RaftHandle, RaftRole, RaftServer, RaftStatus, Types, apply_queue, clock_readings, health, heartbeats, publish,
     stamp,
 };
-use crate::apply::{ApplyHandle, DiskSpace};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, NodeId, Pauses};
-use crate::config::{RaftConfig, StorageConfig};
-use crate::host::Host;
-use crate::log::{Snapshots, Wal};
 use crate::peer::PeerHandle;
 
 limits! {
@@ -273,13 +273,16 @@ async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<R
                 publish.send_if_modified(|status| {
                     if status.storage_full != full {
                         if full {
-                            crate::error!(
+                            tracing::error!(
                                 free_bytes = free,
                                 reserve_bytes,
                                 "disk nearly full: this node accepts no writes until space is freed"
                             );
                         } else {
-                            crate::info!(free_bytes = free, "disk space is available again: this node accepts writes");
+                            tracing::info!(
+                                free_bytes = free,
+                                "disk space is available again: this node accepts writes"
+                            );
                         }
                     }
                     status.disk_free = free;
@@ -287,7 +290,7 @@ async fn watch_disk(host: Host, reserve_bytes: u64, publish: Arc<watch::Sender<R
                 });
             }
             Err(_) if is_repeated => {}
-            Err(e) => crate::warn!(error = %e, "cannot read the free disk space"),
+            Err(e) => tracing::warn!(error = %e, "cannot read the free disk space"),
         }
         host.sleep(DISK_CHECK_INTERVAL.get()).await;
     }

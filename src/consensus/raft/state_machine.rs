@@ -5,6 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
+use confman_core::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES, TXN_OPS_MAX};
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::{BoxFuture, DiskWork, Host, Row, StoreError};
+use confman_core::model::{Applied, Op};
+use confman_storage::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, DiskSpace, RowSource};
+use confman_storage::log::{LogError, SnapshotFile, SnapshotMeta, SnapshotRows, Snapshots, Step, Wal};
 use futures_util::{Stream, StreamExt};
 use openraft::storage::{ApplyResponder, EntryResponder, RaftStateMachine};
 use openraft::{AsyncRuntime, EntryPayload, OptionalSend, RaftSnapshotBuilder};
@@ -15,12 +21,6 @@ use super::types::{
     RaftEntry, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of, raft_log_id,
 };
 use super::{GroupStorage, codec};
-use crate::apply::{ApplyEntry, ApplyError, ApplyHandle, ApplyPayload, DiskSpace, RowSource};
-use crate::base::limits::{APPEND_BYTES, BATCH_BYTES, BATCH_ENTRIES, TXN_OPS_MAX};
-use crate::base::{LogId, LogIndex};
-use crate::host::{BoxFuture, DiskWork, Host, Row, StoreError};
-use crate::log::{LogError, SnapshotFile, SnapshotMeta, SnapshotRows, Snapshots, Step, Wal};
-use crate::model::{Applied, Op};
 
 /// openraft's state machine. Passes committed entries to the Apply actor in batches, and builds and installs snapshot
 /// files.
@@ -103,7 +103,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
     ) -> io::Result<Vec<Option<Applied>>> {
         let mut retries = self.disk_space.retries();
         while retries.wait_to_retry(self.snapshots.current().map_or(0, |snapshot| snapshot.bytes())).await {
-            crate::error!(%error, "the store accepts no more commits: reopening it and replaying the log");
+            tracing::error!(%error, "the store accepts no more commits: reopening it and replaying the log");
             match self.replay(first, last).await {
                 Err(ApplyError::NotCommitted(again)) => error = again,
                 done => return done.map_err(io::Error::other),
@@ -159,7 +159,7 @@ impl<R: AsyncRuntime> StateMachine<R> {
             let wanted = first.0.saturating_sub(from.0) as usize;
             answers.extend(done.into_iter().skip(wanted).map(Some));
         }
-        crate::info!(applied = last.0, "the store has caught up");
+        tracing::info!(applied = last.0, "the store has caught up");
         Ok(answers)
     }
 }
@@ -273,7 +273,7 @@ impl<R: AsyncRuntime> RaftStateMachine<Types<R>> for StateMachine<R> {
         let mut installed = self.install_rows(&snapshot, &io_failed).await;
         let mut retries = self.disk_space.retries();
         while let Err(ApplyError::NotCommitted(error)) = &installed {
-            crate::warn!(%error, "the new store accepts no more commits: installing the snapshot again");
+            tracing::warn!(%error, "the new store accepts no more commits: installing the snapshot again");
             if !retries.wait_to_retry(snapshot.bytes()).await {
                 break;
             }
@@ -364,12 +364,12 @@ impl<R> SnapshotBuilder<R> {
                 Ok(file) => {
                     // The log will be purged up to this snapshot.
                     if let Err(error) = self.apply.persist(&self.host).await {
-                        crate::warn!(%error, "cannot write the last state: the next start may install a snapshot");
+                        tracing::warn!(%error, "cannot write the last state: the next start may install a snapshot");
                     }
                     return Ok((meta, file));
                 }
                 Err(error) if error.is_disk_full() => {
-                    crate::warn!(%error, "the disk is full: building a snapshot waits for space");
+                    tracing::warn!(%error, "the disk is full: building a snapshot waits for space");
                     is_tight = true;
                     retries.wait_after_shortage(DiskWork::BuildSnapshot).await;
                 }

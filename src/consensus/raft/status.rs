@@ -1,10 +1,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::{LogId, NodeId, StorageId, Term};
+use confman_core::model::GroupMembers;
 use serde::{Deserialize, Serialize};
-
-use crate::base::{LogId, NodeId, StorageId, Term};
-use crate::model::GroupMembers;
 
 /// A node of the group, as in the replicated membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use bytes::Bytes;
+use confman_core::base::{LogId, NodeId, Term};
 use openraft::AsyncRuntime;
 
 use super::codec;
 use super::status::Member;
 use super::types::{StoredMembership, Vote, log_id_of, raft_log_id};
-use crate::base::{LogId, NodeId, Term};
 
 /// A stored vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

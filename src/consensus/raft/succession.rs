@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId};
+
 use super::health::SLOW_SYNC;
 use super::ping::Pong;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId};
 
 limits! {
     /// How long a leader that has given way leaves elections to others, and stays more patient.

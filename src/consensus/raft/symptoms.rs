@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use confman_core::base::{NodeId, Trouble};
+
 use super::{Handicaps, RaftHandle};
-use crate::base::{NodeId, Trouble};
 
 /// The times of the calls of a disk or a store.
 #[derive(Clone, Copy)]

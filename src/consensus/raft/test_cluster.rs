@@ -6,18 +6,18 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, Level, LogId, Monotonic, NodeId, RequestId, StorageId, WallTime};
+use confman_core::config::{RaftConfig, Secret, StorageConfig};
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::host::{BoxFuture, Host, Link, LinkReceiver, LinkSender, PeerNet};
+use confman_core::model::{Applied, Command, Content, Key, Namespace, Op, ValueType};
+use confman_storage::apply::{ApplyHandle, ApplySettings};
+use confman_storage::log::{Snapshots, Wal, WalSettings};
 use openraft_rt_tokio::TokioRuntime;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::{GroupStorage, Member, ProposeError, RaftHandle, RaftServer, RaftSettings, answer_probe};
-use crate::apply::{ApplyHandle, ApplySettings};
-use crate::base::{GroupId, Level, LogId, Monotonic, NodeId, RequestId, StorageId, WallTime};
-use crate::config::{RaftConfig, Secret, StorageConfig};
-use crate::host::fake::{self, FakeHost};
-use crate::host::{BoxFuture, Host, Link, LinkReceiver, LinkSender, PeerNet};
-use crate::log::{Snapshots, Wal, WalSettings};
-use crate::model::{Applied, Command, Content, Key, Namespace, Op, ValueType};
 use crate::peer::{Frame, FrameKind, FrameRole, Identity, PeerClaim, PeerGuard, PeerHandle, PeerService, Refusal};
 
 const GROUP: GroupId = GroupId::MAIN;

@@ -3,6 +3,10 @@
 use std::io;
 use std::sync::Arc;
 
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::fake::{self, FakeHost};
+use confman_storage::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
+use confman_storage::log::{LogEntry, SnapshotFile, Snapshots, Wal, WalSettings};
 use futures_util::{Stream, StreamExt, stream};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
@@ -13,10 +17,6 @@ use super::log_store::LogStore;
 use super::state_machine::{SnapshotBuilder, StateMachine};
 use super::types::{Payload, RaftLogId, RaftSnapshot, RaftSnapshotMeta, StoredMembership, Types, log_id_of};
 use super::{GroupStorage, codec};
-use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
-use crate::base::{GroupId, LogId};
-use crate::host::fake::{self, FakeHost};
-use crate::log::{LogEntry, SnapshotFile, Snapshots, Wal, WalSettings};
 
 type TestTypes = Types<TokioRuntime>;
 

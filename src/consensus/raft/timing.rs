@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::base::limits::limits;
-use crate::config::RaftConfig;
+use confman_core::base::limits::limits;
+use confman_core::config::RaftConfig;
 
 limits! {
     /// See [`Timing::stale_after`].

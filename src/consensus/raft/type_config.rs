@@ -10,13 +10,13 @@ macro_rules! type_config {
         impl<R: openraft::AsyncRuntime> openraft::RaftTypeConfig for Types<R> {
             type D = std::sync::Arc<$command>;
             type R = $applied;
-            type NodeId = $crate::base::NodeId;
+            type NodeId = confman_core::base::NodeId;
             type Node = $crate::raft::Member;
             type Term = u64;
             type LeaderId = $crate::raft::LeaderId;
             type Vote = $crate::raft::Vote;
-            type Membership = openraft::Membership<$crate::base::NodeId, $crate::raft::Member>;
-            type MembershipEdit = openraft::ChangeMembers<$crate::base::NodeId, $crate::raft::Member>;
+            type Membership = openraft::Membership<confman_core::base::NodeId, $crate::raft::Member>;
+            type MembershipEdit = openraft::ChangeMembers<confman_core::base::NodeId, $crate::raft::Member>;
             type Payload = $crate::raft::PayloadOf<$command>;
             type Entry = $crate::raft::EntryOf<$command>;
             type AsyncRuntime = R;

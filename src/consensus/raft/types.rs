@@ -1,14 +1,14 @@
 use std::sync::Arc;
 
+use confman_core::base::{LogId, NodeId};
+use confman_core::model::{Applied, Command};
+use confman_storage::log::SnapshotFile;
 use openraft::impls::leader_id_std;
 use openraft::raft::responder::Responder;
 use openraft::raft::{AppendError, AppendResult};
 use openraft::{AsyncRuntime, OptionalSend, RaftTypeConfig};
 
 use super::status::Member;
-use crate::base::{LogId, NodeId};
-use crate::log::SnapshotFile;
-use crate::model::{Applied, Command};
 
 super::type_config!(Command, Applied);
 

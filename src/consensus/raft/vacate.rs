@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
+use confman_core::model::{Command, GroupOp, GroupState, Op, Outcome};
 use openraft::AsyncRuntime;
 
 use super::catch_up::response_deadline;
 use super::members::conflict;
 use super::membership_change::{MembershipChange, Waiter};
 use super::{ChangeError, Changed};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic, NodeId, RequestId, WallTime};
-use crate::model::{Command, GroupOp, GroupState, Op, Outcome};
 
 limits! {
     CHECK_INTERVAL: Duration = Duration::from_millis(50);

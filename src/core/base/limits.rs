@@ -64,7 +64,7 @@ const UNUSED: u64 = u64::MAX;
 static REPLACED: OnceLock<BTreeMap<String, usize>> = OnceLock::new();
 
 /// Replaces limits, before the first node of the process starts. Only the first call counts. A limit has its name of
-/// [`LIMITS`], or else its path, like `confman::keys::scan::ROWS_MAX`. Times are in milliseconds.
+/// [`LIMITS`], or else its path in its crate, like `keys::scan::ROWS_MAX`. Times are in milliseconds.
 pub fn replace(limits: BTreeMap<String, usize>) {
     REPLACED.get_or_init(|| limits);
 }
@@ -79,6 +79,7 @@ impl<T> Limit<T> {
 fn load(value: &AtomicU64, name: &str, default: u64) -> u64 {
     #[cold]
     fn first_use(value: &AtomicU64, name: &str, default: u64) -> u64 {
+        let name = name.split_once("::").map_or(name, |(_, in_crate)| in_crate);
         let first = REPLACED.get().and_then(|all| all.get(name)).map_or(default, |limit| *limit as u64);
         value.compare_exchange(UNUSED, first, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(first)
     }
@@ -124,7 +125,7 @@ macro_rules! limits {
     ($($(#[doc = $doc:literal])* $visibility:vis $name:ident: $type:ty = $default:expr;)+) => {$(
         $(#[doc = $doc])*
         $visibility static $name: $crate::base::limits::Limit<$type> =
-            $crate::base::limits::Limit::new($crate::public_path!("::", stringify!($name)), $default);
+            $crate::base::limits::Limit::new(concat!(module_path!(), "::", stringify!($name)), $default);
     )+};
 }
 pub use limits;

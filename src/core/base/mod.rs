@@ -8,7 +8,6 @@ mod ids;
 mod json;
 mod level;
 pub mod limits;
-pub mod logging;
 #[cfg(any(test, feature = "testing"))]
 pub mod low_limits;
 mod packed;

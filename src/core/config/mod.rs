@@ -37,10 +37,6 @@ mod units;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
-use crate::base::{Level, NodeId};
-
 pub use auth::certificate_digest;
 pub use grant_template::GrantTemplate;
 pub use hooks::HookTargets;
@@ -48,11 +44,13 @@ pub use oidc::{ClaimGrant, IssuerConfig, OidcConfig, SignInConfig, is_safe_url};
 pub use parse::{ConfigError, Loaded, load, parse};
 pub use protocols::ProtocolsConfig;
 pub use reference::reference;
+use serde::{Deserialize, Serialize};
 pub use settings::{Fallback, Form, LOG_DEFAULT, SETTINGS, Setting};
 pub use sources::{Effective, Origin, Sources};
 pub use tls::TlsConfig;
 pub use units::{format_duration, is_base_url, is_peer_address, parse_bytes, parse_duration};
 
+use crate::base::{Level, NodeId};
 #[doc(inline)]
 pub use crate::model::{Grant, Namespace, Role as GrantRole};
 

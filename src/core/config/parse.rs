@@ -9,16 +9,12 @@ use toml::de::DeTable;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
-use super::auth;
-use super::oidc;
 use super::section::{LoadContext, Section};
-use super::settings;
 use super::sources::{Effective, Origin, Overrides, Sources};
-use super::tls;
 use super::units::{HostPort, format_duration};
 use super::{
     FollowerWrites, HistoryConfig, HttpConfig, MemberConfig, MonitoringConfig, NodeConfig, PeerConfig, RaftConfig,
-    RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig,
+    RequestConfig, Secret, StorageConfig, TracesConfig, UpgradeConfig, auth, oidc, settings, tls,
 };
 use crate::base::{Level, NodeId};
 

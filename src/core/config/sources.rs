@@ -1,9 +1,8 @@
 //! The sources of settings. Each overrides the ones before it: defaults, the file, environment variables, command line
 //! options.
 
-use std::fmt;
-use std::io;
 use std::path::Path;
+use std::{fmt, io};
 
 use super::section::closest;
 use super::settings::{PREFIX, SETTINGS};

@@ -11,7 +11,6 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use bytes::Bytes;
-
 pub use links::links;
 
 use super::{Batch, Direction, File, Files, Host, KeyRange, Row, Store, StoreView, Work};

@@ -9,13 +9,12 @@ mod troubles;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
+pub use durations::Durations;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet, prometheus_text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
-
-pub use durations::Durations;
 pub use troubles::WeakChecks;
 
 pub use crate::base::{Subject, Trouble};

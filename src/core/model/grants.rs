@@ -5,9 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::Level;
-
 use super::{InvalidName, Namespace, Op, RolloutStep, Step, Txn};
+use crate::base::Level;
 
 /// The maximum number of grants of a key.
 pub const GRANTS_MAX: usize = 32;

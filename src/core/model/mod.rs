@@ -86,8 +86,7 @@ pub use effects::{Change, Effects};
 pub use entry::{Entry, KeyState, Tombstone, ValueType};
 pub use erasure::Erasure;
 pub use findings::Findings;
-pub use grants::TOKEN_GRANTS_MAX;
-pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role};
+pub use grants::{GRANTS_MAX, Grant, Grants, InvalidGrants, Missing, Role, TOKEN_GRANTS_MAX};
 pub use hook::{Attempt, EndedHook, EventFilter, Hook, HookFormat, HookProgress, HookSecret, HookUrl, SigningSecret};
 pub(crate) use inheritance::HeirPolicies;
 pub use inheritance::{Inheritance, LEVELS_MAX, PARENTS_MAX, Reach, Settings, depth_first, lineage, lineage_in};
@@ -111,9 +110,8 @@ pub use op::{CursorKey, Op};
 pub use outcome::{Applied, Outcome};
 pub use overrides::{Assignment, secret_overrides};
 pub use people::{ClaimValue, ClusterGrant, PrincipalName};
-pub use policy::Protection;
 pub use policy::{
-    Checked, Clearance, NewValues, Policies, Policy, SchemaPolicies, SealedValues, Violation, key_matches,
+    Checked, Clearance, NewValues, Policies, Policy, Protection, SchemaPolicies, SealedValues, Violation, key_matches,
 };
 pub use quota::{Counted, Limits, QuotaState, Usage};
 pub use registry::{Birth, GroupMembers, GroupOp, GroupState, Phase, Registry, Split};

@@ -66,8 +66,6 @@ pub use cluster::{Alarm, AlarmKind, Cluster, ClusterGroup, ClusterNode, Formats,
 pub use documents::yaml_documents;
 pub use edited::{EarlierAction, Edited, EditedEntry};
 pub use entry::{Entry as FullEntry, EntryView, HistoryItem, Labels, NewValue};
-pub use key_leftovers::KeyLeftovers;
-
 pub use file::{FileFormat, FileWriter, Unsayable, Variables};
 pub use groups::{Group, GroupList, MoveRequest, SplitPreview, SplitRequest, SplitTransaction};
 pub use history::{DiffChange, DiffItem, DiffList, Erasure, HistoryList, RollbackRequest};
@@ -77,6 +75,7 @@ pub use instance::{
     AppliedValues, Death, Instance, InstanceList, InstanceReport, InstanceStatus, InstanceValues, Outcomes, Rejection,
     ReportingInstances,
 };
+pub use key_leftovers::KeyLeftovers;
 pub use keyring::{Keyring, NodeKeys};
 pub use list::{EntryList, Pagination};
 pub use members::{

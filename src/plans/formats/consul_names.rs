@@ -3,7 +3,7 @@
 //! The last segment is the key, and what precedes it the namespace. The namespace ends earlier after eight segments,
 //! before a segment that it cannot have, and at `/-/`. A name without a namespace is in [`ROOT`].
 
-use crate::model::{InvalidName, Key, Namespace};
+use confman_core::model::{InvalidName, Key, Namespace};
 
 pub const ROOT: &str = "kv.root";
 

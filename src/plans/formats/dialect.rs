@@ -3,13 +3,13 @@
 use std::rc::Rc;
 use std::sync::LazyLock;
 
+use confman_core::syntax::json::quoted;
+use confman_core::syntax::tree::{Builder, Error, Kind, Node, Rules};
+use confman_core::syntax::yaml::keyword;
+use confman_core::wire::ValueType;
 use regex::Regex;
 
 use super::Unreadable;
-use crate::syntax::json::quoted;
-use crate::syntax::tree::{Builder, Error, Kind, Node, Rules};
-use crate::syntax::yaml::keyword;
-use crate::wire::ValueType;
 
 /// Maximum depth of a tree: enough for the 256 names of the longest key, and the deepest JSON value.
 pub(super) const DEPTH_MAX: usize = 400;

@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use confman_core::syntax::tree::{Kind, Member, Node};
+use confman_core::wire::ValueType;
+
 use super::dialect::{self, ALIAS_BYTES_MAX, Dialect};
 use super::fingerprint::Fingerprint;
 use super::problems::refuse;
 use super::{Budget, Destination, Doubt, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, json, nesting, spelling, toml};
-use crate::syntax::tree::{Kind, Member, Node};
-use crate::wire::ValueType;
 
 /// Maximum number of entries that aliases add to a file.
 pub(super) const ALIAS_ENTRIES_MAX: usize = 100_000;

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use confman_core::base::Encoding;
+
 use super::{Problems, Remedy, Source, Unreadable, detect};
-use crate::base::Encoding;
 
 /// Decodes a file, and warns if Java programs may decode it differently.
 pub fn decode(

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::wire::{Entry, FullEntry, Labels, NewValue, ValueType};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::{Destination, Item, Lines, Parsed, Unreadable};
-use crate::wire::{Entry, FullEntry, Labels, NewValue, ValueType};
 
 const EXAMPLE: &str = r#"Each line must be like {"namespace":"payments","key":"db.url","type":"string","value":"..."}"#;
 

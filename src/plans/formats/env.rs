@@ -3,9 +3,10 @@
 
 use std::str::Chars;
 
+use confman_core::wire::FileWriter;
+
 use super::variables::Scope;
 use super::{Leaf, Parsed, Unreadable};
-use crate::wire::FileWriter;
 
 const HASH: &str = "Node and python-dotenv read this # differently: put the value in quotes";
 const LEADING_HASH: &str = "Node reads a comment after the =, and other programs a value: put it in quotes";

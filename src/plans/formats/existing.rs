@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::LABELS_MAX;
+use confman_core::syntax::tree::{Kind, Node};
+use confman_core::wire::{Entry, ValueType, nesting};
+
 use super::dialect::Dialect;
 use super::{AZURE_CONTENT_TYPE, AZURE_LABEL, KEY_BYTES_MAX, Line, Source, ini_writer, json};
-use crate::model::LABELS_MAX;
-use crate::syntax::tree::{Kind, Node};
-use crate::wire::{Entry, ValueType, nesting};
 
 /// The sorted keys of the entries whose value is a mapping with members. A mapping at such a key is one entry.
 pub fn objects<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<String> {

@@ -10,10 +10,10 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use confman_core::wire::{Entry, FileFormat, FileWriter, ValueType};
 use serde_json::{Value, json};
 
 use super::{AZURE_CONTENT_TYPE, AZURE_LABEL};
-use crate::wire::{Entry, FileFormat, FileWriter, ValueType};
 
 /// Maximum length of the name of a ConfigMap, and of a key in it.
 const KUBERNETES_NAME_MAX: usize = 253;

@@ -2,10 +2,11 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use confman_core::syntax::tree::{Kind, Member, Node};
+use confman_core::wire::ValueType;
+
 use super::dialect::{self, Dialect};
 use super::{erb, existing, ruby};
-use crate::syntax::tree::{Kind, Member, Node};
-use crate::wire::ValueType;
 
 /// Programs read the same from two items with equal digests.
 #[derive(Clone, Copy, Debug, Default)]

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::{Labels, ValueType};
+
 use super::fingerprint::digest;
 use super::{Destination, KEY_BYTES_MAX, Leaf, Parsed, Unreadable, clipped, ini_writer, nesting, spelling};
-use crate::wire::{Labels, ValueType};
 
 const CONTINUED: &str = "some programs read the next line as part of this value, others do not: remove its indentation";
 const COMMENT: &str = "some programs read a comment here, others do not: remove it, or put the value in quotes";

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{Entry, Labels, ValueType, nesting};
+
 use super::{ini, is_unusual, spelling};
-use crate::wire::{Entry, Labels, ValueType, nesting};
 
 /// The value of the type `json` that stands for a section without settings.
 pub(super) const EMPTY_SECTION: &str = "{}";

@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+pub use confman_core::syntax::json::count_nodes;
+use confman_core::syntax::json::{Scanner, end_of_string};
+use confman_core::syntax::size::check_nodes;
+use confman_core::syntax::tree::{Kind, Member, Node};
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
@@ -10,10 +14,6 @@ use serde_json::value::RawValue;
 use super::dialect::DEPTH_MAX;
 use super::problems::refuse;
 use super::{Lines, Unreadable};
-pub use crate::syntax::json::count_nodes;
-use crate::syntax::json::{Scanner, end_of_string};
-use crate::syntax::size::check_nodes;
-use crate::syntax::tree::{Kind, Member, Node};
 
 /// The members of an object, in order, with their original text.
 pub(super) struct Members<'a>(pub Vec<(String, &'a RawValue)>);

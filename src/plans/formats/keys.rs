@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::syntax::tree::{Kind, Node};
+use confman_core::syntax::yaml::keyword;
+use confman_core::wire::ValueType;
+
 use super::Dialect;
-use crate::syntax::tree::{Kind, Node};
-use crate::syntax::yaml::keyword;
-use crate::wire::ValueType;
 
 /// Visits a node and all below it as Spring does, each with its key and depth. A scalar has a value, and so has an empty
 /// list: the empty string. Only a null has the type `json`.

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use confman_core::syntax::tree::{Kind, Member, Node};
+use confman_core::wire::ValueType;
+
 use super::dialect::{Dialect, documents};
 use super::document::ALIAS_ENTRIES_MAX;
 use super::problems::refuse;
 use super::stores::decoded;
 use super::{Leaf, Parsed, Remedy, Unreadable, clipped, json};
-use crate::syntax::tree::{Kind, Member, Node};
-use crate::wire::ValueType;
 
 /// Whether a document has the members of a Kubernetes object.
 pub(super) fn is_object(node: &Node) -> bool {

@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
+use confman_core::wire::layers::{self, Target};
+use confman_core::wire::{Entry, FileFormat};
+
 use super::layout::Layout;
-use crate::wire::layers::{self, Target};
-use crate::wire::{Entry, FileFormat};
 
 impl Layout {
     /// `None` for the files that have a member for each entry, like a list.

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, Variables, nesting};
+
 use super::keys::{self, Group};
 use super::nested::{self, Style};
 use super::{Dialect, json, ruby, spelling, toml};
-use crate::wire::{Entry, FileFormat, FileWriter, Unsayable, ValueType, Variables, nesting};
 
 /// A format, and how the keys appear in it. The nested ones have the separator of the keys.
 #[derive(Clone, Debug, PartialEq, Eq)]

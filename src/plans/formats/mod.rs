@@ -70,6 +70,9 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::wire::{CheckValue, Labels, Settings, ValueType, check_names};
+
 use self::budget::Budget;
 pub use self::budget::ITEMS_MAX;
 #[cfg(feature = "program")]
@@ -83,8 +86,6 @@ pub use self::problems::{Problems, Remedy, Unreadable};
 pub use self::source::Source;
 use self::stores::{AZURE_CONTENT_TYPE, AZURE_LABEL};
 use self::variables::Replaced;
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::wire::{CheckValue, Labels, Settings, ValueType, check_names};
 
 /// No key is longer.
 pub const KEY_BYTES_MAX: usize = 512;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::syntax::json::quoted;
+use confman_core::syntax::write::{self, NAME_BYTES_MAX};
+use confman_core::wire::ValueType;
+
 use super::keys::{Group, Nested, Step, Value, is_list};
-use crate::syntax::json::quoted;
-use crate::syntax::write::{self, NAME_BYTES_MAX};
-use crate::wire::ValueType;
 
 /// How a YAML document spells names and values.
 pub struct Style {

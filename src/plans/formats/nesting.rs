@@ -1,9 +1,8 @@
 //! Gives entries the label that keeps their nesting. `wire::nesting` reads it.
 
-use crate::model::LABEL_VALUE_CHARS_MAX;
-use crate::wire::Labels;
-pub use crate::wire::nesting::LABEL;
-pub use crate::wire::nesting::names;
+use confman_core::model::LABEL_VALUE_CHARS_MAX;
+use confman_core::wire::Labels;
+pub use confman_core::wire::nesting::{LABEL, names};
 
 /// The label of a key whose names end at these offsets. Separators before `start`, in a prefix, always divide.
 pub(super) fn label(key: &str, separator: &str, start: usize, ends: &[usize]) -> Result<Option<Labels>, &'static str> {

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use confman_core::wire::{Entry, FileFormat, FileWriter, Variables};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use regex::Regex;
@@ -10,7 +11,6 @@ use super::export::StoreFormat;
 use super::keys::{Group, flatten};
 use super::nested::{self, Style};
 use super::*;
-use crate::wire::{Entry, FileFormat, FileWriter, Variables};
 
 /// Few names, so that keys are the beginnings of others.
 const KEYS: &str =
@@ -102,7 +102,7 @@ fn string(key: &str, value: &str) -> Entry {
 }
 
 /// The properties that Spring reads from a document, in the order of their keys.
-fn properties(root: &crate::syntax::tree::Node) -> Vec<Entry> {
+fn properties(root: &confman_core::syntax::tree::Node) -> Vec<Entry> {
     let mut found = Vec::new();
     let Ok(()) = flatten::<std::convert::Infallible>("", root, 0, &mut |key, _, value| {
         found.extend(value.map(|(value_type, value)| Entry { value_type, ..string(key, &value) }));

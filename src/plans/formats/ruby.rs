@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::syntax::write;
+use confman_core::wire::ValueType;
 use serde_json::value::RawValue;
 
 use super::keys::Value;
 use super::nested::Style;
 use super::{Leaf, Problems};
-use crate::syntax::write;
-use crate::wire::ValueType;
 
 /// The pseudo-headers of HTTP/2, which proxies have as names.
 const HEADERS: [&str; 6] = [":authority", ":method", ":path", ":protocol", ":scheme", ":status"];

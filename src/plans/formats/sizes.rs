@@ -57,6 +57,7 @@ fn many_warnings_are_only_counted() {
 #[test]
 fn an_indexed_file_does_not_repeat_a_long_name_without_limit() {
     let value = format!(r#"{{"{}":[{}1]}}"#, "n".repeat(500_000), "1,".repeat(70));
-    let entry = crate::wire::Entry { key: "k".to_owned(), value_type: ValueType::Json, value, ..Default::default() };
+    let entry =
+        confman_core::wire::Entry { key: "k".to_owned(), value_type: ValueType::Json, value, ..Default::default() };
     assert!(layout::Layout::Indexed.write_whole(&[entry]).is_err());
 }

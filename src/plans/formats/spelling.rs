@@ -8,14 +8,15 @@ mod blocks;
 
 use std::rc::Rc;
 
+use confman_core::model::LABELS_MAX;
+use confman_core::syntax::tree::{Kind, Member, Node};
+use confman_core::syntax::write;
+use confman_core::wire::{Entry, Labels, ValueType};
+
 use super::dialect::{self, Dialect};
 use super::keys::Value;
 use super::nested::Style;
 use super::{Source, erb, json, ruby, toml};
-use crate::model::LABELS_MAX;
-use crate::syntax::tree::{Kind, Member, Node};
-use crate::syntax::write;
-use crate::wire::{Entry, Labels, ValueType};
 
 pub(super) const YAML: &str = "yaml.value";
 /// Names like `404` and `on` have no quotes in a file that has an entry with this label.

@@ -8,11 +8,12 @@ mod warnings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::wire::ValueType;
+
 pub(super) use self::warnings::explain_syntax;
 use super::problems::refuse;
 use super::{Destination, Leaf, Parsed, Remedy, Source, Unreadable};
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::wire::ValueType;
 
 /// Maximum depth of parentheses and negations in a profile expression.
 const EXPRESSION_DEPTH_MAX: usize = 32;

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use confman_core::base::text;
+use confman_core::model;
+use confman_core::wire::{Labels, ValueType};
 use serde_json::value::RawValue;
 
 use super::json::{self, Members};
 use super::{Leaf, Lines, Parsed, Unreadable, clipped};
-use crate::base::text;
-use crate::model;
-use crate::wire::{Labels, ValueType};
 
 /// The label of an entry that has the label of its item in Azure.
 pub(crate) const AZURE_LABEL: &str = "azure.label";

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use confman_core::syntax::json::quoted;
+use confman_core::syntax::tree::{Kind, Member, Node};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -10,8 +12,6 @@ use super::dialect::DEPTH_MAX;
 use super::keys::Value;
 use super::problems::refuse;
 use super::{Lines, Unreadable, json, toml_size};
-use crate::syntax::json::quoted;
-use crate::syntax::tree::{Kind, Member, Node};
 
 pub fn tree(text: &str) -> Result<Rc<Node>, Unreadable> {
     toml_size::check(text)?;

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::VALUE_BYTES_MAX;
+
 use super::dialect::ALIAS_BYTES_MAX;
-use crate::base::limits::VALUE_BYTES_MAX;
 
 const UNKNOWN: &str = "programs replace a variable or a command in it, and the lines before it do not say with what: \
     write the value itself, in single quotes if it has a $";

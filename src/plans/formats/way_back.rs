@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{Entry, FileFormat, Variables};
+
 use super::fingerprint::Fingerprint;
 use super::layout::Layout;
 use super::{Destination, Parsed, Problems, Source, existing, ini_writer, json, read_as, ruby};
-use crate::wire::{Entry, FileFormat, Variables};
 
 /// The check copies the entries twice, so it is limited to this many, and to this size of their keys and values.
 pub(crate) const ENTRIES_MAX: usize = 50_000;

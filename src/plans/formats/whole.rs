@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use confman_core::base;
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::syntax::yaml::{keys_are_unique, parseable_yaml};
+use confman_core::wire::ValueType;
 use serde_json::value::RawValue;
 
 use super::problems::refuse;
@@ -9,10 +13,6 @@ use super::{
     Budget, Destination, Leaf, Line, Parsed, Problems, Remedy, Source, Unreadable, check_line, detect, env, erb, json,
     properties, toml, way_back,
 };
-use crate::base;
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::syntax::yaml::{keys_are_unique, parseable_yaml};
-use crate::wire::ValueType;
 
 /// Reads a file as the entry `key`. Without `source`, its name or the key tells the format, or it is any text.
 pub fn read(

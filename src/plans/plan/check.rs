@@ -4,12 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::references::has_references;
+use confman_core::wire::{ChangeDiff, NewValue, PlanNote, PlanOutline, TxnOp, ValueType};
+
 use super::make::{self, Source};
 use super::state::State;
 use super::{Excerpt, Pace, Plan, Step, Wanted, credentials, general_note, kind, note};
 use crate::formats::shell_word;
-use crate::model::references::has_references;
-use crate::wire::{ChangeDiff, NewValue, PlanNote, PlanOutline, TxnOp, ValueType};
 
 /// Whether operations have the values of their secrets.
 #[derive(Clone, Copy, PartialEq, Eq)]

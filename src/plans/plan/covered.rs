@@ -1,11 +1,11 @@
 //! `json` values with a member that overrides an inherited secret, like `db` = `{"password":"x"}` over `db.password`.
 
+use confman_core::model::{MEMBER_SEPARATORS, member_at, member_type};
+use confman_core::wire::{Entry, PlanNote, ValueType};
 use serde_json::Value;
 
 use super::guards::unusable;
 use super::{Plan, Step, kind};
-use crate::model::{MEMBER_SEPARATORS, member_at, member_type};
-use crate::wire::{Entry, PlanNote, ValueType};
 
 impl Plan {
     /// The inherited secrets that a step overrides with members of its value, each with that member. A null hides nothing.

@@ -2,8 +2,9 @@
 //!
 //! [`strong_evidence`] stops a write, so it leaves out settings and placeholders. [`evidence`] includes them.
 
+use confman_core::wire::ValueType;
+
 use super::placeholders::{is_ciphertext, is_placeholder, is_reference};
-use crate::wire::ValueType;
 
 /// How the name of a credential ends, in lower case and without separators.
 #[rustfmt::skip]
@@ -317,8 +318,9 @@ fn has_variable(value: &str, judge: Judge) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::wire::ValueType::{Boolean, Json, Number, String as Text, Yaml};
+
     use super::*;
-    use crate::wire::ValueType::{Boolean, Json, Number, String as Text, Yaml};
 
     #[test]
     fn credentials_are_found_by_name_and_by_form() {

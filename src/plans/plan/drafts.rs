@@ -5,12 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::LogId;
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::model::CHANGE_BYTES_MAX;
+
 use super::Plan;
 use super::family::walk;
 use super::route::{pack, size};
-use crate::base::LogId;
-use crate::base::limits::TXN_OPS_MAX;
-use crate::model::CHANGE_BYTES_MAX;
 
 /// The change requests of a plan.
 #[derive(Debug, Default)]

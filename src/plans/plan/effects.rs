@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::{self, DiffChange, Entry, Labels, PlanStep, PlanValue, ValueType};
+
 use super::{Plan, Step, credentials};
-use crate::wire::{self, DiffChange, Entry, Labels, PlanStep, PlanValue, ValueType};
 
 /// About this many names are in `reaches` of all steps together.
 const REACHED_NAMED_MAX: usize = 1_000_000;

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::{enclosing_keys, member_at, member_type};
+use confman_core::wire::{Entry, NewValue, PlanNote, ValueType};
 use serde_json::Value;
 
 use super::state::State;
 use super::types::Overridden;
 use super::{Plan, Step, kind};
-use crate::model::{enclosing_keys, member_at, member_type};
-use crate::wire::{Entry, NewValue, PlanNote, ValueType};
 
 /// The place of a new key in the inherited entry that encloses it.
 pub(super) struct Enclosed<'a> {

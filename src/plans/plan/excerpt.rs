@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{Entry, Namespace};
+
 use super::family::Family;
 use super::state::State;
-use crate::wire::{Entry, Namespace};
 
 /// The part of a cluster that decides the warnings of some operations.
 #[derive(Default)]

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::model::{Grants, Role};
+use confman_core::wire::PlanNote;
+
 use super::reach::{Cause, IN_HIDDEN_DESCENDANT, Reach, Resolution, allows};
 use super::{Seen, general_note, kind};
-use crate::model::{Grants, Role};
-use crate::wire::PlanNote;
 
 /// The number of principals that a warning names.
 const NAMED_MAX: usize = 3;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
-use crate::model::{LEVELS_MAX, PARENTS_MAX, depth_first};
+use confman_core::model::{LEVELS_MAX, PARENTS_MAX, depth_first};
 
 /// The parents of the namespaces that the caller may read.
 #[derive(Clone, Default)]

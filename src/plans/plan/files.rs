@@ -5,18 +5,19 @@ mod variables;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use confman_core::base::Encoding;
+use confman_core::model::key_matches;
+use confman_core::wire::{Entry, PlanNote, ValueType};
+
 use super::inherited::Inherited;
 use super::nesting::Nesting;
 use super::state::State;
 use super::types::{Overridden, Typing, is_null};
 use super::way_back::Check;
 use super::{Settings, Step, Wanted, general_note, is_unchanged, kind, note, wishes};
-use crate::base::Encoding;
 use crate::formats::spelling::Spelling;
 use crate::formats::way_back::{self, Original};
 use crate::formats::{self, Destination, Line, Parsed, Problems, Source, Unreadable, existing, shell_word};
-use crate::model::key_matches;
-use crate::wire::{Entry, PlanNote, ValueType};
 
 /// How to read a file, and what it may change.
 #[derive(Clone, Default)]

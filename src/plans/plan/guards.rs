@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::mentions::mentioned_keys;
+use confman_core::wire::{Entry, NewValue, PlanNote, ValueType};
 use serde_json::Value;
 
 use super::{Plan, Step, credentials, kind, note, placeholders};
-use crate::model::mentions::mentioned_keys;
-use crate::wire::{Entry, NewValue, PlanNote, ValueType};
 
 /// A shorter secret can be in a value by chance.
 const COPIED_BYTES_MIN: usize = 6;

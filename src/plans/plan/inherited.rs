@@ -4,6 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::enclosing_keys;
+use confman_core::wire::nesting::names;
+use confman_core::wire::{Entry, ValueType};
 use serde_json::Value;
 
 use super::enclosing::document;
@@ -11,9 +14,6 @@ use super::files::FileOptions;
 use super::state::State;
 use crate::formats::spelling::Spelling;
 use crate::formats::{Line, Source, existing};
-use crate::model::enclosing_keys;
-use crate::wire::nesting::names;
-use crate::wire::{Entry, ValueType};
 
 /// What the namespaces of one file inherit.
 pub(super) struct Inherited<'a> {

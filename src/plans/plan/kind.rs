@@ -1,4 +1,4 @@
-//! The values of [`PlanNote::kind`](crate::wire::PlanNote::kind), and what each kind of warning does to a write.
+//! The values of [`PlanNote::kind`](confman_core::wire::PlanNote::kind), and what each kind of warning does to a write.
 
 pub const FILE: &str = "file";
 pub const EMPTY: &str = "empty";

@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::Quota;
+
 use super::{Plan, Route, is_within};
-use crate::wire::Quota;
 
 /// What encryption adds to a value before base64: a header, a salt and a tag.
 const SEAL_BYTES: usize = 53;
@@ -59,7 +60,7 @@ impl Plan {
 
     /// The values that a schema refuses, also the schema of a namespace that inherits them.
     #[cfg(feature = "node")]
-    pub fn violations(&self, policies: &[crate::wire::Policy]) -> Vec<crate::wire::PlanNote> {
+    pub fn violations(&self, policies: &[confman_core::wire::Policy]) -> Vec<confman_core::wire::PlanNote> {
         use crate::schema::{Budget, Schemas};
 
         /// Each value can have a hundred, so the search ends after this many.
@@ -75,7 +76,7 @@ impl Plan {
             for namespace in namespaces {
                 for step in self.steps_of(namespace).filter(|step| schemas.applies_to(&step.key)) {
                     let Some(new) = step.new.as_ref().filter(|new| new.secret != Some(true)) else { continue };
-                    let content = crate::model::Content::new(new.value.as_str(), new.value_type.into());
+                    let content = confman_core::model::Content::new(new.value.as_str(), new.value_type.into());
                     for (pointer, message) in schemas.check_content(&step.key, &content, &mut Budget::of_write()) {
                         let at = if pointer.is_empty() { pointer } else { format!("at {pointer}: ") };
                         let why = format!("{at}{message} (schema of the policy {})", policy.prefix);

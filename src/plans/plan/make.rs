@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::LogId;
+use confman_core::model;
+use confman_core::wire::{
+    AuditEvent, Entry, Namespace, PlanEdit, PlanNote, PlanOutline, PlanPromotion, PlanRollback, Settings,
+};
 use futures_util::future::try_join_all;
 
 use super::state::{State, Stored};
 use super::{Events, Pace, Plan, Revert, Wanted, kind, revert, wishes};
-use crate::base::LogId;
-use crate::model;
-use crate::wire::{
-    AuditEvent, Entry, Namespace, PlanEdit, PlanNote, PlanOutline, PlanPromotion, PlanRollback, Settings,
-};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;

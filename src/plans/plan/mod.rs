@@ -68,6 +68,9 @@ mod wishes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use confman_core::model::enclosing_keys;
+use confman_core::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
+
 #[cfg(feature = "node")]
 pub use self::check::{Secrets, check, check_steps, check_with_outline, operation_of, read_and_check, unchecked};
 pub use self::drafts::Drafts;
@@ -87,8 +90,6 @@ pub use self::revert::{Events, Revert, writes_entry};
 pub use self::route::{Pace, Route, Write};
 use self::state::State;
 pub use self::types::{Overridden, Typing};
-pub use crate::model::enclosing_keys;
-use crate::wire::{AuditEvent, Entry, Namespace, NewValue, PlanNote, Settings};
 
 /// See the module.
 pub struct Plan {

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
+use confman_core::wire::nesting::{label_in, names, with_label};
+use confman_core::wire::{Entry, Variables};
+
 use super::family::Family;
 use super::state::State;
 use super::{Step, Wanted, is_unchanged};
-use crate::base::limits::TXN_OPS_MAX;
-use crate::model::nesting::{NO_LABEL, Stem, combined_label, default_label};
-use crate::wire::nesting::{label_in, names, with_label};
-use crate::wire::{Entry, Variables};
 
 /// A wish that decides the names of its keys, also by the absence of a label.
 pub(super) struct Nesting {

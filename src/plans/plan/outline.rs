@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::references::has_references;
+#[cfg(feature = "node")]
+use confman_core::wire::Settings;
+use confman_core::wire::{Entry, NewValue, PlanOutline, ValueType};
+
 use super::Plan;
 #[cfg(feature = "node")]
 use super::{Pace, Step, Wanted, state::State};
-use crate::model::references::has_references;
-#[cfg(feature = "node")]
-use crate::wire::Settings;
-use crate::wire::{Entry, NewValue, PlanOutline, ValueType};
 
 /// Stands for a plain value that is not blank, and has no references.
 #[cfg(feature = "node")]

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::PlanNote;
+
 use super::credentials::words;
 use super::{Plan, Step, general_note, kind};
-use crate::wire::PlanNote;
 
 /// A part of the name of a user, and what the name of its secret has in that place.
 #[rustfmt::skip]

@@ -6,13 +6,14 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 
+use confman_core::model::references::Resolver;
+use confman_core::model::{Grants, Namespace, Role};
+use confman_core::wire::{PlanNote, PlanOutline};
+
 use super::make::{list, load};
 use super::references::referent;
 use super::state::State;
 use super::{Excerpt, Plan, Seen, Source, kind, note};
-use crate::model::references::Resolver;
-use crate::model::{Grants, Namespace, Role};
-use crate::wire::{PlanNote, PlanOutline};
 
 /// The end of each warning about a descendant that the caller may not read.
 pub const IN_HIDDEN_DESCENDANT: &str = "in a descendant that you may not read";

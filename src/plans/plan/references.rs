@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::references::{Referent, Resolver, Unresolved, has_references, syntax};
+use confman_core::wire::{PlanNote, ValueType};
+
 use super::{Plan, Seen, kind, note};
-use crate::model::references::{Referent, Resolver, Unresolved, has_references, syntax};
-use crate::wire::{PlanNote, ValueType};
 
 /// The beginnings of the properties that Java and Spring define themselves.
 #[cfg(feature = "node")]

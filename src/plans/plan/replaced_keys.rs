@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::wire::nesting::names;
+use confman_core::wire::{PlanNote, ValueType};
+
 use super::{Plan, Seen, kind};
-use crate::wire::nesting::names;
-use crate::wire::{PlanNote, ValueType};
 
 impl Plan {
     pub(super) fn replaced_keys(&self, namespace: &str) -> Vec<PlanNote> {

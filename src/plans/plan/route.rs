@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::model::mentions::mentioned_keys;
+use confman_core::wire::{Compare, Restore, TxnOp, TxnRequest};
+
 use super::{Plan, Settings, Step};
-use crate::base::limits::TXN_OPS_MAX;
-use crate::model::mentions::mentioned_keys;
-use crate::wire::{Compare, Restore, TxnOp, TxnRequest};
 
 /// The size of a transaction that is encrypted and sent within the limit of a node.
 const ATOMIC_BYTES_MAX: usize = 5 << 20;

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{Entry, Namespace};
+
 use super::family::Family;
 use super::make::Listed;
-use crate::wire::{Entry, Namespace};
 
 #[derive(Default)]
 pub(super) struct State {

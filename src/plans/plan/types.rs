@@ -1,7 +1,8 @@
 //! The type that a value must have to take the place of an entry.
 
+use confman_core::wire::{Entry, ValueType};
+
 use super::enclosing::{Enclosed, document};
-use crate::wire::{Entry, ValueType};
 
 /// What a new value takes the place of: an effective entry, or a member of an inherited one.
 #[derive(Clone, Copy)]

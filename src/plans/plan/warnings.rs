@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{PlanNote, Variables};
+
 use super::{Effect, Plan, Step, general_note, kind, note, types};
-use crate::wire::{PlanNote, Variables};
 
 impl Plan {
     pub(super) fn with_warnings(mut self) -> Plan {

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{Entry, PlanNote};
+
 use super::state::State;
 use super::{Notes, Step, kind, note};
 use crate::formats::Problems;
 use crate::formats::spelling::Spelling;
 use crate::formats::way_back::{BYTES_MAX, ENTRIES_MAX, Original, TOO_LARGE, Writer};
-use crate::wire::{Entry, PlanNote};
 
 /// A way that has been tried.
 #[derive(Debug, PartialEq, Eq)]

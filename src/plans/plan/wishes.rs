@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::wire::{Entry, NewValue, PlanEdit, PlanPromotion, PlanRollback, check_names};
+
 use super::nesting::Nesting;
 use super::state::{State, Stored};
 use super::{Notes, Step, Wanted, kind, note};
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::wire::{Entry, NewValue, PlanEdit, PlanPromotion, PlanRollback, check_names};
 
 pub(super) fn edits(namespace: &str, edits: Vec<PlanEdit>) -> Wanted {
     let (mut wanted, mut seen) = (Wanted::default(), BTreeSet::new());

@@ -16,14 +16,14 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
+use confman_core::model::{Content, ValueType, key_matches};
+use confman_core::wire::yaml_documents;
 use jsonschema::error::{TypeKind, ValidationErrorKind};
 use jsonschema::{JsonType, PatternOptions, ValidationError, Validator};
 use serde_json::Value;
 
 use self::limits::Cost;
 use self::meter::{Metered, Prices};
-use crate::model::{Content, ValueType, key_matches};
-use crate::wire::yaml_documents;
 
 const SCHEMAS_BYTES_MAX: usize = 1 << 20;
 const VIOLATIONS_MAX: usize = 100;
@@ -144,7 +144,7 @@ impl Schemas {
         }
         violations(&schemas, content, budget).unwrap_or_else(|| {
             *budget = Budget { left: 0, is_spent: true };
-            unchecked(crate::model::Violation::TOO_COSTLY)
+            unchecked(confman_core::model::Violation::TOO_COSTLY)
         })
     }
 }

@@ -1,7 +1,7 @@
+use confman_core::base::limits::THREAD_STACK_BYTES;
 use serde_json::json;
 
 use super::*;
-use crate::base::limits::THREAD_STACK_BYTES;
 
 fn compile(schema: &Value) -> Result<Schemas, String> {
     Schemas::compile(&BTreeMap::from([("*.a".to_owned(), schema.to_string())]))

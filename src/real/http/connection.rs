@@ -8,6 +8,9 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::header::{CONNECTION, EXPECT, HOST};
 use axum::http::{HeaderValue, Method, Request, Response, Version};
+use confman_core::base::WallTime;
+use confman_core::config::HttpConfig;
+use confman_core::host::{AnyVisitor, CertificateExpiry, CertificateNames};
 use futures_util::FutureExt;
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
@@ -29,10 +32,7 @@ use super::server_problem::{
     ServerProblem, TLS_REQUIRED, TOO_MANY_CONNECTIONS,
 };
 use super::socket::{MeasuredStream, Socket, Stream};
-use crate::base::WallTime;
-use crate::config::HttpConfig;
-use crate::host::{AnyVisitor, CertificateExpiry, CertificateNames};
-use crate::real::tls::{PortTls, begins_with_tls, end_of_chain, names_of};
+use crate::tls::{PortTls, begins_with_tls, end_of_chain, names_of};
 
 /// Maximum size of the request line and the headers. Longer ones get 431.
 const HEADER_BYTES_MAX: usize = 32 << 10;
@@ -155,7 +155,7 @@ where
             }
             End::Completed(Ok(())) => {}
             End::Completed(Err(error)) => {
-                crate::debug!(%error, "a client connection failed");
+                tracing::debug!(%error, "a client connection failed");
                 if error.is_parse() {
                     let problem = if error.is_parse_too_large() { &HEADER_TOO_LARGE } else { &MALFORMED_REQUEST };
                     let stream = connection.into_parts().io.into_inner().release();
@@ -163,18 +163,18 @@ where
                 }
             }
             End::Evicted(evictable) => {
-                crate::debug!("a client connection was evicted");
+                tracing::debug!("a client connection was evicted");
                 if matches!(evictable.reason, EvictionReason::NoRequest | EvictionReason::New) {
                     // Only before the first request: later, the client could take it for the response to its next
                     // request.
                     write_now(connection.into_parts().io.into_inner().release(), &TOO_MANY_CONNECTIONS);
                 }
             }
-            End::ClientGone => crate::debug!("the client of a long-lived response has disconnected"),
-            End::ShutDown => crate::debug!("a client connection was closed by the shutdown"),
+            End::ClientGone => tracing::debug!("the client of a long-lived response has disconnected"),
+            End::ShutDown => tracing::debug!("a client connection was closed by the shutdown"),
             End::TimedOut => {
                 let stage = state.stage();
-                crate::debug!(?stage, "a client connection timed out");
+                tracing::debug!(?stage, "a client connection timed out");
                 if stage == Stage::Header && !state.has_unread_output() {
                     write_now(connection.into_parts().io.into_inner().release(), &HEADER_TIMEOUT);
                 }
@@ -207,8 +207,8 @@ impl<S> Connections<S> {
                 return Some(opened);
             }
             Some(Ok(Err(stream))) => unless_evicted(state, entry, refusal::reject(stream, &TLS_REQUIRED)).await,
-            Some(Err(error)) => crate::debug!(%error, "the TLS handshake with a client failed"),
-            None => crate::debug!("a client connection was closed before the end of its TLS handshake"),
+            Some(Err(error)) => tracing::debug!(%error, "the TLS handshake with a client failed"),
+            None => tracing::debug!("a client connection was closed before the end of its TLS handshake"),
         }
         None
     }

@@ -8,6 +8,8 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::Response;
 use bytes::Bytes;
+use confman_core::config::HttpConfig;
+use confman_core::host::{PartBytes, Visitor};
 use futures_util::task::AtomicWaker;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -15,8 +17,6 @@ use tokio::time::{Instant, Sleep};
 
 use super::memory_budget::{Budget, Reservation};
 use super::server_problem::{BODY_TIMEOUT, REQUEST_MEMORY_EXHAUSTED, ServerProblem};
-use crate::config::HttpConfig;
-use crate::host::{PartBytes, Visitor};
 
 /// Responses up to this size do not count for the memory limit of all responses.
 const SMALL_RESPONSE_BYTES: usize = 64 << 10;

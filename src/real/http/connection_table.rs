@@ -119,7 +119,7 @@ mod tests {
     use tokio::sync::Semaphore;
 
     use super::*;
-    use crate::real::http::connection_state::{Stage, Timeouts};
+    use crate::http::connection_state::{Stage, Timeouts};
 
     fn state() -> Arc<ConnectionState> {
         let timeout = Duration::from_secs(10);

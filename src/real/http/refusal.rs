@@ -5,7 +5,7 @@ use tokio::net::TcpStream;
 
 use super::server_problem::{ServerProblem, TOO_MANY_CONNECTIONS};
 use super::socket::Stream;
-use crate::real::tls::{PortTls, begins_with_tls};
+use crate::tls::{PortTls, begins_with_tls};
 
 /// How long a refused client may take to send its request and to read the response.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(1);

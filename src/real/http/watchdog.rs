@@ -8,11 +8,10 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::metrics::{Metrics, Trouble};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, sleep_until, timeout_at};
-
-use crate::metrics::{Metrics, Trouble};
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// The port is dead after this many probes without a connection. A frozen process makes no probes.

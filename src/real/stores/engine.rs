@@ -9,14 +9,14 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::host::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView};
 use fjall::{AbstractTree, Keyspace, Readable, Snapshot};
 
 use super::recent::{RecentRows, order};
 use super::tables::{Tables, UNUSED_KEY};
 use super::{Registry, failed, folder, into_bytes, lock};
-use crate::host::{Batch, Direction, KeyRange, Row, Store, StoreError, StoreView};
-use crate::real::data_dir::DataDir;
-use crate::real::pool::Strand;
+use crate::data_dir::DataDir;
+use crate::pool::Strand;
 
 /// The limit of the storage engine.
 const KEY_BYTES_MAX: usize = u16::MAX as usize;
@@ -299,12 +299,12 @@ impl Drop for Engine {
             let written = if is_removed || recent.is_empty() { Ok(()) } else { files.write(&recent) };
             drop((tables, files));
             if is_removed && let Err(error) = folder::remove_folder(&folder) {
-                crate::warn!(store = name, %error, "cannot delete a removed store until the next start");
+                tracing::warn!(store = name, %error, "cannot delete a removed store until the next start");
             }
             let mut registry = lock(&registry);
             registry.open.remove(&name);
             if let Err(error) = written {
-                crate::warn!(store = name, %error, "cannot write the last rows of a store: they stay in memory");
+                tracing::warn!(store = name, %error, "cannot write the last rows of a store: they stay in memory");
                 registry.unwritten.insert(name, recent);
             }
             drop(registry);

@@ -6,13 +6,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::sync::Arc;
 
+use confman_core::host::StoreError;
 use fjall::compaction::Leveled;
 use fjall::config::PartitioningPolicy;
 use fjall::{Database, Keyspace, KeyspaceCreateOptions};
 
 use super::failed;
-use crate::host::StoreError;
-use crate::real::data_dir::sync_names;
+use crate::data_dir::sync_names;
 
 /// A marker file that is written last when a store is created, and removed first when it is deleted. A folder without
 /// it is an incomplete store.
@@ -106,14 +106,14 @@ pub(super) fn sweep(root: &Path) {
         let marked = list_marked(root)?;
         for name in folders(root)? {
             if marked.binary_search(&name).is_err() {
-                crate::info!(store = name, "deleting an incomplete store");
+                tracing::info!(store = name, "deleting an incomplete store");
                 remove_folder(&root.join(name))?;
             }
         }
         io::Result::Ok(())
     })();
     if let Err(error) = result {
-        crate::warn!(%error, folder = %root.display(), "cannot delete incomplete stores");
+        tracing::warn!(%error, folder = %root.display(), "cannot delete incomplete stores");
     }
 }
 

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::time::SystemTime;
 
+use confman_core::host::{Batch, KeyRange, StoreView};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -15,7 +16,6 @@ use tempfile::TempDir;
 use super::engine::TABLE_BYTES;
 use super::tests::{Rows, stores_in};
 use super::*;
-use crate::host::{Batch, KeyRange, StoreView};
 
 const NAME: &str = "main";
 

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
 use fjall::{Database, Keyspace, Readable};
 use tempfile::TempDir;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::folder::{ENGINE_DIR, MARKER_FILE, missing_file, open_engine};
 use super::{STORES_DIR, collect, failed, into_bytes, journal};
-use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
-use crate::real::temporary::{copy_folder, temporary_folder};
+use crate::temporary::{copy_folder, temporary_folder};
 
 /// A damaged file of a store.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,10 +6,9 @@ use std::collections::binary_heap::PeekMut;
 use std::ops::Range;
 use std::sync::Arc;
 
+use confman_core::base::{PackedRows, RowRef};
+use confman_core::host::{Batch, Direction, KeyRange};
 use xxhash_rust::xxh3::xxh3_64;
-
-use crate::base::{PackedRows, RowRef};
-use crate::host::{Batch, Direction, KeyRange};
 
 /// The number of runs that are merged into one. With more, a row is copied less often, and a read searches more runs.
 const MERGED_RUNS: usize = 6;
@@ -224,10 +223,10 @@ mod tests {
     use std::collections::BTreeMap;
 
     use bytes::Bytes;
+    use confman_core::host::Rng;
     use rand::{RngExt, SeedableRng};
 
     use super::*;
-    use crate::host::Rng;
 
     fn key(number: u16) -> Bytes {
         Bytes::copy_from_slice(&number.to_be_bytes())

@@ -15,6 +15,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
+use confman_core::base::Pauses;
+use confman_core::host::DiskWork;
 use fjall::{AbstractTree, Database, Keyspace, Slice, Snapshot};
 use lsm_tree::Table;
 use lsm_tree::compaction::{Choice, CompactionStrategy, PullDown};
@@ -23,9 +25,7 @@ use lsm_tree::merge::Merger;
 use super::folder::{MERGED_TABLE_BYTES, merge_strategy};
 use super::recent::RecentRows;
 use super::views::Views;
-use crate::base::Pauses;
-use crate::host::DiskWork;
-use crate::real::files::free_bytes;
+use crate::files::free_bytes;
 
 /// From this number of unmerged tables on, a new one waits for a running merge. Each read searches all of them.
 const UNMERGED_TABLES_MAX: usize = 24;
@@ -203,7 +203,7 @@ impl Tables {
     pub fn remove_replaced(&self) {
         let (keyspace, oldest_view) = (self.keyspace(), self.shared.oldest_view());
         if let Err(error) = keyspace.tree.get_version_history_lock().maintenance(keyspace.path(), oldest_view) {
-            crate::warn!(folder = %keyspace.path().display(), %error, "cannot delete old tables");
+            tracing::warn!(folder = %keyspace.path().display(), %error, "cannot delete old tables");
         }
     }
 }
@@ -285,7 +285,7 @@ impl Shared {
             }
         }
         if self.needed_bytes.swap(needed_bytes.max(1), Ordering::SeqCst) == 0 {
-            crate::warn!(
+            tracing::warn!(
                 free = self.free_bytes(),
                 needed = needed_bytes,
                 "the disk is full: {} waits for space",

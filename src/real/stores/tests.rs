@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use confman_core::host::{Batch, KeyRange, Rng, StoreView};
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::host::{Batch, KeyRange, Rng, StoreView};
-use crate::real::ProcessLifeline;
-use crate::real::priority::Priority;
+use crate::ProcessLifeline;
+use crate::priority::Priority;
 
 pub(super) type Rows = BTreeMap<Bytes, Bytes>;
 

@@ -30,7 +30,7 @@ pub struct TlsOptions {
 pub struct ClientTls(Arc<ClientConfig>);
 
 /// HTTPS with the authorities of the system, and without a client certificate.
-pub(in crate::real) fn default_tls() -> Result<ClientTls, TlsError> {
+pub(crate) fn default_tls() -> Result<ClientTls, TlsError> {
     // Reading all authorities of the system takes some milliseconds, so it is done once, and only if needed.
     static DEFAULT: OnceLock<ClientTls> = OnceLock::new();
     if let Some(tls) = DEFAULT.get() {
@@ -57,7 +57,7 @@ impl ClientTls {
 
     /// HTTPS with the authorities of the system and those in `file`, and without a client certificate.
     #[cfg(feature = "program")]
-    pub(in crate::real) fn of_system_and(file: &std::path::Path) -> Result<ClientTls, TlsError> {
+    pub(crate) fn of_system_and(file: &std::path::Path) -> Result<ClientTls, TlsError> {
         let mut roots = Arc::unwrap_or_clone(authorities(file, &read(file)?)?);
         // The file is enough on a system without authorities.
         if let Ok(system) = authorities_of_system() {

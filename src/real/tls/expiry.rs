@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use confman_core::metrics::{Metrics, Trouble};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use time::OffsetDateTime;
@@ -11,7 +12,6 @@ use time::OffsetDateTime;
 use super::names::expiry_of;
 use super::port::EXPIRES_SOON;
 use super::{PortTls, read};
-use crate::metrics::{Metrics, Trouble};
 
 /// More than a configuration file names.
 const CLIENTS_MAX: usize = 1024;

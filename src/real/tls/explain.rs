@@ -30,7 +30,7 @@ pub(super) fn explain(error: &io::Error, host: &str) -> String {
 
 /// If the error or one of its causes says that the other side has refused our certificate, why. With TLS 1.3, a client
 /// learns that only after it has sent its first request, which the server has not read.
-pub(in crate::real) fn refused_certificate(error: &(dyn std::error::Error + 'static), host: &str) -> Option<String> {
+pub(crate) fn refused_certificate(error: &(dyn std::error::Error + 'static), host: &str) -> Option<String> {
     let causes = std::iter::successors(Some(error), |error| error.source());
     causes.filter_map(|error| error.downcast_ref::<io::Error>()?.get_ref()?.downcast_ref()).find_map(
         |cause| match cause {

@@ -25,17 +25,11 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use rustls::RootCertStore;
-use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::{self, PemObject};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-
-use crate::base::Encoding;
-
 #[cfg(feature = "node")]
 pub use check::{Finding, check_system_authorities};
 pub(super) use client::default_tls;
 pub use client::{ClientTls, TlsOptions, UNKNOWN_AUTHORITY};
+use confman_core::base::Encoding;
 #[cfg(feature = "node")]
 pub use expiry::first_to_expire;
 #[cfg(feature = "node")]
@@ -47,6 +41,10 @@ pub(super) use names::{end_of_chain, names_of};
 pub(super) use port::begins_with_tls;
 #[cfg(feature = "node")]
 pub use port::{Port, PortTls};
+use rustls::RootCertStore;
+use rustls::crypto::CryptoProvider;
+use rustls::pki_types::pem::{self, PemObject};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 /// A file for TLS that cannot be used. The message names it, and says why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

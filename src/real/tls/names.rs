@@ -6,7 +6,7 @@ use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
 /// The subject alternative names of a certificate, or its common name if it has none.
-pub(in crate::real) fn names_of(certificate: &CertificateDer<'_>) -> Vec<String> {
+pub(crate) fn names_of(certificate: &CertificateDer<'_>) -> Vec<String> {
     let Ok((_, certificate)) = X509Certificate::from_der(certificate) else { return Vec::new() };
     let alternatives = certificate.subject_alternative_name().ok().flatten();
     match alternatives {
@@ -36,7 +36,7 @@ pub(super) fn expiry_of(certificate: &CertificateDer<'_>) -> Option<OffsetDateTi
 }
 
 /// When a verified chain stops being valid. Authorities that have expired already were not needed to verify it.
-pub(in crate::real) fn end_of_chain(chain: &[CertificateDer<'_>]) -> Option<OffsetDateTime> {
+pub(crate) fn end_of_chain(chain: &[CertificateDer<'_>]) -> Option<OffsetDateTime> {
     let (own, authorities) = chain.split_first()?;
     let now = OffsetDateTime::now_utc();
     authorities.iter().filter_map(expiry_of).filter(|end| *end > now).chain(expiry_of(own)).min()

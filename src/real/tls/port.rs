@@ -3,6 +3,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
+use confman_core::config::TlsConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
@@ -15,8 +16,7 @@ use super::check::{self, Finding};
 use super::expiry::{ClientExpiries, first_expiry};
 use super::explain::{explain, explain_pair};
 use super::{TlsError, authorities, certificates, private_key, provider, read};
-use crate::config::TlsConfig;
-use crate::real::detached::{Repeated, STUCK_AFTER};
+use crate::detached::{Repeated, STUCK_AFTER};
 
 /// How often the files are read again.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -183,10 +183,10 @@ impl PortTls {
         match loaded {
             Ok(loaded) => {
                 let expires = loaded.expires.map(|at| at.to_string()).unwrap_or_default();
-                crate::info!(expires, "{setting}: new connections use the new certificate");
+                tracing::info!(expires, "{setting}: new connections use the new certificate");
                 (current.loaded, current.warned_at) = (loaded, None);
             }
-            Err(error) => crate::error!("{setting}: {error}. The old certificate stays in use"),
+            Err(error) => tracing::error!("{setting}: {error}. The old certificate stays in use"),
         }
     }
 
@@ -234,7 +234,7 @@ impl PortTls {
         if current.warned_at.is_none_or(|warned_at| now - warned_at >= DAY) {
             current.warned_at = Some(now);
             let (setting, what) = (self.0.port.setting(), if expires < now { "expired" } else { "expires" });
-            crate::warn!("{setting}: the certificate {} {what} at {expires}", self.0.config.certificate.display());
+            tracing::warn!("{setting}: the certificate {} {what} at {expires}", self.0.config.certificate.display());
         }
     }
 
@@ -262,7 +262,7 @@ impl PortTls {
     }
 
     /// Records the certificate that a client has connected with.
-    pub(in crate::real) fn saw_client(&self, names: Arc<[String]>, expires: OffsetDateTime) {
+    pub(crate) fn saw_client(&self, names: Arc<[String]>, expires: OffsetDateTime) {
         self.0.clients.record(names, expires);
     }
 
@@ -271,12 +271,12 @@ impl PortTls {
     }
 
     /// Whether connections without TLS are refused.
-    pub(in crate::real) fn is_required(&self) -> bool {
+    pub(crate) fn is_required(&self) -> bool {
         self.0.config.required
     }
 
     /// Performs the handshake with a client or a node that has connected. The caller needs a timeout.
-    pub(in crate::real) async fn accept<S>(&self, stream: S) -> io::Result<server::TlsStream<S>>
+    pub(crate) async fn accept<S>(&self, stream: S) -> io::Result<server::TlsStream<S>>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
@@ -293,18 +293,14 @@ impl PortTls {
     }
 
     /// Performs the handshake with another node at `host`. The caller needs a timeout.
-    pub(in crate::real) async fn connect(
-        &self,
-        host: &str,
-        stream: TcpStream,
-    ) -> io::Result<client::TlsStream<TcpStream>> {
+    pub(crate) async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<client::TlsStream<TcpStream>> {
         let config = self.loaded().client.expect("the configuration of a port for nodes has an authority");
         super::client::connect(&config, host, stream).await
     }
 }
 
 /// Whether a new connection begins with a TLS handshake. Waits for its first byte, and does not consume it.
-pub(in crate::real) async fn begins_with_tls(stream: &TcpStream) -> io::Result<bool> {
+pub(crate) async fn begins_with_tls(stream: &TcpStream) -> io::Result<bool> {
     let mut first = [0];
     match stream.peek(&mut first).await? {
         0 => Err(io::ErrorKind::UnexpectedEof.into()),

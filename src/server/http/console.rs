@@ -5,6 +5,8 @@ use std::sync::OnceLock;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::{HttpUrl, sha256};
+use confman_core::wire::Slug;
 use flate2::Compression;
 
 use super::HttpState;
@@ -15,8 +17,6 @@ use super::request::conditional;
 use super::response::problem::{LOCATION, Problem};
 use super::response::{gzip, shape};
 use super::swagger::{NO_SNIFFING, POLICY, file};
-use crate::base::{HttpUrl, sha256};
-use crate::wire::Slug;
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {

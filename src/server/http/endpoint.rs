@@ -3,6 +3,11 @@
 
 use axum::http::HeaderMap;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::host::BoxFuture;
+use confman_core::model::Role;
+use confman_core::wire::Slug;
+use confman_service::api::Freshness;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::Value;
 
@@ -11,11 +16,6 @@ use super::request::admit::Call;
 use super::request::query::{HOP, Query};
 use super::request::{consistency, write};
 use super::response::problem::Problem;
-use crate::api::Freshness;
-use crate::base::GroupId;
-use crate::host::BoxFuture;
-use crate::model::Role;
-use crate::wire::Slug;
 
 /// An endpoint. Start with [`reads`], [`writes`], [`administers`] or [`local`], and set the fields that differ.
 pub(super) struct Endpoint {

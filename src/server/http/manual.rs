@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use axum::http::header;
 use axum::response::Response;
+use confman_core::wire::Slug;
 use serde_json::json;
 
 use super::console::{Asset, policy, redirect};
@@ -13,7 +14,6 @@ use super::request::admit::Call;
 use super::response::gzip;
 use super::response::problem::{LOCATION, Problem};
 use super::swagger::{NO_SNIFFING, POLICY, file};
-use crate::wire::Slug;
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {

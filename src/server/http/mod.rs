@@ -37,7 +37,15 @@ use std::time::Duration;
 use axum::Router;
 use axum::extract::Request;
 use axum::response::Response;
+use confman_core::base::RequestId;
+use confman_core::config::{ApiKey, FollowerWrites, IssuerConfig, MonitoringConfig, ProtocolsConfig, SignInConfig};
+use confman_core::host::{BoxFuture, Host, Rng};
+use confman_core::metrics::Metrics;
+use confman_service::api::{ApiHandle, Caller, Client, Journal, Locator, Reader, Services};
+use confman_service::oidc::IdentityProvider;
 use rand::RngExt;
+pub use request::auth::KeyRing;
+pub use starting::{Entrance, Progress};
 use tokio::sync::Semaphore;
 use tower::Service;
 
@@ -46,15 +54,6 @@ use self::request::{auth, relay};
 use self::response::answer;
 use self::response::cache::Cache;
 use self::rest::metrics;
-use crate::api::{ApiHandle, Caller, Client, Journal, Locator, Reader, Services};
-use crate::base::RequestId;
-use crate::config::{ApiKey, FollowerWrites, IssuerConfig, MonitoringConfig, ProtocolsConfig, SignInConfig};
-use crate::host::{BoxFuture, Host, Rng};
-use crate::metrics::Metrics;
-use crate::oidc::IdentityProvider;
-
-pub use request::auth::KeyRing;
-pub use starting::{Entrance, Progress};
 
 /// The shared state of all handlers. Cheap to clone.
 #[derive(Clone)]

@@ -7,6 +7,11 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use axum::response::Response;
+use confman_core::config::ProtocolsConfig;
+use confman_core::host::{AnyVisitor, BoxFuture};
+use confman_core::model::{Entry, Role};
+use confman_core::wire::Slug;
+use confman_service::api::{Caller, Hidden, Reader, Refusal};
 
 use super::request::auth::X_API_KEY;
 use super::request::query::form_decode;
@@ -14,13 +19,7 @@ use super::request::{admit, path};
 use super::response::answer::{Context, Matched};
 use super::response::problem::Problem;
 use super::{HttpState, consul, spring};
-use crate::api::{Caller, Hidden, Reader, Refusal};
-use crate::config::ProtocolsConfig;
-use crate::host::{AnyVisitor, BoxFuture};
 use crate::http::request::auth::Authorize;
-use crate::model::Entry;
-use crate::model::Role;
-use crate::wire::Slug;
 
 pub(super) struct Protocol {
     /// Its setting in `[protocols]`.

@@ -9,6 +9,8 @@ use axum::http::{HeaderValue, Method, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter};
 use axum::{Extension, Router};
+use confman_core::host::BoxFuture;
+use confman_core::wire::Slug;
 use futures_util::FutureExt;
 use tower::Service;
 
@@ -24,8 +26,6 @@ use super::rest::{
     tickets, txn, watch,
 };
 use super::{HttpState, console, consul, manual, openapi, protocol, swagger};
-use crate::host::BoxFuture;
-use crate::wire::Slug;
 
 /// A group of related endpoints.
 pub(super) struct Group {

@@ -9,6 +9,12 @@ use std::time::Duration;
 use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
+use confman_core::base::RequestId;
+use confman_core::base::limits::limits;
+use confman_core::config::ApiKey;
+use confman_core::host::{BoxFuture, Host, Rng};
+use confman_core::metrics::Metrics;
+use confman_core::wire::{Health, Slug};
 use futures_util::future::select;
 use tokio::sync::SetOnce;
 use tower::Service;
@@ -20,12 +26,6 @@ use super::response::problem::Problem;
 use super::response::shape;
 use super::rest::health::{HEALTH, READY};
 use super::rest::metrics::{self, METRICS};
-use crate::base::RequestId;
-use crate::base::limits::limits;
-use crate::config::ApiKey;
-use crate::host::{BoxFuture, Host, Rng};
-use crate::metrics::Metrics;
-use crate::wire::{Health, Slug};
 
 limits! {
     /// How long a request waits for the node to start. Most starts take less time, so clients hardly notice them.
@@ -133,9 +133,9 @@ async fn serve(inner: Arc<Inner>, request: Request) -> Result<Response, Infallib
 #[cfg(test)]
 mod tests {
     use axum::body::Body;
+    use confman_core::host::fake;
 
     use super::*;
-    use crate::host::fake;
     use crate::http::tests::Rest;
 
     fn ask(entrance: &Entrance, path: &str) -> impl Future<Output = StatusCode> + use<> {

@@ -19,23 +19,22 @@ mod tests;
 
 use std::sync::Arc;
 
+use confman_consensus::raft;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Files, StoreView};
+use confman_storage::apply::{self, ApplyError};
+use confman_storage::keys::{Steps, everything};
+use confman_storage::log::survey::{self, LogContent, SegmentContent};
+use confman_storage::log::{LOG_DIR, LogError, snapshot as snapshot_files};
 use openraft::AsyncRuntime;
-
-use crate::apply::{self, ApplyError};
-use crate::base::{GroupId, LogId};
-use crate::host::{Files, StoreView};
-use crate::keys::{Steps, everything};
-use crate::log::survey::{self, LogContent, SegmentContent};
-use crate::log::{LOG_DIR, LogError, snapshot as snapshot_files};
-use crate::node::{IdentityError, ReplicaRecord, Served, event_file, identity, restore};
-use crate::raft;
-
 pub use report::{
     Damage, DirectoryReport, IdentityReport, LogReport, MemberReport, MembershipReport, Note, Report, SegmentReport,
     SnapshotReport, StateReport, StoreReport, TermReport, VoteReport,
 };
 pub use snapshot::check as check_snapshot;
 pub use state::{StateCheck, name_row};
+
+use crate::node::{IdentityError, ReplicaRecord, Served, event_file, identity, restore};
 
 /// The files of a store, already checked, and a view of its rows. The caller provides it, because only `real/` knows
 /// the storage engine.

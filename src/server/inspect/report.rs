@@ -1,8 +1,7 @@
 use std::collections::BTreeMap;
 
+use confman_core::base::{GroupId, LogId};
 use serde::{Serialize, Serializer};
-
-use crate::base::{GroupId, LogId};
 
 /// The result of an inspection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

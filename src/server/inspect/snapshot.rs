@@ -1,14 +1,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::GroupId;
+use confman_core::host::Files;
+use confman_storage::log::{LogError, snapshot};
 use openraft::AsyncRuntime;
 use sha2::{Digest, Sha256};
 
 use super::StateReport;
 use super::report::{Report, SnapshotReport};
 use super::state::StateCheck;
-use crate::base::GroupId;
-use crate::host::Files;
-use crate::log::{LogError, snapshot};
 
 const CHUNK_BYTES: usize = 1 << 20;
 

@@ -1,20 +1,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use openraft::AsyncRuntime;
-
-use super::report::{DAMAGE_LISTED_MAX, Damage, MemberReport, MembershipReport, Report, StateReport, TermReport};
-use crate::apply::row_hash;
-use crate::audit::chain::{self, Verified};
-use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime};
-use crate::host::Row;
-use crate::keys::meta::{self, Summary};
-use crate::keys::{
+use confman_consensus::raft;
+use confman_core::base::{GroupId, Level, LogId, LogIndex, SteadyTime};
+use confman_core::host::Row;
+use confman_core::model::{
+    KeyState, Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage,
+};
+use confman_storage::apply::row_hash;
+use confman_storage::audit::chain::{self, Verified};
+use confman_storage::keys::meta::{self, Summary};
+use confman_storage::keys::{
     RowError, Space, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, space_of, terms,
 };
-use crate::model::{KeyState, Keyring, Namespace, Phase, QuotaState, ReceiptPlace, Resource, ResourceKind, Usage};
-use crate::raft;
+use openraft::AsyncRuntime;
+
+use super::report::{DAMAGE_LISTED_MAX, Damage, MemberReport, MembershipReport, Report, StateReport, TermReport};
 
 /// Checks the rows of a store or a snapshot, in key order. Finds rows that are unreadable, out of order or
 /// contradictory, a wrong state hash, and a broken audit chain.
@@ -351,7 +353,7 @@ fn check_index(key: LogIndex, value: LogId) -> Result<(), String> {
 }
 
 fn membership_report(membership: raft::MembershipContent) -> MembershipReport {
-    let member = |(node, (member, voter)): (crate::base::NodeId, (raft::Member, bool))| MemberReport {
+    let member = |(node, (member, voter)): (confman_core::base::NodeId, (raft::Member, bool))| MemberReport {
         node: node.0,
         voter,
         peer: member.peer,

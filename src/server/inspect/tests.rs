@@ -1,10 +1,10 @@
 use bytes::Bytes;
+use confman_core::host::fake::{self, FakeFiles, FakeHost, FakeStores};
+use confman_core::host::{Batch, Direction, Rng, Row, Stores};
 use proptest::test_runner::Config as ProptestConfig;
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::host::fake::{self, FakeFiles, FakeHost, FakeStores};
-use crate::host::{Batch, Direction, Rng, Row, Stores};
 use crate::node::tests::{set_value, start};
 
 const GROUP: GroupId = GroupId::MAIN;
@@ -19,8 +19,8 @@ async fn stopped(writes: u64) -> FakeHost {
         set_value(&node, &format!("v{n}")).await;
         if n == writes / 2 {
             let (parts, view, range) = node.apply.snapshot_view().unwrap();
-            let meta = crate::log::SnapshotMeta { last: parts.last, membership: parts.membership };
-            let snapshots = crate::log::Snapshots::open(&fake.host, GROUP).await.unwrap();
+            let meta = confman_storage::log::SnapshotMeta { last: parts.last, membership: parts.membership };
+            let snapshots = confman_storage::log::Snapshots::open(&fake.host, GROUP).await.unwrap();
             snapshots.build(meta, view, range).await.unwrap();
         }
     }

@@ -14,16 +14,18 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_consensus::peer::{Addresses, PeerError, PeerHandle, Refusal, RefusalCode};
+use confman_consensus::raft::{
+    ChangeRequest, Member, MemberChange, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at,
+};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
+use confman_core::config::MemberConfig;
+use confman_core::host::{Clock, Host};
 use futures_util::future::join_all;
 use tokio::sync::mpsc;
 
 use super::identity;
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
-use crate::config::MemberConfig;
-use crate::host::{Clock, Host};
-use crate::peer::{Addresses, PeerError, PeerHandle, Refusal, RefusalCode};
-use crate::raft::{ChangeRequest, Member, MemberChange, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at};
 
 limits! {
     /// How often a node compares the addresses of the members with the membership.
@@ -280,12 +282,12 @@ impl AddressUpdater {
     /// The data of the copy is older than writes that the original node has acknowledged since. It must never be
     /// admitted, even if the original node is gone.
     async fn end_as_copy(&self) {
-        crate::error!(
+        tracing::error!(
             "this node runs on a copy of a data directory, and the original node has continued without it: this node \
              serves no more requests and will not start again"
         );
         while let Err(error) = identity::mark_as_copy(&self.host).await {
-            crate::error!(%error, "cannot mark the data directory as a copy");
+            tracing::error!(%error, "cannot mark the data directory as a copy");
             self.host.sleep(PROBE_PAUSE.get()).await;
         }
     }
@@ -378,14 +380,14 @@ impl AddressUpdater {
             let deadline = self.host.clock.now().after(UPDATE_TIMEOUT.get());
             // This is repeated until both are the same.
             if let Err(why) = self.raft.change_membership(ChangeRequest { change, force: false }, deadline).await {
-                crate::debug!(member = node.0, %why, "cannot update the address of a member yet");
+                tracing::debug!(member = node.0, %why, "cannot update the address of a member yet");
             }
         }
         wrong
     }
 
     fn raise_wrong_address(&self, address: &str) -> Raised {
-        crate::warn!(address, "this node cannot be reached at its peer.address: correct the setting");
+        tracing::warn!(address, "this node cannot be reached at its peer.address: correct the setting");
         let detail =
             format!("cannot be reached at its new peer.address {address}. Correct the setting, and restart it");
         self.troubles.raise(Trouble::new("address-wrong", detail))
@@ -404,7 +406,7 @@ impl AddressUpdater {
         if (&own.peer, &own.url) != (&configured.peer, &configured.url)
             && let Err(why) = probe(&self.host, &self.peers, leader, &member.peer).await
         {
-            crate::debug!(leader = leader.0, %why, "cannot report the address of this node to the leader yet");
+            tracing::debug!(leader = leader.0, %why, "cannot report the address of this node to the leader yet");
         }
     }
 }
@@ -414,14 +416,14 @@ fn log_result(node: NodeId, member: &Member, claimed: &Addresses, found: ProbeRe
     match found {
         // The membership already contains the address.
         ProbeResult::Moved if was_at == now_at => {}
-        ProbeResult::Moved => crate::info!(member = node, was_at, now_at, "a member has moved"),
-        ProbeResult::Copy => crate::error!(
+        ProbeResult::Moved => tracing::info!(member = node, was_at, now_at, "a member has moved"),
+        ProbeResult::Copy => tracing::error!(
             member = node,
             at = was_at,
             copy_at = now_at,
             "a node with a copy of a member's data directory is running and is not admitted: stop one of the two nodes"
         ),
-        ProbeResult::Unreachable => crate::warn!(
+        ProbeResult::Unreachable => tracing::warn!(
             member = node,
             was_at,
             reported = now_at,
@@ -444,9 +446,10 @@ fn is_from_another_node(code: RefusalCode) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::StorageId;
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::base::StorageId;
-    use crate::host::fake;
 
     #[test]
     fn a_member_that_moves_twice_is_known_at_its_last_addresses() {

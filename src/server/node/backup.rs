@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_consensus::raft::GroupStorage;
+use confman_core::host::{Host, Work};
+use confman_service::api::{OpenBackup, OpenBackupAt, ReadError};
+use confman_storage::apply::{ApplyError, ApplyHandle, SnapshotView};
+use confman_storage::log::{SnapshotMeta, Snapshots};
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryFutureExt, stream};
-
-use crate::api::{OpenBackup, OpenBackupAt, ReadError};
-use crate::apply::{ApplyError, ApplyHandle, SnapshotView};
-use crate::host::{Host, Work};
-use crate::log::{SnapshotMeta, Snapshots};
-use crate::raft::GroupStorage;
 
 pub(super) fn opener(stores: &GroupStorage, reserve_bytes: u64) -> OpenBackup {
     let (apply, snapshots) = (stores.apply.clone(), stores.snapshots.clone());

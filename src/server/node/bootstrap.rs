@@ -1,18 +1,17 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_consensus::peer::PeerHandle;
+use confman_consensus::raft::{self, Member, RaftHandle, RaftRole};
+use confman_core::base::limits::limits;
+use confman_core::base::{Level, NodeId, RequestId, StorageId, WallTime};
+use confman_core::config::MemberConfig;
+use confman_core::host::Host;
+use confman_core::model::{Command, CursorKey, Op};
+use confman_service::api::{ApiHandle, raise_level};
+use confman_storage::apply::ApplyHandle;
+use confman_storage::log::Wal;
 use rand::RngExt;
-
-use crate::api::{ApiHandle, raise_level};
-use crate::apply::ApplyHandle;
-use crate::base::limits::limits;
-use crate::base::{Level, NodeId, RequestId, StorageId, WallTime};
-use crate::config::MemberConfig;
-use crate::host::Host;
-use crate::log::Wal;
-use crate::model::{Command, CursorKey, Op};
-use crate::peer::PeerHandle;
-use crate::raft::{self, Member, RaftHandle, RaftRole};
 
 limits! {
     PROBE_INTERVAL: Duration = Duration::from_millis(100);
@@ -58,7 +57,7 @@ pub(super) async fn form_cluster(
                 }
                 Ok(None) => {
                     if rounds.is_multiple_of(ROUNDS_PER_WARNING.get()) {
-                        crate::error!(
+                        tracing::error!(
                             node = member.id.0,
                             "the data directory of this node is empty, but node {} has data: the cluster already \
                              exists. Restore the old directory of this node, or start it with an empty directory and a \
@@ -74,14 +73,17 @@ pub(super) async fn form_cluster(
             }
         }
         if found.len() == members.len() {
-            crate::info!(members = members.len(), "all members are empty: forming a new cluster");
+            tracing::info!(members = members.len(), "all members are empty: forming a new cluster");
             if let Err(reason) = raft.initialize(found).await {
-                crate::error!(%reason, "cannot form the cluster; will retry");
+                tracing::error!(%reason, "cannot form the cluster; will retry");
             }
         }
         rounds += 1;
         if rounds.is_multiple_of(ROUNDS_PER_WARNING.get()) && !waiting_for.is_empty() {
-            crate::warn!(waiting_for = waiting_for.join(", "), "waiting until all members of the new cluster respond");
+            tracing::warn!(
+                waiting_for = waiting_for.join(", "),
+                "waiting until all members of the new cluster respond"
+            );
         }
         host.sleep(PROBE_INTERVAL.get()).await;
     }
@@ -114,7 +116,7 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
                     if now >= *due {
                         *due = now.after(LEVEL_WARNING_INTERVAL.get());
                         let waiting_for = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
-                        crate::warn!(waiting_for, "the new cluster is not ready until these members respond once");
+                        tracing::warn!(waiting_for, "the new cluster is not ready until these members respond once");
                     }
                     host.sleep(SECRETS_PAUSE.get()).await;
                     continue;
@@ -129,7 +131,7 @@ pub(super) async fn initialize(host: Host, raft: RaftHandle, apply: ApplyHandle,
             match raft.propose_command(command, host.clock.now().after(SECRETS_DEADLINE.get())).await {
                 Ok(_) => continue,
                 Err(error) => {
-                    crate::debug!(%error, "cannot create the secrets of the cluster yet");
+                    tracing::debug!(%error, "cannot create the secrets of the cluster yet");
                     host.sleep(SECRETS_PAUSE.get()).await;
                     continue;
                 }
@@ -207,7 +209,7 @@ pub(super) async fn check_membership(
         };
         for (node, address) in others.into_iter().filter(|(node, _)| *node != own) {
             if let Err(why) = raft::probe(&host, &peers, node, &address).await {
-                crate::debug!(peer = node.0, %why, "cannot ask another node about the membership");
+                tracing::debug!(peer = node.0, %why, "cannot ask another node about the membership");
             }
         }
     }

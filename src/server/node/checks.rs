@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_consensus::peer::{PeerHandle, PeerTarget};
+use confman_consensus::raft::{self, RaftHandle, Staleness};
+use confman_core::base::NodeId;
+use confman_core::base::limits::limits;
+use confman_core::host::{DiskWork, Host, Pace, Work};
+use confman_core::metrics::{Metrics, Subject, Trouble};
+use confman_storage::apply::ApplyHandle;
 use futures_util::FutureExt;
 use futures_util::future::join;
 
 use super::groups::Replicas;
-use crate::apply::ApplyHandle;
-use crate::base::NodeId;
-use crate::base::limits::limits;
-use crate::host::{DiskWork, Host, Pace, Work};
-use crate::metrics::{Metrics, Subject, Trouble};
-use crate::peer::{PeerHandle, PeerTarget};
-use crate::raft::{self, RaftHandle, Staleness};
 
 limits! {
     /// A disk or a store is stuck while one call has taken this long.

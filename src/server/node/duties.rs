@@ -3,20 +3,20 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::raft::{RaftHandle, RaftRole};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, RequestId};
+use confman_core::config::NodeConfig;
+use confman_core::host::{Host, Work};
+use confman_core::model::{Applied, Op, OpenChange, Record, Resource, View, Write};
+use confman_service::api::{
+    ApiHandle, Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError, report_handicaps,
+};
+use confman_storage::apply::{ApplyHandle, model_view};
+use confman_storage::keys::StateView;
 use rand::RngExt;
 
 use super::{deliveries, retention, timers, upgrade};
-use crate::api::{
-    ApiHandle, Formats, HistoryLimits, Leader, LeaderRequest, OnFollower, Services, WriteError, report_handicaps,
-};
-use crate::apply::{ApplyHandle, model_view};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, RequestId};
-use crate::config::NodeConfig;
-use crate::host::{Host, Work};
-use crate::keys::StateView;
-use crate::model::{Applied, Op, OpenChange, Record, Resource, View, Write};
-use crate::raft::{RaftHandle, RaftRole};
 
 limits! {
     /// How often a leader looks for new timers and hooks.

@@ -2,16 +2,16 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
+use confman_consensus::peer::{Addresses, PeerClaim, PeerGuard, PeerHandle, Refusal, RefusalCode, Versions};
+use confman_consensus::raft::{Member, RaftHandle, RaftStatus, Standing};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic, NodeId};
+use confman_core::config::MemberConfig;
+use confman_core::host::{Clock, Host};
+use confman_storage::log::Wal;
 use tokio::sync::watch;
 
 use super::addresses::AddressBook;
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic, NodeId};
-use crate::config::MemberConfig;
-use crate::host::{Clock, Host};
-use crate::log::Wal;
-use crate::peer::{Addresses, PeerClaim, PeerGuard, PeerHandle, Refusal, RefusalCode, Versions};
-use crate::raft::{Member, RaftHandle, RaftStatus, Standing};
 
 limits! {
     /// How long the links of a removed node stay open, so that it still gets the responses to its requests.
@@ -201,7 +201,7 @@ impl PeerGuard for Guard {
             if self.should_log()
                 && let Some(own) = self.configured.iter().find(|member| member.id == self.node)
             {
-                crate::warn!(
+                tracing::warn!(
                     by = by.0,
                     "this node is empty, but the cluster already exists. To add it, run `confman cluster add {} --peer \
                      {} --url {}` with an admin key. To replace a lost node with it, run `confman cluster replace OLD \
@@ -222,7 +222,7 @@ impl PeerGuard for Guard {
         // its leader was lost.
         let Some(at) = refusal.as_of.filter(|at| is_of_this_cluster && Some(*at) >= own_at) else { return };
         if !matches!(standing, Standing::Removed { .. }) {
-            crate::error!(
+            tracing::error!(
                 by = by.0, %at,
                 "this node was removed from the cluster, or was never a member: it no longer serves requests. Stop it, \
                  and keep its data directory only as long as you need it. To use the machine again, start a node with \

@@ -1,11 +1,10 @@
 use std::io;
 
 use bytes::Bytes;
+use confman_core::base::{NodeId, StorageId};
+use confman_core::host::{Files, Host};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
-
-use crate::base::{NodeId, StorageId};
-use crate::host::{Files, Host};
 
 const FILE: &str = "identity";
 const FILE_BEFORE_RENAME: &str = "identity.tmp";
@@ -155,10 +154,10 @@ async fn create(host: &Host, cluster: &str, node: NodeId) -> Result<StorageId, I
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::{Rng, fake};
     use rand::SeedableRng;
 
     use super::*;
-    use crate::host::{Rng, fake};
 
     #[tokio::test]
     async fn an_identity_is_created_once_and_checked_at_each_start() {

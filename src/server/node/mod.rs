@@ -58,36 +58,34 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::peer::{self, PeerHandle};
+use confman_consensus::raft::{Member, RaftHandle};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, StorageId};
+use confman_core::config::NodeConfig;
+use confman_core::host::{BoxFuture, Host, Spawn, TaskHandle};
+pub use confman_core::metrics::{Metrics, Trouble};
+pub use confman_service::api::Journal;
+use confman_service::api::Services;
+use confman_service::oidc::IdentityProvider;
+pub use confman_service::secrets::MasterKeys;
+use confman_storage::apply::{ApplyError, ApplyHandle};
+use confman_storage::audit::AuditHandle;
+use confman_storage::log::LogError;
 use futures_util::FutureExt;
 use futures_util::future::{join, join_all};
+pub use groups::ReplicaRecord;
+pub use identity::IdentityError;
 use openraft::AsyncRuntime;
+pub(crate) use served::Served;
+pub use startup::Startup;
 use tokio::sync::OnceCell;
 use tracing::Instrument;
 
 use self::replica::{Replica, Surroundings};
 use self::restore::RestoreError;
 use self::served::Stopped;
-use crate::api::Services;
-use crate::apply::{ApplyError, ApplyHandle};
-use crate::audit::AuditHandle;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, StorageId};
-use crate::config::NodeConfig;
-use crate::host::{BoxFuture, Host, Spawn, TaskHandle};
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
-use crate::log::LogError;
-use crate::oidc::IdentityProvider;
-use crate::peer::{self, PeerHandle};
-use crate::raft::{Member, RaftHandle};
-
-pub use groups::ReplicaRecord;
-pub use identity::IdentityError;
-pub(crate) use served::Served;
-
-pub use crate::api::Journal;
-pub use crate::metrics::{Metrics, Trouble};
-pub use crate::secrets::MasterKeys;
-pub use startup::Startup;
 
 limits! {
     /// How long a stopping leader waits for the requests in flight before it transfers the leadership. It refuses new
@@ -138,7 +136,7 @@ impl Node {
     /// replays the committed entries, and then connects to its peers. It reports the progress to `startup`.
     pub async fn start<R: AsyncRuntime>(host: Host, config: NodeConfig, startup: &Startup) -> Result<Node, StartError> {
         let group = GroupId::MAIN;
-        let span = crate::info_span!("node", node = config.node.0, group = group.0);
+        let span = tracing::info_span!("node", node = config.node.0, group = group.0);
         let plain = host.clone();
         let host = Host { spawn: Arc::new(InSpan { spawn: host.spawn.clone(), span: span.clone() }), ..host };
         Node::start_on::<R>(host, plain, config, group, startup).instrument(span).await
@@ -320,7 +318,7 @@ impl Node {
         }
         let record = async { Served(join_all(persisted).await.into_iter().flatten().collect()).write(host).await };
         if let Some(Err(error)) = host.until(host.clock.now().after(PERSIST_TIMEOUT.get()), record).await {
-            crate::warn!(%error, "cannot record the stop: after the next start, reads wait for a leader");
+            tracing::warn!(%error, "cannot record the stop: after the next start, reads wait for a leader");
         }
     }
 }
@@ -329,7 +327,7 @@ impl Node {
 async fn persist(host: &Host, raft: &RaftHandle, apply: &ApplyHandle, is_complete: bool) -> Option<(GroupId, Stopped)> {
     let stopped = Stopped::of(host, raft, apply);
     if let Err(error) = apply.persist(host).await {
-        crate::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
+        tracing::warn!(%error, "cannot write the last state: the next start applies the last log entries again");
     }
     is_complete.then(|| (apply.group(), stopped.with_log(raft)))
 }

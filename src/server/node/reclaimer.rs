@@ -6,14 +6,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::raft::{GroupStorage, RaftHandle};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, Monotonic};
+use confman_core::config::StorageConfig;
+use confman_core::host::{DiskWork, Host, StoreError};
+use confman_storage::apply::DiskSpace;
 use tokio::sync::Mutex;
-
-use crate::apply::DiskSpace;
-use crate::base::limits::limits;
-use crate::base::{LogIndex, Monotonic};
-use crate::config::StorageConfig;
-use crate::host::{DiskWork, Host, StoreError};
-use crate::raft::{GroupStorage, RaftHandle};
 
 limits! {
     CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -73,14 +72,14 @@ impl Reclaimer {
             let turn = self.turns.lock().await;
             let began = self.host.clock.now();
             is_store_done = self.round(is_store_done && !has_changed).await.unwrap_or_else(|error| {
-                crate::warn!(group = %self.storage.apply.group(), %error, "cannot free the space of old values");
+                tracing::warn!(group = %self.storage.apply.group(), %error, "cannot free the space of old values");
                 false
             });
             drop(turn);
             let freed_bytes = self.space().free_bytes().await.saturating_sub(free_bytes);
             let has_freed = freed_bytes > self.config.reserve_bytes / 16;
             if has_freed {
-                crate::info!(group = %self.storage.apply.group(), freed_bytes, "freed disk space");
+                tracing::info!(group = %self.storage.apply.group(), freed_bytes, "freed disk space");
             }
             is_complete = is_store_done || !has_freed;
             if has_shrunk {

@@ -2,6 +2,14 @@
 
 use std::sync::Arc;
 
+use confman_consensus::peer::PeerHandle;
+use confman_consensus::raft::{self, GroupStorage, RaftHandle, RaftServer, RaftSettings};
+use confman_core::base::LogId;
+use confman_core::config::NodeConfig;
+use confman_core::host::{Host, Traces};
+use confman_service::api::{self, ApiHandle, Journal, Services};
+use confman_storage::apply::DiskSpace;
+use confman_storage::audit::AuditHandle;
 use openraft::AsyncRuntime;
 
 use super::duties::Duties;
@@ -9,14 +17,6 @@ use super::groups::Context;
 use super::reclaimer::{Reclaimer, Turns};
 use super::shredder::Shredder;
 use super::{StartError, backup};
-use crate::api::{self, ApiHandle, Journal, Services};
-use crate::apply::DiskSpace;
-use crate::audit::AuditHandle;
-use crate::base::LogId;
-use crate::config::NodeConfig;
-use crate::host::{Host, Traces};
-use crate::peer::PeerHandle;
-use crate::raft::{self, GroupStorage, RaftHandle, RaftServer, RaftSettings};
 
 /// A running replica.
 pub(super) struct Replica {

@@ -23,16 +23,16 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_consensus::raft::{self, Member};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, NodeId, Term};
+use confman_core::host::{File, Files, Host};
+use confman_storage::keys::meta;
+use confman_storage::log::{LogError, SnapshotRows, Snapshots, Wal, WalSettings, snapshot};
 use openraft::AsyncRuntime;
 
 use super::ReplicaRecord;
 use super::groups::Scope;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, NodeId, Term};
-use crate::host::{File, Files, Host};
-use crate::keys::meta;
-use crate::log::{LogError, SnapshotRows, Snapshots, Wal, WalSettings, snapshot};
-use crate::raft::{self, Member};
 
 const DIR: &str = "restore";
 /// The backup that the next start will restore.
@@ -204,7 +204,7 @@ async fn adopt<R: AsyncRuntime>(
 ) -> Result<Restore, RestoreError> {
     let (group, node) = (rows.group(), first_member.node);
     let not_empty = |what: String| Err(RestoreError::NotEmpty { what });
-    crate::info!(%group, revision = %last, "restoring a backup into a new cluster");
+    tracing::info!(%group, revision = %last, "restoring a backup into a new cluster");
     let membership = raft::membership_of_one::<R>(last, first_member.node, first_member.member.clone());
     let (key, value) = (meta::membership_key(group), meta::encode_membership(last, &membership));
     let change = |row: (Bytes, Bytes)| if row.0 == key { (row.0, value.clone()) } else { row };
@@ -247,7 +247,7 @@ impl Restore {
     pub async fn finish(self, host: &Host) -> Result<(), RestoreError> {
         host.files.remove(STAGED).await?;
         host.files.sync_dir(DIR).await?;
-        crate::info!(revision = %self.last, "restored the backup");
+        tracing::info!(revision = %self.last, "restored the backup");
         Ok(())
     }
 }

@@ -3,6 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::peer::{Addresses, PeerClaim, PeerGuard, Refusal, RefusalCode, VERSIONS};
+use confman_consensus::raft::Standing;
+use confman_core::base::{GroupId, LogId, NodeId, Term, WallTime};
+use confman_core::host::fake::{self, FakeEntropy, FakeHost};
+use confman_core::host::{Files, Rng};
+use confman_core::model::{Key, Namespace};
+use confman_storage::log::{Wal, WalSettings};
 use futures_util::future::{Either, select};
 use rand::SeedableRng;
 
@@ -11,13 +18,6 @@ use super::addresses::AddressBook;
 use super::guard::Guard;
 use super::restore::{STAGED, stage};
 use super::tests::{set_value, start, try_start};
-use crate::base::{GroupId, LogId, NodeId, Term, WallTime};
-use crate::host::fake::{self, FakeEntropy, FakeHost};
-use crate::host::{Files, Rng};
-use crate::log::{Wal, WalSettings};
-use crate::model::{Key, Namespace};
-use crate::peer::{Addresses, PeerClaim, PeerGuard, Refusal, RefusalCode, VERSIONS};
-use crate::raft::Standing;
 
 /// A node with some writes, and a backup from between them.
 struct Old {

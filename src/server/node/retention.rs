@@ -1,16 +1,15 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use confman_consensus::raft::{RaftHandle, RaftRole};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
+use confman_core::host::{Host, Rng, StoreError, Work};
+use confman_core::model::{Command, Op};
+use confman_service::api::{ApiHandle, HistoryLimits};
+use confman_storage::apply::ApplyHandle;
 use futures_util::future::join_all;
 use rand::RngExt;
-
-use crate::api::{ApiHandle, HistoryLimits};
-use crate::apply::ApplyHandle;
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
-use crate::host::{Host, Rng, StoreError, Work};
-use crate::model::{Command, Op};
-use crate::raft::{RaftHandle, RaftRole};
 
 limits! {
     /// How often a leader checks the size of the history, and the minimum time between two floors.
@@ -62,7 +61,7 @@ impl Trimmer {
                 if leads && !self.apply.view().registry().is_copying() { self.next_floor().await } else { Ok(None) };
             let floor = floor.unwrap_or_else(|error| {
                 // Apply has the same problem, and its message says what to do.
-                crate::debug!(%error, "cannot determine the floor of the history");
+                tracing::debug!(%error, "cannot determine the floor of the history");
                 None
             });
             let pause = match floor {
@@ -159,7 +158,7 @@ impl Trimmer {
         match done.into_iter().find_map(Result::err) {
             None => self.host.clock.now().since(began).max(PAUSE_MIN.get()),
             Some(error) => {
-                crate::debug!(%error, %floor, "cannot trim the history");
+                tracing::debug!(%error, %floor, "cannot trim the history");
                 CHECK_INTERVAL.get()
             }
         }
@@ -168,7 +167,7 @@ impl Trimmer {
     async fn propose(&mut self, op: Op) {
         let command = self.command(op);
         if let Err(error) = self.raft.propose_command(command, self.host.clock.now().after(STEP_DEADLINE.get())).await {
-            crate::debug!(%error, "cannot advance log time");
+            tracing::debug!(%error, "cannot advance log time");
         }
     }
 
@@ -180,9 +179,9 @@ impl Trimmer {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::{Clock, fake};
+
     use super::*;
-    use crate::host::Clock;
-    use crate::host::fake;
     use crate::node::Node;
     use crate::node::tests::{FEW_HEARTBEATS, set_value, start_with};
 

@@ -6,15 +6,15 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use confman_consensus::raft::{self, GroupStorage};
+use confman_core::base::{GroupId, Level, LogId, NodeId, WallTime};
+use confman_core::config::StorageConfig;
+use confman_core::host::Host;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, StreamExt, TryFutureExt};
 use openraft::AsyncRuntime;
 
 use super::{ReplicaRecord, StartError, backup, storage};
-use crate::base::{GroupId, Level, LogId, NodeId, WallTime};
-use crate::config::StorageConfig;
-use crate::host::Host;
-use crate::raft::{self, GroupStorage};
 
 /// Nothing is appended or served, so only the level matters.
 const STORAGE: StorageConfig = StorageConfig {

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use confman_consensus::raft::RaftHandle;
+use confman_core::base::{GroupId, LogId, WallTime};
+use confman_core::host::{Files, Host};
+use confman_storage::apply::ApplyHandle;
+use confman_storage::log::LogError;
 use serde::{Deserialize, Serialize};
 
 use super::small_file;
-use crate::apply::ApplyHandle;
-use crate::base::{GroupId, LogId, WallTime};
-use crate::host::{Files, Host};
-use crate::log::LogError;
-use crate::raft::RaftHandle;
 
 const FILE: &str = "served";
 const FORMAT: u8 = 1;
@@ -62,7 +62,9 @@ impl Served {
         let Some(found) = Served::read(&*host.files).await.transpose() else { return Ok(Served::default()) };
         small_file::remove(&*host.files, FILE).await?;
         host.files.sync_dir("").await?;
-        Ok(found.inspect_err(|error| crate::warn!(%error, "ignoring the record of the last stop")).unwrap_or_default())
+        Ok(found
+            .inspect_err(|error| tracing::warn!(%error, "ignoring the record of the last stop"))
+            .unwrap_or_default())
     }
 
     /// Tells a replica that has just started if it has all that it has served.
@@ -77,8 +79,9 @@ impl Served {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::host::fake;
 
     #[tokio::test]
     async fn the_file_keeps_its_bytes_and_counts_once_unless_it_is_damaged() {

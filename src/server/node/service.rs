@@ -1,15 +1,15 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerService};
+use confman_consensus::raft::{self, Member, RaftServer};
+use confman_core::base::{GroupId, NodeId};
+use confman_core::host::BoxFuture;
+use confman_service::api::Services;
+use confman_storage::log::Wal;
 
 use super::addresses::AddressBook;
 use super::groups::Replicas;
-use crate::api::Services;
-use crate::base::{GroupId, NodeId};
-use crate::host::BoxFuture;
-use crate::log::Wal;
-use crate::peer::{FrameKind, PeerService};
-use crate::raft::{self, Member, RaftServer};
 
 /// Passes requests of other nodes to the right actor. Other nodes may call while this node is starting, so the actors
 /// are set later.

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Pauses, Trouble};
+use confman_core::host::{DiskWork, Work};
+use confman_core::model::Op;
+use confman_storage::apply::DiskSpace;
+use confman_storage::keys::StateView;
+use confman_storage::log::Wal;
 use tokio::sync::MutexGuard;
 
 use super::duties::Duties;
 use super::reclaimer::Turns;
 use super::small_file;
-use crate::apply::DiskSpace;
-use crate::base::limits::limits;
-use crate::base::{LogId, Pauses, Trouble};
-use crate::host::{DiskWork, Work};
-use crate::keys::StateView;
-use crate::log::Wal;
-use crate::model::Op;
 
 limits! {
     /// How often a replica looks for an erasure. The erasures in between share the work.
@@ -63,13 +63,13 @@ impl Shredder {
                     done = Some(erasure);
                     drop(small_file::replace(&*host.files, &path, FORMAT, &erasure).await);
                     drop(host.files.sync_dir("").await);
-                    crate::info!(%group, %erasure, "the files of this node no longer have the erased values");
+                    tracing::info!(%group, %erasure, "the files of this node no longer have the erased values");
                     pauses.reset();
                     host.sleep(LOOK_INTERVAL.get()).await;
                 }
                 Err(Unfinished::StoreIsClosed) => host.sleep(LOOK_INTERVAL.get()).await,
                 Err(Unfinished::Failed(why)) => {
-                    crate::warn!(%group, %erasure, why, "the files of this node still have erased values");
+                    tracing::warn!(%group, %erasure, why, "the files of this node still have erased values");
                     let pause = pauses.after_failure();
                     let detail = format!(
                         "still has the values in its files that were erased at {erasure}: {why}. It tries again within {} s",

@@ -2,12 +2,11 @@
 
 use std::io;
 
+use confman_core::base::encode_versioned;
+use confman_core::host::Files;
+use confman_storage::log::LogError;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-
-use crate::base::encode_versioned;
-use crate::host::Files;
-use crate::log::LogError;
 
 const BYTES_MAX: usize = 8 << 10;
 

@@ -2,14 +2,15 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use crate::api::Journal;
-use crate::apply::ApplyHandle;
-use crate::base::LogIndex;
-use crate::config::{IssuerConfig, NodeConfig};
-use crate::host::{Host, Receivers, Traces, Transport};
+use confman_core::base::LogIndex;
+use confman_core::config::{IssuerConfig, NodeConfig};
+use confman_core::host::{Host, Receivers, Traces, Transport};
+use confman_core::metrics::Metrics;
+use confman_service::api::Journal;
+use confman_service::secrets::MasterKeys;
+use confman_storage::apply::ApplyHandle;
+
 use crate::http::{Entrance, RestApi};
-use crate::metrics::Metrics;
-use crate::secrets::MasterKeys;
 
 /// A node that is starting. It accepts requests from the beginning, and responds with its progress.
 ///
@@ -63,7 +64,7 @@ impl Startup {
                     _ => stage,
                 }
             };
-            Box::pin(text) as crate::host::BoxFuture<'static, String>
+            Box::pin(text) as confman_core::host::BoxFuture<'static, String>
         };
         let (metrics, is_done) = (Metrics::default(), Arc::new(AtomicBool::new(false)));
         let done = is_done.clone();

@@ -1,14 +1,14 @@
+use confman_consensus::raft::GroupStorage;
+use confman_core::base::{GroupId, LogId};
+use confman_core::config::StorageConfig;
+use confman_core::host::Host;
+use confman_storage::apply::{ApplyHandle, ApplySettings};
+use confman_storage::log::{LogError, Snapshots, Wal, WalSettings};
 use openraft::AsyncRuntime;
 
 use super::StartError;
 use super::restore::{self, FirstMember};
 use super::startup::{Stage, Startup};
-use crate::apply::{ApplyHandle, ApplySettings};
-use crate::base::{GroupId, LogId};
-use crate::config::StorageConfig;
-use crate::host::Host;
-use crate::log::{LogError, Snapshots, Wal, WalSettings};
-use crate::raft::GroupStorage;
 
 /// Opens the store, the log and the snapshots. The store can be rebuilt, so it is set aside if it does not match the
 /// durable log and snapshot.
@@ -98,14 +98,14 @@ fn contradiction(applied: Option<LogId>, wal: &Wal) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use confman_consensus::raft::Member;
+    use confman_core::base::{Level, NodeId};
+    use confman_core::host::fake::{self, FakeHost};
+    use confman_storage::apply::{ApplyEntry, ApplyPayload};
+    use confman_storage::log::{LogEntry, SnapshotMeta};
     use openraft_rt_tokio::TokioRuntime;
 
     use super::*;
-    use crate::apply::{ApplyEntry, ApplyPayload};
-    use crate::base::{Level, NodeId};
-    use crate::host::fake::{self, FakeHost};
-    use crate::log::{LogEntry, SnapshotMeta};
-    use crate::raft::Member;
 
     const GROUP: GroupId = GroupId::MAIN;
     const CONFIG: StorageConfig = StorageConfig {

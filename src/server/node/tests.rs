@@ -3,17 +3,17 @@
 use std::path::Path;
 use std::time::Duration;
 
+use confman_core::base::{RequestId, WallTime};
+use confman_core::config;
+use confman_core::host::Clock;
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::model::{
+    Condition, Content, Entry, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Outcome, ValueType, Write,
+};
+use confman_service::api::{LeaderRequest, OnFollower, Readiness};
 use openraft_rt_tokio::TokioRuntime;
 
 use super::{Node, StartError, Startup, finish_and_transfer};
-use crate::api::{LeaderRequest, OnFollower, Readiness};
-use crate::base::{RequestId, WallTime};
-use crate::config;
-use crate::host::Clock;
-use crate::host::fake::{self, FakeHost};
-use crate::model::{
-    Condition, Content, Entry, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Outcome, ValueType, Write,
-};
 
 const CONFIG: &str = r#"
 cluster = "alone"

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::duties::{CHECK_INTERVAL, Duties};
-use crate::api::{OVERDUE_AFTER, Obstacle};
-use crate::base::limits::limits;
-use crate::base::{LogIndex, Monotonic, WallTime};
-use crate::model::{
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, Monotonic, WallTime};
+use confman_core::model::{
     Applied, ClosedChange, Denial, FailedChange, Op, OpenChange, Outcome, Record, ResourceId, Review, Step, Timer,
 };
+use confman_service::api::{OVERDUE_AFTER, Obstacle};
+
+use super::duties::{CHECK_INTERVAL, Duties};
 
 limits! {
     FAILED_REPORTED_MAX: usize = 100;
@@ -107,7 +108,7 @@ async fn fire_all(duties: &Duties, mut due: Vec<DueTimer>, attempts: &mut Attemp
             Some(agreed) => fire(duties, &change, agreed).await,
         };
         let Some(obstacle) = obstacle else { continue };
-        crate::debug!(change = change.name, %obstacle, "cannot fire the timer of a change yet");
+        tracing::debug!(change = change.name, %obstacle, "cannot fire the timer of a change yet");
         let is_slow = duties.host.clock.now().since(began) > CHECK_INTERVAL.get();
         attempts.0.insert(change.name, Attempt { obstacle, slow_at: is_slow.then_some(began) });
         if is_slow || !duties.leads() {

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use confman_consensus::raft::{ChangeRequest, MemberChange, RaftHandle, RaftRole};
+use confman_core::base::limits::limits;
+use confman_core::base::{Level, RequestId, WallTime};
+use confman_core::host::Host;
+use confman_core::model::Command;
+use confman_service::api::{ApiHandle, Readiness, outdated_advice, raise_level};
 use rand::RngExt;
 
 use super::duties::Duties;
-use crate::api::{ApiHandle, Readiness, outdated_advice, raise_level};
-use crate::base::limits::limits;
-use crate::base::{Level, RequestId, WallTime};
-use crate::host::Host;
-use crate::model::Command;
-use crate::raft::{ChangeRequest, MemberChange, RaftHandle, RaftRole};
 
 limits! {
     /// How often the leader checks whether an upgrade can be finished.
@@ -32,7 +32,7 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
         if let Readiness::Outdated(level) = api.ready()
             && host.clock.now() >= next_warning
         {
-            crate::warn!("{}", outdated_advice(level));
+            tracing::warn!("{}", outdated_advice(level));
             next_warning = host.clock.now().after(OUTDATED_WARNING_INTERVAL.get());
         }
         // `bootstrap` chooses the level of a new cluster.
@@ -52,8 +52,8 @@ pub(super) async fn finish(host: Host, api: ApiHandle, raft: RaftHandle, finish_
                 write: raise_level(upgrade.next).into(),
             };
             match raft.propose_command(command, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
-                Ok(_) => crate::info!(level = %upgrade.next, "the upgrade is finished: new formats are in use"),
-                Err(error) => crate::debug!(%error, "cannot finish the upgrade yet"),
+                Ok(_) => tracing::info!(level = %upgrade.next, "the upgrade is finished: new formats are in use"),
+                Err(error) => tracing::debug!(%error, "cannot finish the upgrade yet"),
             }
         } else {
             hand_over_if_outdated(&host, &api, &raft).await;
@@ -85,7 +85,7 @@ async fn hand_over_if_outdated(host: &Host, api: &ApiHandle, raft: &RaftHandle) 
     let Some(node) = api.older_voter().await else { return };
     let request = ChangeRequest { change: MemberChange::Lead { node }, force: false };
     match raft.change_membership(request, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
-        Ok(_) => crate::info!(to = node.0, "transferred the leadership to a node that serves this format level"),
-        Err(error) => crate::debug!(%error, "cannot transfer the leadership yet"),
+        Ok(_) => tracing::info!(to = node.0, "transferred the leadership to a node that serves this format level"),
+        Err(error) => tracing::debug!(%error, "cannot transfer the leadership yet"),
     }
 }

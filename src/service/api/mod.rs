@@ -14,7 +14,16 @@ mod service;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
-pub use crate::keys::{ApiKeys, NamedGrant, People};
+pub use confman_consensus::peer::PeerError;
+pub use confman_consensus::raft::{
+    Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+    Staleness, Standing, Steps,
+};
+pub use confman_storage::audit::{AuditRecord, Recipient, Verification};
+pub use confman_storage::keys::{
+    ApiKeys, Detail, Difference, Excerpt, ExcerptKeys, Match, NamedGrant, People, Scope, Selection, TREE_BYTES_MAX,
+};
+pub use confman_storage::watch::{Filter, Watcher};
 pub use groups::audit_search::EventFilter;
 pub use groups::disclosure::{Audience, Disclosure, Hidden};
 pub use groups::locator::Locator;
@@ -57,12 +66,3 @@ pub use service::secrets::KeyStatus;
 pub use service::services::Services;
 pub use service::submit::{Intent, Submission, SubmitError};
 pub use service::warnings::{WriteSummary, plain_over_secret};
-
-pub use crate::audit::{AuditRecord, Recipient, Verification};
-pub use crate::keys::{Detail, Difference, Excerpt, ExcerptKeys, Match, Scope, Selection, TREE_BYTES_MAX};
-pub use crate::peer::PeerError;
-pub use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
-    Staleness, Standing, Steps,
-};
-pub use crate::watch::{Filter, Watcher};

@@ -10,24 +10,23 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
+use confman_consensus::raft::{
+    Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+};
+use confman_core::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
+use confman_core::config::{FollowerWrites, RequestConfig};
+use confman_core::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
+use confman_core::model::{Applied, Command, Requester};
+use confman_storage::audit::AuditHandle;
 use futures_util::{StreamExt, stream};
 use rand::SeedableRng;
 use tokio::sync::watch;
 
+pub use self::state::FakeState;
 use super::replica::actor::{ApiHandle, Identity};
 use super::replica::backend::{Backend, Consensus, OpenBackup, Peers, State};
 use crate::api::Services;
-use crate::audit::AuditHandle;
-use crate::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
-use crate::config::{FollowerWrites, RequestConfig};
-use crate::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
-use crate::model::{Applied, Command, Requester};
-use crate::peer::{FrameKind, PeerError, PeerTarget};
-use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
-};
-
-pub use self::state::FakeState;
 
 /// Longer than any test. Some tasks of a node set timers forever, so time advances even in a deadlock.
 const DEADLOCK: Duration = Duration::from_secs(24 * 3600);

@@ -7,6 +7,11 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{Level, LogId, WallTime, sha256};
+use confman_core::host::{Host, Receivers};
+use confman_core::model::{Attempt, Grants, HookFormat, HookSecret, Role};
+use confman_core::wire::AuditEvent;
 use hmac::{Hmac, KeyInit, Mac};
 use http::Request;
 use http::header::{CONNECTION, CONTENT_TYPE, RETRY_AFTER};
@@ -16,11 +21,6 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc2822;
 
 use crate::api::{AuditRecord, OpenHook, Recipient};
-use crate::base::limits::limits;
-use crate::base::{Level, LogId, WallTime, sha256};
-use crate::host::{Host, Receivers};
-use crate::model::{Attempt, Grants, HookFormat, HookSecret, Role};
-use crate::wire::AuditEvent;
 
 limits! {
     /// From resolving the name to the headers of the response.

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::limits::limits;
-use crate::wire::AuditEvent;
+use confman_core::base::limits::limits;
+use confman_core::wire::AuditEvent;
 
 limits! {
     /// The number of events that a text for people names, and the length of each text of a user in it.

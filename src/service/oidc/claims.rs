@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use confman_core::base::WallTime;
+use confman_core::config::{ClaimGrant, GrantTemplate, IssuerConfig};
+use confman_core::model::{GRANTS_MAX, Grants};
 use serde_json::{Map, Value};
 
 use super::{FileGrant, TokenError};
-use crate::base::WallTime;
-use crate::config::{ClaimGrant, GrantTemplate, IssuerConfig};
-use crate::model::{GRANTS_MAX, Grants};
 
 pub(super) type Claims = Map<String, Value>;
 
@@ -127,11 +127,11 @@ pub(super) fn values<'a>(claims: &'a Claims, name: &str) -> Vec<Cow<'a, str>> {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::config::OidcConfig;
+    use confman_core::model::{Grant, Namespace, Role};
     use serde_json::json;
 
     use super::*;
-    use crate::config::OidcConfig;
-    use crate::model::{Grant, Namespace, Role};
 
     fn grants(claims: &Claims, rules: &[ClaimGrant]) -> Result<Grants, TokenError> {
         all_grants(&file_grants(claims, rules, &[]))

@@ -6,13 +6,12 @@ use std::sync::{Arc, Mutex};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use confman_core::config::{ClaimGrant, OidcConfig};
+use confman_core::host::{BoxFuture, Connection, SendError, Transport};
+use confman_core::model::{Grant, Namespace, Role};
 use http::{Request, Response};
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
-
-use crate::config::{ClaimGrant, OidcConfig};
-use crate::host::{BoxFuture, Connection, SendError, Transport};
-use crate::model::{Grant, Namespace, Role};
 
 pub const ISSUER: &str = "https://login.test/realm";
 

@@ -3,11 +3,10 @@
 
 use std::io;
 
+use confman_core::config::IssuerConfig;
+use confman_core::host::Files;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::config::IssuerConfig;
-use crate::host::Files;
 
 /// Hundreds of keys with their certificates.
 const BYTES_MAX: usize = 1 << 20;

@@ -5,6 +5,10 @@ use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{HttpUrl, Monotonic, sha256};
+use confman_core::config::{IssuerConfig, is_safe_url};
+use confman_core::host::{Host, Transport};
+use confman_core::metrics::{Metrics, Trouble};
 use http::{Request, StatusCode, header};
 use jsonwebtoken::jwk::{Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey};
@@ -14,10 +18,6 @@ use tokio::sync::{Mutex, MutexGuard, Semaphore};
 
 use super::token::{self, Header};
 use super::{TokenError, key_file};
-use crate::base::{HttpUrl, Monotonic, sha256};
-use crate::config::{IssuerConfig, is_safe_url};
-use crate::host::{Host, Transport};
-use crate::metrics::{Metrics, Trouble};
 
 /// How often the keys are fetched, because the provider may withdraw one.
 const REFRESH_AFTER: Duration = Duration::from_secs(600);
@@ -191,16 +191,16 @@ impl SigningKeys {
         }
         match fetched {
             Ok(keys) => {
-                crate::debug!(keys = keys.len(), "fetched the keys of the identity provider");
+                tracing::debug!(keys = keys.len(), "fetched the keys of the identity provider");
                 self.learn(&keys);
                 attempts.fetched_at = Some(now);
                 let saved = host.until(disk_deadline(), key_file::write(&*host.files, issuer, keys)).await;
                 if let Err(error) = saved.unwrap_or(Err(std::io::ErrorKind::TimedOut.into())) {
-                    crate::warn!(issuer = issuer.name, %error, "cannot save the keys of the identity provider");
+                    tracing::warn!(issuer = issuer.name, %error, "cannot save the keys of the identity provider");
                 }
             }
             Err(error) => {
-                crate::warn!(issuer = issuer.name, %error, "cannot fetch the keys of the identity provider")
+                tracing::warn!(issuer = issuer.name, %error, "cannot fetch the keys of the identity provider")
             }
         }
         attempts

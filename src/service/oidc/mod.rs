@@ -30,6 +30,11 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_core::base::{WallTime, sha256};
+use confman_core::config::{ClaimGrant, GrantTemplate, IssuerConfig, OidcConfig};
+use confman_core::host::{Host, Transport};
+use confman_core::metrics::Metrics;
+use confman_core::model::Grants;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -38,11 +43,6 @@ use self::keys::SigningKeys;
 pub use self::person::{FileGrant, Person};
 use self::token::Token;
 pub use self::token::is_token;
-use crate::base::{WallTime, sha256};
-use crate::config::{ClaimGrant, GrantTemplate, IssuerConfig, OidcConfig};
-use crate::host::{Host, Transport};
-use crate::metrics::Metrics;
-use crate::model::Grants;
 
 /// How much the clocks of the provider and of a node may differ.
 const LEEWAY: Duration = Duration::from_secs(30);

@@ -3,12 +3,12 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::config::{ClaimGrant, GrantTemplate};
+use confman_core::model::{ClaimValue, Grant};
 use serde::{Deserialize, Serialize};
 
 use super::Rules;
 use super::claims::{self, Claims};
-use crate::config::{ClaimGrant, GrantTemplate};
-use crate::model::{ClaimValue, Grant};
 
 /// The claims with a readable name, the best one first (OpenID Connect Core 1.0, section 5.1).
 const NAME_CLAIMS: [&str; 3] = ["name", "preferred_username", "email"];

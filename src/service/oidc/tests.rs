@@ -3,14 +3,14 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_core::base::sha256;
+use confman_core::config::{GrantTemplate, IssuerConfig, OidcConfig};
+use confman_core::host::fake::{FakeHost, host};
+use confman_core::model::Role;
 use serde_json::{Value, json};
 
 use super::fake::{FakeProvider, ISSUER, claims, config};
 use super::{IdentityProvider, Session, TokenError, is_token};
-use crate::base::sha256;
-use crate::config::{GrantTemplate, IssuerConfig, OidcConfig};
-use crate::host::fake::{FakeHost, host};
-use crate::model::Role;
 
 /// The wall clock of a fake host begins at this second.
 const NOW: u64 = 1_700_000_000;
@@ -125,7 +125,7 @@ async fn new_keys_are_fetched_when_they_are_used() {
 #[tokio::test(start_paused = true)]
 async fn a_key_that_cannot_be_fetched_is_reported_until_the_provider_is_back() {
     let (_fake, provider, node) = start();
-    let metrics = crate::metrics::Metrics::default();
+    let metrics = confman_core::metrics::Metrics::default();
     let node = node.reporting_to(&metrics);
     let kinds = || Vec::from_iter(metrics.troubles().into_iter().map(|trouble| trouble.kind));
     let token = || provider.token(&claims("ann", &["ops"], NOW + 6_000));

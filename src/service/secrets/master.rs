@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use confman_core::base::sha256;
+
 use super::cipher::Secret;
-use crate::base::sha256;
 
 /// What a key begins with, so that secret scanners can find leaked ones.
 const PREFIX: &str = "cfm_master_";

@@ -10,18 +10,17 @@ mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD as BASE64;
+use confman_core::host::Rng;
+use confman_core::model::{Fingerprint, Key, Keyring, Namespace};
+pub use master::{InvalidKeyFile, MasterKey, MasterKeys};
 use rand::RngExt;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 
 use self::cipher::Secret;
-use crate::host::Rng;
-use crate::model::{Fingerprint, Key, Keyring, Namespace};
-
-pub use master::{InvalidKeyFile, MasterKey, MasterKeys};
 
 /// The maximum length of a secret. Its encrypted form is a third longer, and is within the limit of any value.
-pub const SECRET_BYTES_MAX: usize = crate::base::limits::SECRET_BYTES_MAX;
+pub const SECRET_BYTES_MAX: usize = confman_core::base::limits::SECRET_BYTES_MAX;
 /// The first byte of an encrypted value. The number of its data key follows, in four bytes.
 const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 5;

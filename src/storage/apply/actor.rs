@@ -4,6 +4,10 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, LogIndex, RaisedTroubles, WallTime};
+use confman_core::host::{Host, StoreError, Work};
+use confman_core::model::Applied;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::cuts::Cuts;
@@ -15,12 +19,8 @@ use super::pointer::Pointer;
 use super::published::{self, Published, SnapshotView, lock};
 use super::waiters::Waiters;
 use super::{ApplyEntry, ApplyError, ApplySettings, ApplyStatus, ForkBase, Stopped, scrub};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex, RaisedTroubles, WallTime};
-use crate::host::{Host, StoreError, Work};
 use crate::keys::meta::Summary;
 use crate::keys::{CurrentRows, StateView, Views};
-use crate::model::Applied;
 
 limits! {
     /// The batches that can wait. Raft sends the next one while the last one is being committed, and rarely more.
@@ -97,7 +97,7 @@ impl ApplyHandle {
     /// Ensures that the current store is not used again. Call it before [`ApplyHandle::start`], which will then begin
     /// with an empty store and fill it from snapshot and log.
     pub async fn set_aside(host: &Host, group: GroupId, reason: &str) -> Result<(), ApplyError> {
-        crate::warn!(%group, reason, "the store is set aside: the state will be rebuilt from snapshot and log");
+        tracing::warn!(%group, reason, "the store is set aside: the state will be rebuilt from snapshot and log");
         Pointer::new(host, group).clear().await
     }
 
@@ -440,12 +440,12 @@ impl Actor {
         let loaded = install::fill(&self.host, &mut self.stores, self.group, last, membership, rows).await?;
         self.stores.make_current(&loaded.machine.store().name).await?;
         self.replace_store(loaded);
-        crate::info!(group = %self.group, %last, "installed a snapshot");
+        tracing::info!(group = %self.group, %last, "installed a snapshot");
         Ok(())
     }
 
     async fn start_over(&mut self, reason: &str) -> Result<(), ApplyError> {
-        crate::warn!(
+        tracing::warn!(
             group = %self.group,
             reason,
             "the store is set aside: the state will be rebuilt from snapshot and log"
@@ -480,7 +480,7 @@ impl Actor {
         let applied = machine.summary().applied;
         (self.machine, self.membership) = (Some(machine), membership);
         self.load_memory();
-        crate::info!(group = %self.group, applied = applied.map(|at| at.to_string()), "reopened the store");
+        tracing::info!(group = %self.group, applied = applied.map(|at| at.to_string()), "reopened the store");
         // The store may have the batch that failed.
         self.publish();
         Ok(applied)
@@ -517,11 +517,11 @@ impl Actor {
             "the stored state is damaged: {what}. This node no longer serves reads. Restart the node: it rebuilds its \
              state from snapshot and log. If the alarm returns, replace the disk and the node"
         );
-        crate::error!(group = %self.group, store, alarm);
+        tracing::error!(group = %self.group, store, alarm);
         self.alarm = Some(alarm.clone());
         self.status.send_modify(|status| status.alarm = Some(alarm));
         if let Err(error) = self.stores.set_aside().await {
-            crate::error!(group = %self.group, %error, "cannot set the damaged store aside");
+            tracing::error!(group = %self.group, %error, "cannot set the damaged store aside");
         }
     }
 

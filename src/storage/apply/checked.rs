@@ -1,10 +1,10 @@
 use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
 use super::hash::row_hash;
-use crate::base::GroupId;
-use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::{Space, StateView, space_of};
 
 /// A view that must be scanned once and forward. It adds up the hashes of its rows, and fails at the end if the sum is

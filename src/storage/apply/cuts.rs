@@ -1,9 +1,9 @@
 //! Readers that wait for the state at a log time. The Apply actor ends a batch there, so that this state exists.
 
+use confman_core::base::WallTime;
 use tokio::sync::oneshot;
 
 use super::{ApplyEntry, ApplyPayload};
-use crate::base::WallTime;
 
 /// The waiting readers, each with its time.
 pub(super) struct Cuts<T>(Vec<(WallTime, oneshot::Sender<T>)>);

@@ -1,10 +1,11 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Pauses, Raised, RaisedTroubles};
+use confman_core::host::{DiskWork, Host};
+
 use super::ApplyHandle;
-use crate::base::limits::limits;
-use crate::base::{Pauses, Raised, RaisedTroubles};
-use crate::host::{DiskWork, Host};
 
 limits! {
     /// How often to check a full disk again.
@@ -86,12 +87,12 @@ impl Wait<'_> {
         let (free, who) = (self.space.free_bytes().await, self.who);
         if free >= needed {
             if self.has_begun {
-                crate::info!("the disk has space again: {who} continues");
+                tracing::info!("the disk has space again: {who} continues");
             }
             return true;
         }
         if !std::mem::replace(&mut self.has_begun, true) {
-            crate::warn!(free, needed, "the disk is full: {who} waits for space");
+            tracing::warn!(free, needed, "the disk is full: {who} waits for space");
         }
         self.alarm = self.work.map(|work| self.space.troubles.raise(work.trouble(needed, free)));
         self.space.pause().await;

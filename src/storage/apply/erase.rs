@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-
-use super::overlay::Overlay;
-use crate::base::{LogId, sha256};
-use crate::host::{KeyRange, StoreError};
-use crate::keys::{RowError, Space, Steps, audit, changes, config, dedup, history, resources};
-use crate::model::{
+use confman_core::base::{LogId, sha256};
+use confman_core::host::{KeyRange, StoreError};
+use confman_core::model::{
     ChangeRequest, ChangeState, Content, Entry, Erasure, Key, KeyState, Namespace, Record, Resource, StoredOutcome,
     View, encode_resource,
 };
+
+use super::overlay::Overlay;
+use crate::keys::{RowError, Space, Steps, audit, changes, config, dedup, history, resources};
 
 /// Decides which copies of a value go.
 struct Eraser<'a> {

@@ -1,5 +1,6 @@
-use crate::base::LogId;
-use crate::host::StoreError;
+use confman_core::base::LogId;
+use confman_core::host::StoreError;
+
 use crate::keys::RowError;
 
 /// An error of the Apply actor.

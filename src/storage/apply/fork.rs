@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
+use confman_core::model::{Birth, Phase, Split};
 use tokio::sync::mpsc;
 
 use super::checked::CheckedView;
 use super::{ApplyEntry, ApplyHandle, row_hash};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId};
-use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::Summary;
 use crate::keys::{Space, StateView, Steps, audit, everything, history_bytes, meta, split};
-use crate::model::{Birth, Phase, Split};
 
 limits! {
     /// The batches that can wait for the log of the new group, which is on the same disk as that of group 0. It

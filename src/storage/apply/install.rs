@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::INSTALL_BATCH_BYTES;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Batch, BoxFuture, Host, Row, StoreError, Work};
 
 use super::ApplyError;
 use super::hash::row_hash;
 use super::machine::Loaded;
 use super::open::{OpenStore, StoreSet};
-use crate::base::limits::INSTALL_BATCH_BYTES;
-use crate::base::{GroupId, LogId};
-use crate::host::{Batch, BoxFuture, Host, Row, StoreError, Work};
 use crate::keys::{Space, space_of};
 
 /// The rows of a snapshot, ordered by key, in chunks that fit in memory.

@@ -1,21 +1,21 @@
 //! A store with the part of its state that is in memory. All of this but [`Machine::apply_at_once`] may wait for
-//! the disk, so it runs as [`Work::Apply`](crate::host::Work).
+//! the disk, so it runs as [`Work::Apply`](confman_core::host::Work).
 
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::{COMPUTE_HERE_BYTES, limits};
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Batch, Direction, StoreError};
+use confman_core::model::{Applied, CHAIN_START, Op, Phase};
 
 use super::fork::Feeder;
 use super::open::{OpenStore, Unusable};
 use super::overlay::{Finished, Overlay};
 use super::scrub::Pass;
 use super::{ApplyEntry, ApplyPayload, ApplySettings, ForkBase};
-use crate::base::limits::{COMPUTE_HERE_BYTES, limits};
-use crate::base::{GroupId, LogId};
-use crate::host::{Batch, Direction, StoreError};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{ApiKeys, CurrentRows, MissedChanges, StateView, everything};
-use crate::model::{Applied, CHAIN_START, Op, Phase};
 
 limits! {
     /// A batch with this many writes takes about half a millisecond. A larger one is worth a switch of threads.
@@ -75,7 +75,7 @@ pub(super) struct Committed {
 pub(super) enum Failed {
     /// A row could not be read. The store may be damaged.
     Read(StoreError),
-    /// The store accepts no more commits. See [`Store::commit`](crate::host::Store::commit).
+    /// The store accepts no more commits. See [`Store::commit`](confman_core::host::Store::commit).
     Commit(StoreError),
 }
 
@@ -204,7 +204,7 @@ impl Machine {
             }
             Ok(None) => self.log_too_large(),
             // The scrub finds out whether the store is damaged.
-            Err(error) => crate::warn!(
+            Err(error) => tracing::warn!(
                 group = %self.group,
                 %error,
                 "cannot read the current state into memory: all reads use the disk until the node is restarted"
@@ -235,7 +235,7 @@ impl Machine {
     }
 
     fn log_too_large(&self) {
-        crate::warn!(
+        tracing::warn!(
             group = %self.group,
             bytes_max = self.settings.memory_bytes_max,
             "the current state needs more memory than storage.memoryBytes: all reads use the disk until the node is \

@@ -1,13 +1,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Direction, Host, KeyRange, Row, Store, StoreError, StoreView, Work};
 
 use super::disk_space::DiskSpace;
 use super::machine::{Loaded, Machine};
 use super::pointer::Pointer;
 use super::{ApplyError, ApplySettings};
-use crate::base::{GroupId, LogId};
-use crate::host::{Direction, Host, KeyRange, Row, Store, StoreError, StoreView, Work};
 use crate::keys::RowError;
 
 /// An open store. Views have a reference to it, so it is removed only after they are dropped.
@@ -79,7 +79,7 @@ impl StoreSet {
                 Ok(loaded) => Some(loaded),
                 Err(Unusable::Newer(row)) => return Err(ApplyError::NewerFormat { store: name, row }),
                 Err(Unusable::Damaged(what)) => {
-                    crate::warn!(
+                    tracing::warn!(
                         store = name,
                         what,
                         "the store is set aside: the state will be rebuilt from snapshot and log"
@@ -88,7 +88,7 @@ impl StoreSet {
                 }
             },
             Some(name) => {
-                crate::warn!(store = name, "the store is missing: the state will be rebuilt from snapshot and log");
+                tracing::warn!(store = name, "the store is missing: the state will be rebuilt from snapshot and log");
                 None
             }
             None => None,
@@ -196,7 +196,7 @@ fn prefix(group: GroupId) -> String {
 /// Removes a store that is not in use. After an error, it takes up disk space until the next start.
 pub(super) async fn remove(host: &Host, name: &str) {
     if let Err(error) = host.stores.remove(name).await {
-        crate::warn!(%error, "cannot remove an unused store; the next start will retry");
+        tracing::warn!(%error, "cannot remove an unused store; the next start will retry");
     }
 }
 

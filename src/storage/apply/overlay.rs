@@ -6,20 +6,20 @@ use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, LogIndex};
+use confman_core::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
+use confman_core::model::{
+    self, Applied, Change, Effects, Erasure, IdempotencyKey, KeyState, NamespaceRecord, Phase, Receipt, ReceiptPlace,
+    Record, Resource, View,
+};
 
 use super::hash::row_hash;
 use super::{ApplyEntry, ApplyPayload};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, LogIndex};
-use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
 use crate::keys::meta::{self, Summary};
 use crate::keys::{
     StateView, Superseded, api_keys, audit, changes, config, dedup, history, history_bytes, lists, namespace_changes,
     namespace_history, namespaces, quotas, resources, terms,
-};
-use crate::model::{
-    self, Applied, Change, Effects, Erasure, IdempotencyKey, KeyState, NamespaceRecord, Phase, Receipt, ReceiptPlace,
-    Record, Resource, View,
 };
 
 limits! {
@@ -389,7 +389,7 @@ pub fn model_view(state: &StateView) -> impl View<Error = StoreError> + use<'_> 
 
 /// Applies one entry to a store, for tests of code that reads the state.
 #[cfg(any(test, feature = "testing"))]
-pub fn apply_one(store: &dyn crate::host::Store, summary: &mut Summary, entry: ApplyEntry) -> Applied {
+pub fn apply_one(store: &dyn confman_core::host::Store, summary: &mut Summary, entry: ApplyEntry) -> Applied {
     let view = store.view();
     let mut overlay = Overlay::new(GroupId::MAIN, "test", &*view, summary.clone());
     let applied = overlay.apply(entry).expect("the store can be read");

@@ -9,11 +9,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::host::{File, Files, Host};
 
 use super::ApplyError;
-use crate::base::GroupId;
-use crate::base::limits::limits;
-use crate::host::{File, Files, Host};
 
 const DIR: &str = "apply";
 const MAGIC: &str = "confman current store, format ";
@@ -56,7 +56,10 @@ impl Pointer {
                 ),
             }),
             Parsed::Damaged => {
-                crate::warn!(file = self.path, "the file is damaged: the state will be rebuilt from snapshot and log");
+                tracing::warn!(
+                    file = self.path,
+                    "the file is damaged: the state will be rebuilt from snapshot and log"
+                );
                 Ok(None)
             }
         }
@@ -72,7 +75,7 @@ impl Pointer {
             match self.begin(&temp, store).await {
                 Ok(file) => break file,
                 Err(e) if matches!(e.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
-                    crate::warn!(file = self.path, "the disk is full: writing the file waits for space");
+                    tracing::warn!(file = self.path, "the disk is full: writing the file waits for space");
                     self.host.sleep(RETRY_INTERVAL.get()).await;
                 }
                 Err(e) => return Err(self.failed("write", e)),
@@ -178,8 +181,9 @@ fn parse(bytes: &[u8]) -> Parsed {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::host::fake;
 
     #[tokio::test]
     async fn the_last_written_name_survives_a_power_loss() {
@@ -190,12 +194,12 @@ mod tests {
             assert_eq!(pointer.read().await, Ok(None));
             pointer.write("state-0-1").await.unwrap();
             pointer.write("state-0-2").await.unwrap();
-            let host = host.power_loss(&mut crate::host::Rng::seed_from_u64(seed));
+            let host = host.power_loss(&mut confman_core::host::Rng::seed_from_u64(seed));
             let pointer = Pointer::new(&host.host, GroupId(0));
             assert_eq!(pointer.read().await, Ok(Some("state-0-2".into())));
             assert_eq!(Pointer::new(&host.host, GroupId(1)).read().await, Ok(None), "each group has its own");
             pointer.clear().await.unwrap();
-            let host = host.power_loss(&mut crate::host::Rng::seed_from_u64(seed));
+            let host = host.power_loss(&mut confman_core::host::Rng::seed_from_u64(seed));
             assert_eq!(Pointer::new(&host.host, GroupId(0)).read().await, Ok(None));
         }
     }

@@ -3,12 +3,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
 use bytes::Bytes;
+use confman_core::base::{LogId, RaisedTroubles};
+use confman_core::host::{KeyRange, StoreView};
 
 use super::checked::CheckedView;
 use super::open::OpenStore;
 use super::{ApplyError, SnapshotMetaParts};
-use crate::base::{LogId, RaisedTroubles};
-use crate::host::{KeyRange, StoreView};
 use crate::keys::meta::Summary;
 use crate::keys::{StateView, everything};
 

@@ -7,12 +7,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::host::{Host, StoreError, StoreView};
 
 use super::actor::WeakApply;
 use super::hash::row_hash;
-use crate::base::GroupId;
-use crate::base::limits::limits;
-use crate::host::{Host, StoreError, StoreView};
 use crate::keys::{Space, Steps, everything, space_of};
 
 limits! {

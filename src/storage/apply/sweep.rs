@@ -3,13 +3,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::{TRIMMED_BYTES_MAX, TRIMMED_CHANGES, limits};
+use confman_core::host::StoreError;
+use confman_core::model::{Phase, Registry, Routes, Split};
 
 use super::overlay::Overlay;
-use crate::base::limits::limits;
-use crate::base::limits::{TRIMMED_BYTES_MAX, TRIMMED_CHANGES};
-use crate::host::StoreError;
 use crate::keys::split;
-use crate::model::{Phase, Registry, Routes, Split};
 
 limits! {
     /// The rows that are in memory at a time. All nodes must use the same number.

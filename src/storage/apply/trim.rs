@@ -4,10 +4,11 @@
 //! it: the state that the change replaced, and the tombstone that it created. The newest state of each key at the floor
 //! therefore remains, and the cost of a step depends only on what it removes.
 
+use confman_core::base::limits::{TRIMMED_BYTES_MAX, TRIMMED_CHANGES};
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::{KeyRange, Row, StoreError};
+
 use super::overlay::Overlay;
-use crate::base::limits::{TRIMMED_BYTES_MAX, TRIMMED_CHANGES};
-use crate::base::{LogId, LogIndex};
-use crate::host::{KeyRange, Row, StoreError};
 use crate::keys::{
     RowError, Superseded, changes, config, history, lists, namespace_changes, namespace_history, namespaces,
 };

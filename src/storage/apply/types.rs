@@ -3,9 +3,8 @@
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-
-use crate::base::{Level, LogId, WallTime};
-use crate::model::Command;
+use confman_core::base::{Level, LogId, WallTime};
+use confman_core::model::Command;
 
 /// A committed log entry.
 #[derive(Clone, Debug, PartialEq, Eq)]

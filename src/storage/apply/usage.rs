@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::limits::limits;
+use confman_core::host::StoreError;
+use confman_core::model::{Counted, Namespace, Usage};
+
 use super::overlay::{Overlay, ROWS_COUNTED_AT_ONCE};
-use crate::base::limits::limits;
-use crate::host::StoreError;
 use crate::keys::{Steps, changes, config, history};
-use crate::model::{Counted, Namespace, Usage};
 
 limits! {
     /// After more changes than these, an earlier count is not used. Both ways give the same usage. It is low in
@@ -15,7 +16,7 @@ limits! {
 }
 
 impl Overlay<'_> {
-    /// See [`View::usage`](crate::model::View::usage).
+    /// See [`View::usage`](confman_core::model::View::usage).
     pub(super) fn count(&self, prefix: &Namespace) -> Result<Usage, StoreError> {
         let mut used = Usage::default();
         let mut count = |row: &[u8]| {
@@ -47,7 +48,7 @@ impl Overlay<'_> {
         Ok(used)
     }
 
-    /// See [`View::usage_since`](crate::model::View::usage_since).
+    /// See [`View::usage_since`](confman_core::model::View::usage_since).
     pub(super) fn count_since(&self, prefix: &Namespace, counted: Counted) -> Result<Option<Usage>, StoreError> {
         if self.summary.floor.is_some_and(|floor| floor.index > counted.upto) {
             return Ok(None);

@@ -92,10 +92,10 @@ impl<T: Ord + Copy> Drop for Waiter<'_, T> {
 mod tests {
     use std::pin::pin;
 
+    use confman_core::base::LogIndex;
     use futures_util::poll;
 
     use super::*;
-    use crate::base::LogIndex;
 
     fn channels(waiters: &Waiters<LogIndex>) -> usize {
         waiters.lock().by_goal.len()

@@ -1,15 +1,16 @@
 use std::sync::{Arc, Mutex};
 
+use confman_core::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES, limits};
+use confman_core::base::{GroupId, Level, LogId, json_bytes};
+use confman_core::host::{Direction, Host, StoreError, Work};
+use confman_core::model::{
+    Action, ApiKeyName, AuditEvent, Content, Digest, EventId, Grants, KeyState, Namespace, Role,
+};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::verifier::{self, Verification};
-use crate::base::limits::limits;
-use crate::base::limits::{AUDIT_EVENT_JSON_BYTES, PAGE_ITEMS_BYTES};
-use crate::base::{GroupId, Level, LogId, json_bytes};
-use crate::host::{Direction, Host, StoreError, Work};
 use crate::keys::{StateView, Views};
-use crate::model::{Action, ApiKeyName, AuditEvent, Content, Digest, EventId, Grants, KeyState, Namespace, Role};
 
 limits! {
     /// After this many events that the grants hide, a page merges the indexes of their namespaces, unless those are more.

@@ -1,15 +1,14 @@
 //! Verifies the audit chain. This is pure, so that the node, a command line tool and a test can use it.
 //!
-//! The hash of each event covers the event and the previous hash (see [`crate::model::AuditEvent`]), so that the last
+//! The hash of each event covers the event and the previous hash (see [`confman_core::model::AuditEvent`]), so that the last
 //! hash covers all events. After Crosby and Wallach, "Efficient Data Structures for Tamper-Evident Logging" (2009),
 //! section 2: the simple hash chain.
 
 use std::fmt;
 
+use confman_core::base::LogIndex;
+use confman_core::model::{Action, AuditEvent, CHAIN_START, ChainHash, EventId};
 use serde::{Deserialize, Serialize};
-
-use crate::base::LogIndex;
-use crate::model::{Action, AuditEvent, CHAIN_START, ChainHash, EventId};
 
 /// The verified part of a chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,9 +82,10 @@ fn follows(last: Option<EventId>, next: EventId) -> bool {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use confman_core::base::{LogId, RequestId, WallTime};
+    use confman_core::model::{Action, Content, Key, Namespace, ValueType};
+
     use super::*;
-    use crate::base::{LogId, RequestId, WallTime};
-    use crate::model::{Action, Content, Key, Namespace, ValueType};
 
     /// A valid chain, with two events in every third revision.
     pub fn chain(length: u64) -> Vec<AuditEvent> {

@@ -5,10 +5,11 @@
 //! - The digest of a value that is veiled or erased, or that the history has lost. Nothing tells what that one was.
 //! - The hashes of the chain, and the digests of change requests. They cover values of any namespace.
 
+use confman_core::base::{Level, LogId};
+use confman_core::model::{Action, ChainHash, Digest, Grants, Role};
+use confman_core::wire::{AuditEvent, WITHHELD_DIGEST};
+
 use crate::audit::{AuditRecord, AuditValue};
-use crate::base::{Level, LogId};
-use crate::model::{Action, ChainHash, Digest, Grants, Role};
-use crate::wire::{AuditEvent, WITHHELD_DIGEST};
 
 /// Who gets an event.
 #[derive(Clone, Copy)]

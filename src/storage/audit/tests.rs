@@ -2,13 +2,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, RequestId, WallTime};
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::model::{AuditEvent, Command, Content, Grant, Grants, Key, Namespace, Op, Role, ValueType};
 
 use super::*;
 use crate::apply::{ApplyEntry, ApplyHandle, ApplyPayload, ApplySettings};
-use crate::base::{GroupId, LogId, RequestId, WallTime};
-use crate::host::fake::{self, FakeHost};
 use crate::keys::{audit, history};
-use crate::model::{AuditEvent, Command, Content, Grant, Grants, Key, Namespace, Op, Role, ValueType};
 
 const GROUP: GroupId = GroupId(0);
 
@@ -91,7 +91,7 @@ async fn pages_are_newest_first_with_the_values_that_are_kept() {
     let page = audit.events(None, everything(), page.records.last().map(|record| record.event.id), 2).await.unwrap();
     assert_eq!(words(&page), ["1:0:1 config.set ->1", "1:0:0 namespace.set ->-"], "no more");
     // If a value was removed from history, no other value is shown in its place.
-    tamper(&host, history::key(GROUP, &namespace("n"), &key("a"), crate::base::LogIndex(1)), None);
+    tamper(&host, history::key(GROUP, &namespace("n"), &key("a"), confman_core::base::LogIndex(1)), None);
     let page = audit.events(Some(namespace("n")), everything(), None, 3).await.unwrap();
     assert_eq!(words(&page), ["1:4:0 config.set ->3", "1:3:0 config.delete ->-", "1:1:0 config.set 1>-", "more"]);
 }
@@ -118,7 +118,7 @@ async fn a_key_with_few_namespaces_does_not_read_all_events_of_others() {
     let others = Vec::from_iter((0..600).map(|n| format!("x/k={n}"))).join(" ");
     apply_script(&apply, 0, &format!("n/a=1 m/a=2 x/a=3 n/a=4 {others} m/a=5")).await;
     // A page that read this event would fail.
-    tamper(&host, audit::key(GROUP, (crate::base::LogIndex(10), 0)), Some(Bytes::new()));
+    tamper(&host, audit::key(GROUP, (confman_core::base::LogIndex(10), 0)), Some(Bytes::new()));
     let grants = ["m", "n"].map(|prefix| Grant { prefix: Some(namespace(prefix)), role: Role::Reader });
     let grants = Arc::new(Grants::try_from(grants.to_vec()).unwrap());
     let page = audit.events(None, grants, None, 4).await.unwrap();
@@ -158,7 +158,7 @@ async fn a_broken_chain_stops_the_node_and_names_the_event() {
         let host = fake::host();
         let (apply, audit_handle) = start(&host).await;
         apply_script(&apply, 0, "n/a=1 n/a=2 n/a=3 -n/a").await;
-        let position = (crate::base::LogIndex(at.0), at.1);
+        let position = (confman_core::base::LogIndex(at.0), at.1);
         let events = apply.view().audit_after(None, 99).unwrap();
         let mut event = events.into_iter().find(|event| audit::position(event.id) == position).unwrap();
         event.actor = "mallory".into();
@@ -208,7 +208,7 @@ async fn a_requested_verification_reports_where_the_chain_is_broken() {
         ((599, 0), "remove", 600, None),
         ((300, 0), "garble", 256, None),
     ] {
-        let position = (crate::base::LogIndex(at.0), at.1);
+        let position = (confman_core::base::LogIndex(at.0), at.1);
         let event = all.iter().find(|event| audit::position(event.id) == position).unwrap();
         let value = match change {
             "alter" => Some(audit::encode(&AuditEvent { actor: "mallory".into(), ..event.clone() })),

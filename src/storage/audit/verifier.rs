@@ -1,15 +1,15 @@
 use std::sync::{Mutex, Weak};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Host, StoreError, Work};
+use confman_core::model::{ChainHash, EventId};
 use serde::{Deserialize, Serialize};
 
 use super::actor::AuditStatus;
 use super::chain::{Broken, Verified, verify};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId};
-use crate::host::{Host, StoreError, Work};
 use crate::keys::{StateView, Views};
-use crate::model::{ChainHash, EventId};
 
 limits! {
     /// The number of events in one step, which takes a fraction of a millisecond.
@@ -39,7 +39,7 @@ pub(super) async fn run(host: Host, group: GroupId, views: Views, status: Weak<M
             }
             Ok(Step { now, done }) => {
                 if done {
-                    crate::debug!(%group, events = now.events, "the audit chain is valid");
+                    tracing::debug!(%group, events = now.events, "the audit chain is valid");
                 }
                 verified = now;
                 *status.lock().expect("no panic under this lock") =
@@ -56,7 +56,7 @@ pub(super) async fn run(host: Host, group: GroupId, views: Views, status: Weak<M
             }
             Err(Failed::Unreadable(error)) => {
                 // The Apply actor and the scrub handle a failing store.
-                crate::error!(%group, %error, "cannot verify the audit log");
+                tracing::error!(%group, %error, "cannot verify the audit log");
                 drop(status);
                 host.sleep(UNREADABLE_PAUSE.get()).await;
             }

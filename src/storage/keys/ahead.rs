@@ -4,11 +4,11 @@
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
 use super::{Space, Steps, space_of};
-use crate::base::GroupId;
-use crate::base::limits::limits;
-use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
 limits! {
     /// Reading ahead ends if fewer than one of this many rows were needed.
@@ -130,11 +130,11 @@ impl StoreView for ReadAhead {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::fake::{CountingView, FakeStores};
+    use confman_core::host::{Batch, Rng, Stores};
     use rand::{RngExt, SeedableRng};
 
     use super::*;
-    use crate::host::fake::{CountingView, FakeStores};
-    use crate::host::{Batch, Rng, Stores};
 
     fn key(number: u16) -> Bytes {
         [&Space::History.range(GroupId::MAIN).start[..], &number.to_be_bytes()].concat().into()

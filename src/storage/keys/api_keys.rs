@@ -4,15 +4,15 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, WallTime};
+use confman_core::host::{Batch, StoreError, StoreView};
+use confman_core::model::{ApiKeyName, ApiKeyState, SecretHash};
 use imbl::OrdMap;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::{Space, space_of};
 use super::{People, Steps};
-use crate::base::{GroupId, WallTime};
-use crate::host::{Batch, StoreError, StoreView};
-use crate::model::{ApiKeyName, ApiKeyState, SecretHash};
 
 const FORMAT: u8 = 1;
 

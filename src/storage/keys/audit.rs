@@ -1,14 +1,14 @@
 //! The audit log: `index, n` to one event, and an index by namespace, `namespace, index, n` to nothing.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
+use confman_core::host::KeyRange;
+use confman_core::model::{Action, AuditEvent, ChainHash, Digest, EventId, Key, Namespace, Trailer};
 use serde::{Deserialize, Serialize};
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogId, LogIndex, RequestId, Term, WallTime};
-use crate::host::KeyRange;
-use crate::model::{Action, AuditEvent, ChainHash, Digest, EventId, Key, Namespace, Trailer};
 
 const FORMAT: u8 = 1;
 

@@ -4,14 +4,14 @@
 //! superseded, so a value is stored only once.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, WallTime};
+use confman_core::host::KeyRange;
+use confman_core::model::{Entry, Key, KeyState, Kind, Namespace, Tombstone};
 use serde::{Deserialize, Serialize};
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogId, WallTime};
-use crate::host::KeyRange;
-use crate::model::{Entry, Key, KeyState, Kind, Namespace, Tombstone};
 
 const FORMAT: u8 = 1;
 
@@ -141,11 +141,11 @@ pub(super) fn decode_in(space: Space, namespace: Namespace, key: Key, value: &[u
 
 #[cfg(test)]
 pub(super) mod tests {
+    use confman_core::model::testing::content;
     use proptest::prelude::*;
 
     use super::*;
     use crate::keys::key::strategies;
-    use crate::model::testing::content;
 
     pub fn log_id() -> impl Strategy<Value = LogId> {
         (any::<u64>(), any::<u64>()).prop_map(|(term, index)| LogId::new(term, index))

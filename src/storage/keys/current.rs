@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use bytes::Bytes;
+use confman_core::base::limits::{MEMORY_ROWS, MEMORY_VALUE_BYTES};
+use confman_core::base::{GroupId, PackedRows, RowRef};
+use confman_core::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
+use confman_core::model::{OpenChange, Resource};
 
 use super::row_map::RowMap;
 use super::{Space, Steps, resources, space_of};
-use crate::base::limits::{MEMORY_ROWS, MEMORY_VALUE_BYTES};
-use crate::base::{GroupId, PackedRows, RowRef};
-use crate::host::{Batch, Direction, KeyRange, Row, StoreError, StoreView};
-use crate::model::{OpenChange, Resource};
 
 /// The name of the store in errors of this module.
 const MEMORY: &str = "in memory";

@@ -3,13 +3,13 @@
 //! value.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, LogIndex, SteadyTime, Term};
+use confman_core::host::KeyRange;
+use confman_core::model::{IdempotencyKey, Receipt, ReceiptPlace};
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogId, LogIndex, SteadyTime, Term};
-use crate::host::KeyRange;
-use crate::model::{IdempotencyKey, Receipt, ReceiptPlace};
 
 const FORMAT: u8 = 2;
 
@@ -67,13 +67,13 @@ pub fn decode_place(group: GroupId, row_key: &[u8], value: &[u8]) -> Result<Rece
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::WallTime;
+    use confman_core::model::testing::content;
+    use confman_core::model::{FailedCompare, Fingerprint, OpResult, StoredOutcome};
     use proptest::prelude::*;
 
     use super::*;
-    use crate::base::WallTime;
     use crate::keys::config::tests::log_id;
-    use crate::model::testing::content;
-    use crate::model::{FailedCompare, Fingerprint, OpResult, StoredOutcome};
 
     fn idempotency_key() -> impl Strategy<Value = IdempotencyKey> {
         "[!-~]{1,255}".prop_map(|text| IdempotencyKey::parse(&text).unwrap())

@@ -2,12 +2,13 @@
 
 use std::collections::VecDeque;
 
+use confman_core::base::limits::ROWS_PASSED;
+use confman_core::base::{LogId, LogIndex, WallTime};
+use confman_core::host::{Direction, Row, StoreError};
+use confman_core::model::{self, Entry, Key, KeyState, Namespace, Tombstone};
+
 use super::view::{ListPage, Selection, StateView, entry_bytes};
 use super::{Changed, ChangedPage, DiffPage, Difference, KeyChange, Steps, config, namespace_changes, namespaces};
-use crate::base::limits::ROWS_PASSED;
-use crate::base::{LogId, LogIndex, WallTime};
-use crate::host::{Direction, Row, StoreError};
-use crate::model::{self, Entry, Key, KeyState, Namespace, Tombstone};
 
 const NOW: LogIndex = LogIndex(u64::MAX);
 

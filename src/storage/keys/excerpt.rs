@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use confman_core::base::limits::limits;
+use confman_core::host::{Direction, StoreError};
+use confman_core::model::mentions::mentioned_keys;
+use confman_core::model::{Entry, Key, MEMBER_SEPARATORS, Namespace, NamespaceState, ValueType};
 use serde::{Deserialize, Serialize};
 
 use super::view::entry_bytes;
 use super::{Lineage, ReferrerIndex, StateView, config};
-use crate::base::limits::limits;
-use crate::host::{Direction, StoreError};
-use crate::model::mentions::mentioned_keys;
-use crate::model::{Entry, Key, MEMBER_SEPARATORS, Namespace, NamespaceState, ValueType};
 
 limits! {
     /// The keys, the size and the point reads of one excerpt.

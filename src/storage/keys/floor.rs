@@ -1,8 +1,9 @@
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::{Direction, KeyRange, Row, StoreError};
+use confman_core::model::{ClosedChange, Resource};
+
 use super::{RowError, Space, StateView, changes, namespace_changes, resources, space_of};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{Direction, KeyRange, Row, StoreError};
-use crate::model::{ClosedChange, Resource};
 
 limits! {
     /// The number of changes of each kind that one call reads. This takes some milliseconds.

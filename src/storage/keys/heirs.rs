@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice::from_ref;
 
+use confman_core::base::LogIndex;
+use confman_core::host::StoreError;
+use confman_core::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, lineage};
+
 use super::{StateView, Steps, namespace_history, namespaces};
-use crate::base::LogIndex;
-use crate::host::StoreError;
-use crate::model::{AuditEvent, KeyState, Namespace, NamespaceRecord, lineage};
 
 /// For each ancestor of some namespaces, those of them that may have inherited from it within the history.
 pub type HeirsByAncestor = BTreeMap<Namespace, Vec<Namespace>>;

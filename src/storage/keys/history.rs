@@ -1,14 +1,14 @@
 //! Superseded states of keys: `namespace, key, index` to the state that the revision with that index created.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::KeyRange;
+use confman_core::model::{Key, KeyState, Namespace};
 
 use super::config;
 use super::key::{KeyReader, KeyWriter};
 use super::record::RowError;
 use super::space::Space;
-use crate::base::{GroupId, LogIndex};
-use crate::host::KeyRange;
-use crate::model::{Key, KeyState, Namespace};
 
 /// The row's key. Its value is the superseded row of [`config`], unchanged.
 pub fn key(group: GroupId, namespace: &Namespace, key: &Key, index: LogIndex) -> Bytes {

@@ -1,10 +1,10 @@
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::KeyRange;
+use confman_core::model::{Key, Namespace};
 use smallvec::SmallVec;
 
 use super::Space;
-use crate::base::GroupId;
-use crate::host::KeyRange;
-use crate::model::{Key, Namespace};
 
 /// Builds a key field by field. Most keys fit on the stack, and so need one allocation at the end.
 pub(super) struct KeyWriter(SmallVec<u8, 96>);

@@ -2,12 +2,12 @@
 //! last changed the list of namespaces. The ETag of a list is made from this.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::Namespace;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogId};
-use crate::model::Namespace;
 
 const FORMAT: u8 = 1;
 

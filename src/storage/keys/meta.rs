@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, Level, LogId, LogIndex, SteadyTime, WallTime};
+use confman_core::model::{CHAIN_START, ChainHash, CursorKey, Registry};
 use serde::{Deserialize, Serialize};
 
 use super::key::KeyWriter;
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, WallTime};
-use crate::model::{CHAIN_START, ChainHash, CursorKey, Registry};
 
 /// The format of the whole store at [`Level::FIRST`]. Each level has the next format, so that a node detects whether it
 /// can read all rows when it opens the store.
@@ -49,7 +49,7 @@ pub struct Summary {
     /// Written after the level, and only once a split has begun.
     #[serde(skip)]
     pub registry: Arc<Registry>,
-    /// See [`View::restored`](crate::model::View::restored). Written last, and only from [`Level::REVIEWS`] on.
+    /// See [`View::restored`](confman_core::model::View::restored). Written last, and only from [`Level::REVIEWS`] on.
     #[serde(skip)]
     pub restored: Option<LogIndex>,
 }

@@ -29,7 +29,7 @@
 //! All spaces share one keyspace, so that a batch over several of them is atomic. All of them are in [`everything`],
 //! which is the range of a snapshot.
 //!
-//! A row of a new format is only written from a new [`Level`](crate::base::Level) on, which raises the format of the
+//! A row of a new format is only written from a new [`Level`](confman_core::base::Level) on, which raises the format of the
 //! whole store ([`meta::format_row`]). So a node detects whether it can read all rows when it opens the store.
 
 mod ahead;

@@ -2,14 +2,14 @@
 //! be removed once the history floor reaches the revision.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::KeyRange;
+use confman_core::model::Namespace;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
 use super::superseded::Superseded;
-use crate::base::{GroupId, LogIndex};
-use crate::host::KeyRange;
-use crate::model::Namespace;
 
 const FORMAT: u8 = 1;
 

@@ -1,14 +1,14 @@
 //! Superseded states of namespaces: `namespace, index` to the state that the revision with that index created.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::KeyRange;
+use confman_core::model::{Namespace, NamespaceRecord};
 
 use super::key::{KeyReader, KeyWriter};
 use super::namespaces;
 use super::record::RowError;
 use super::space::Space;
-use crate::base::{GroupId, LogIndex};
-use crate::host::KeyRange;
-use crate::model::{Namespace, NamespaceRecord};
 
 /// The row's key. Its value is the superseded row of [`namespaces`], unchanged.
 pub fn key(group: GroupId, namespace: &Namespace, index: LogIndex) -> Bytes {

@@ -2,14 +2,14 @@
 //! namespace is changed. Only the number of its entries is changed in place.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, WallTime};
+use confman_core::host::KeyRange;
+use confman_core::model::{Grants, Namespace, NamespaceRecord, NamespaceState};
 use serde::{Deserialize, Serialize};
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogId, WallTime};
-use crate::host::KeyRange;
-use crate::model::{Grants, Namespace, NamespaceRecord, NamespaceState};
 
 const LIVE_FORMAT: u8 = 1;
 const DELETED_FORMAT: u8 = 2;

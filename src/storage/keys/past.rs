@@ -1,11 +1,11 @@
+use confman_core::base::limits::{ENTRY_JSON_BYTES, ROWS_PASSED};
+use confman_core::base::{LogId, LogIndex, WallTime, json_bytes};
+use confman_core::host::{Direction, KeyRange, StoreError};
+use confman_core::model::{Entry, Key, KeyState, Namespace};
 use serde::{Deserialize, Serialize};
 
 use super::view::{StateView, entry_bytes};
 use super::{RowError, Steps, audit, config, history};
-use crate::base::limits::{ENTRY_JSON_BYTES, ROWS_PASSED};
-use crate::base::{LogId, LogIndex, WallTime, json_bytes};
-use crate::host::{Direction, KeyRange, StoreError};
-use crate::model::{Entry, Key, KeyState, Namespace};
 
 /// A page of the history of a key, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogIndex, WallTime};
+use confman_core::host::{StoreError, StoreView};
+use confman_core::model::{ClaimValue, ClusterGrant, PrincipalName, Resource};
 use imbl::OrdMap;
 
 use super::record::RowError;
 use super::{Steps, resources};
-use crate::base::{GroupId, LogIndex, WallTime};
-use crate::host::{StoreError, StoreView};
-use crate::model::{ClaimValue, ClusterGrant, PrincipalName, Resource};
 
 /// A grant of the cluster, with the facts of its record.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,10 +1,10 @@
 //! The pinned bytes of the rows of each space.
 
 use bytes::Bytes;
+use confman_core::base::pins::{Observed, Pins};
+use confman_core::base::{GroupId, Level};
 
 use super::*;
-use crate::base::pins::{Observed, Pins};
-use crate::base::{GroupId, Level};
 
 /// A sample has the length of the key in one byte, the key, and the value.
 #[test]

@@ -1,12 +1,12 @@
 //! The quotas: `namespace` to the limits, and how much of them is used.
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::model::{Namespace, QuotaState};
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::GroupId;
-use crate::model::{Namespace, QuotaState};
 
 const FORMAT: u8 = 1;
 

@@ -1,9 +1,9 @@
 use bytes::Bytes;
+use confman_core::base::encode_versioned;
+use confman_core::host::StoreError;
 use serde::{Deserialize, Serialize};
 
 use super::Space;
-use crate::base::encode_versioned;
-use crate::host::StoreError;
 
 /// A row that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

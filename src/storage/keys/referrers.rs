@@ -4,12 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::LogIndex;
+use confman_core::base::limits::limits;
+use confman_core::host::StoreError;
+use confman_core::model::mentions::mentions;
+use confman_core::model::{Entry, Key, Namespace, ValueType};
+
 use super::{StateView, Steps, changes, config};
-use crate::base::LogIndex;
-use crate::base::limits::limits;
-use crate::host::StoreError;
-use crate::model::mentions::mentions;
-use crate::model::{Entry, Key, Namespace, ValueType};
 
 limits! {
     /// The size of the index of one namespace, and that of all others together.

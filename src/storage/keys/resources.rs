@@ -1,14 +1,14 @@
 //! Resources of all kinds: `kind, name` to a record.
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::KeyRange;
+use confman_core::model::Record;
 use serde::Deserialize;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::GroupId;
-use crate::host::KeyRange;
-use crate::model::Record;
 
 const FORMAT: u8 = 1;
 

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::{Direction, KeyRange, StoreError};
+use confman_core::model::{AuditEvent, EventId, Grants, Namespace};
+
 use super::audit::Position;
 use super::key::KeyWriter;
 use super::{Space, StateView, Steps, audit};
-use crate::base::{LogId, LogIndex};
-use crate::host::{Direction, KeyRange, StoreError};
-use crate::model::{AuditEvent, EventId, Grants, Namespace};
 
 /// Reads the audit index of one namespace backward. It reads ahead, because each search visits all unmerged tables.
 pub struct AuditedRevisions {

@@ -6,10 +6,9 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use crate::base::limits::MEMORY_BLOCK_BYTES;
-use crate::base::limits::limits;
-use crate::base::{PackedRows, RowRef};
-use crate::host::{Direction, KeyRange};
+use confman_core::base::limits::{MEMORY_BLOCK_BYTES, limits};
+use confman_core::base::{PackedRows, RowRef};
+use confman_core::host::{Direction, KeyRange};
 
 /// The memory for a block in addition to its rows and its key: two allocations, and its share of the tree.
 const BLOCK_OVERHEAD_BYTES: usize = 192;
@@ -194,10 +193,10 @@ fn block_bytes(block: &PackedRows) -> usize {
 mod tests {
     use std::collections::BTreeMap;
 
+    use confman_core::host::Rng;
     use rand::{RngExt, SeedableRng};
 
     use super::*;
-    use crate::host::Rng;
 
     type Rows = BTreeMap<[u8; 2], Option<Vec<u8>>>;
 

@@ -1,5 +1,5 @@
-use crate::base::limits::limits;
-use crate::host::{Direction, KeyRange, Row, StoreError, StoreView};
+use confman_core::base::limits::limits;
+use confman_core::host::{Direction, KeyRange, Row, StoreError, StoreView};
 
 limits! {
     /// The number of rows in the first step, when their size is unknown.
@@ -71,10 +71,10 @@ impl Steps {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
+    use confman_core::host::fake::FakeStores;
+    use confman_core::host::{Batch, Stores};
 
     use super::*;
-    use crate::host::fake::FakeStores;
-    use crate::host::{Batch, Stores};
 
     #[tokio::test]
     async fn every_row_comes_once_in_order_and_large_rows_come_few_at_a_time() {

@@ -1,12 +1,12 @@
 //! Finds a text in the keys and values of current entries.
 
+use confman_core::base::limits::limits;
+use confman_core::host::{KeyRange, StoreError};
+use confman_core::model::{Entry, Grants, Key, Namespace};
 use regex::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
 use super::{Space, StateView, Steps, config};
-use crate::base::limits::limits;
-use crate::host::{KeyRange, StoreError};
-use crate::model::{Entry, Grants, Key, Namespace};
 
 limits! {
     /// A page ends after so many rows, or bytes of rows.

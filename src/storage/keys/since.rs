@@ -1,13 +1,12 @@
+use confman_core::base::limits::{CHANGES_PASSED, limits};
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::StoreError;
+use confman_core::model::{Entry, Key, KeyState, Namespace};
 use serde::{Deserialize, Serialize};
 
 use super::changes;
 use super::past::state_bytes;
 use super::view::{StateView, entry_bytes};
-use crate::base::limits::CHANGES_PASSED;
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex};
-use crate::host::StoreError;
-use crate::model::{Entry, Key, KeyState, Namespace};
 
 limits! {
     /// The maximum length of all entries that one revision replaced, as JSON.

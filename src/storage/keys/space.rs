@@ -1,8 +1,8 @@
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::KeyRange;
 
 use super::key::KeyWriter;
-use crate::base::GroupId;
-use crate::host::KeyRange;
 
 /// The kinds of rows. The number is the first byte of the key, on disk and in snapshots. Never reuse one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,9 +2,10 @@
 //!
 //! This is a skip scan: after each row, it seeks to the least key that can still match.
 
+use confman_core::host::{Direction, StoreError};
+use confman_core::model::{Key, Namespace};
+
 use super::{StateView, config};
-use crate::host::{Direction, StoreError};
-use crate::model::{Key, Namespace};
 
 impl StateView {
     /// The spellings of a key that a namespace stores, also as tombstones. Each row reduces `reads_left`.

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::{Row, StoreError};
+use confman_core::model::{Namespace, Routes, Split};
 
 use super::key::{KeyReader, KeyWriter};
 use super::{
     RowError, Space, StateView, Steps, changes, dedup, lists, namespace_changes, namespaces, resources, space_of, terms,
 };
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{Row, StoreError};
-use crate::model::{Namespace, Routes, Split};
 
 const MAIN: GroupId = GroupId::MAIN;
 limits! {

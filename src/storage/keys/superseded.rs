@@ -1,6 +1,5 @@
+use confman_core::base::LogIndex;
 use serde::{Deserialize, Serialize};
-
-use crate::base::LogIndex;
 
 /// What can be removed once the history floor reaches a change, because no read at the floor or later needs it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

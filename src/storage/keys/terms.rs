@@ -2,12 +2,12 @@
 //! It permanently records the term of each committed index.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogIndex, Term};
+use confman_core::host::KeyRange;
 
 use super::key::{KeyReader, KeyWriter};
 use super::record::{self, RowError};
 use super::space::Space;
-use crate::base::{GroupId, LogIndex, Term};
-use crate::host::KeyRange;
 
 const FORMAT: u8 = 1;
 

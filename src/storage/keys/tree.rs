@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::{Direction, StoreError};
+use confman_core::model::{ContentFilter, Entry, Grants, Key, Namespace, NamespaceRecord, Role};
 use serde::{Deserialize, Serialize};
 
 use super::view::{Selection, StateView};
 use super::{Lineage, Steps, config, namespace_history, namespaces};
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
-use crate::base::{LogId, LogIndex};
-use crate::host::{Direction, StoreError};
-use crate::model::{ContentFilter, Entry, Grants, Key, Namespace, NamespaceRecord, Role};
 
 limits! {
     /// The maximum size of the entries of a tree in one group. They are in memory at once.

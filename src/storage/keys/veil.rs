@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, LogIndex};
+use confman_core::host::{Direction, KeyRange, Row, StoreError};
+use confman_core::model::{Entry, Key, KeyState, Namespace};
+
 use super::{StateView, history};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, LogIndex};
-use crate::host::{Direction, KeyRange, Row, StoreError};
-use crate::model::{Entry, Key, KeyState, Namespace};
 
 limits! {
     /// The maximum number of rows that are read at once. Each can have a megabyte.

@@ -1,6 +1,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES, ROWS_PASSED};
+use confman_core::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
+use confman_core::host::{Direction, Row, StoreError, StoreView};
+use confman_core::model::{
+    AuditEvent, ChainHash, Content, ContentFilter, Entry, Erasure, EventId, Grants, Key, KeyState, Labels, Namespace,
+    NamespaceRecord, NamespaceState, QuotaState, Registry, Resource, Role,
+};
 use serde::{Deserialize, Serialize};
 
 use super::ahead::ReadAhead;
@@ -11,13 +18,6 @@ use super::veil::Searches;
 use super::{
     ApiKeys, CurrentRows, RowError, Space, Steps, audit, config, history, lists, namespace_history, namespaces, quotas,
     resources, terms,
-};
-use crate::base::limits::{ENTRY_JSON_BYTES, NAMESPACE_JSON_BYTES, ROWS_PASSED};
-use crate::base::{GroupId, Level, LogId, LogIndex, Term, WallTime, json_bytes};
-use crate::host::{Direction, Row, StoreError, StoreView};
-use crate::model::{
-    AuditEvent, ChainHash, Content, ContentFilter, Entry, Erasure, EventId, Grants, Key, KeyState, Labels, Namespace,
-    NamespaceRecord, NamespaceState, QuotaState, Registry, Resource, Role,
 };
 
 /// The state at one revision. All reads of a view are consistent, whatever is applied in the meantime. Cheap to clone.

@@ -6,6 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{LOG_BATCH_BYTES, limits};
+use confman_core::base::{GroupId, LogId, LogIndex, Monotonic};
+use confman_core::host::{Host, Pace};
+use confman_core::metrics::Durations;
 use tokio::sync::{mpsc, oneshot};
 
 use super::index::EntryIndex;
@@ -14,11 +18,6 @@ use super::segment::Segment;
 use super::timeline::{Step, Timeline};
 use super::writer::Writer;
 use super::{LogEntry, LogError};
-use crate::base::limits::LOG_BATCH_BYTES;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex, Monotonic};
-use crate::host::{Host, Pace};
-use crate::metrics::Durations;
 
 limits! {
     /// How long a committed id waits for an operation to be written with. A write of its own would delay that
@@ -323,7 +322,7 @@ impl Flusher {
             self.shared.lock().segments.remove(&seq);
             if let Err(error) = self.shared.host.files.remove(&path).await {
                 // It is removed when the log is opened again.
-                crate::warn!(group = %self.shared.group, file = path, %error, "cannot remove an old log segment");
+                tracing::warn!(group = %self.shared.group, file = path, %error, "cannot remove an old log segment");
             }
         }
     }

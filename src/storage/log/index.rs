@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use confman_core::base::{LogId, LogIndex};
 
 use super::LogEntry;
-use crate::base::{LogId, LogIndex};
 
 /// The location of one entry. 24 bytes each.
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +84,7 @@ impl EntryIndex {
     /// The id of the entry at `index`, which may also be the last purged one.
     pub fn id_at(&self, index: LogIndex) -> Option<LogId> {
         match self.slot(index) {
-            Some(slot) => Some(LogId { term: crate::base::Term(slot.term), index }),
+            Some(slot) => Some(LogId { term: confman_core::base::Term(slot.term), index }),
             None => self.purged.filter(|purged| purged.index == index),
         }
     }

@@ -87,6 +87,7 @@ mod wal;
 mod writer;
 
 use bytes::Bytes;
+use confman_core::base::LogId;
 pub use error::LogError;
 pub use segment::LOG_DIR;
 pub use snapshot::{
@@ -94,8 +95,6 @@ pub use snapshot::{
 };
 pub use timeline::{Replication, Step, Steps, Timeline};
 pub use wal::Wal;
-
-use crate::base::LogId;
 
 /// One entry of the log. The log does not interpret its payload.
 #[derive(Clone, Debug, PartialEq, Eq)]

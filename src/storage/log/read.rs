@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
 
 use super::index::Source;
 use super::record::{APPEND_HEAD_BYTES, FRAME_BYTES, Header, Record};
 use super::segment::{PIECE_BYTES, Segment};
 use super::{LogEntry, LogError};
-use crate::base::LogId;
-use crate::base::limits::limits;
 
 limits! {
     /// Records that are at most this far apart are read together.

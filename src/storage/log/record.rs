@@ -1,8 +1,7 @@
 //! One record of the log: its encoding, and how it is validated.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-
-use crate::base::{GroupId, LogId};
+use confman_core::base::{GroupId, LogId};
 
 /// The unit that a disk writes atomically.
 pub const SECTOR: u64 = 512;
@@ -375,8 +374,9 @@ mod tests {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
-    use crate::base::pins::Pins;
 
     #[test]
     fn bytes() {

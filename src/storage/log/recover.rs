@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::{Files, Host};
+
 use super::LogError;
 use super::index::EntryIndex;
 use super::record::{LogMeta, Record};
 use super::scan::{Scan, Tail, classify_tail, scan};
 use super::segment::{self, LOG_DIR, SEGMENT_HEADER_BYTES, Segment};
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{Files, Host};
 
 /// The contents of the log files, all of it durable.
 pub struct Recovered {
@@ -35,7 +36,7 @@ pub async fn recover(host: &Host, group: GroupId, applied: Option<LogId>) -> Res
 
     for (segment, tail, from) in [(&next, next_tail, SEGMENT_HEADER_BYTES), (&active, active_tail, offset)] {
         if let (Some(segment), Some(Tail { clean: false, .. })) = (segment, tail) {
-            crate::warn!(%group, file = segment.path, offset = from, "power was lost while records were written: removing the unsynced records");
+            tracing::warn!(%group, file = segment.path, offset = from, "power was lost while records were written: removing the unsynced records");
             segment.zero_after(from).await?;
         }
     }

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Pauses};
+use confman_core::host::{File, Files, Host};
 
 use super::LogError;
 use super::error::is_full;
 use super::record::salt;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Pauses};
-use crate::host::{File, Files, Host};
 
 /// The directory of the segments.
 pub const LOG_DIR: &str = "log";
@@ -138,7 +138,7 @@ impl Segment {
                 match create(host, group, seq, bytes, &path).await {
                     Ok(file) => {
                         if warned {
-                            crate::info!(%group, file = path, "the disk has space again");
+                            tracing::info!(%group, file = path, "the disk has space again");
                         }
                         return Ok(Some(Segment { seq, path, file, bytes, salt: salt(group, seq) }));
                     }
@@ -148,7 +148,7 @@ impl Segment {
             }
             if !warned {
                 warned = true;
-                crate::warn!(%group, file = path, free, needed = bytes, reserve_bytes, "the disk is full: the log waits for space");
+                tracing::warn!(%group, file = path, free, needed = bytes, reserve_bytes, "the disk is full: the log waits for space");
             }
             host.sleep(pause).await;
         }
@@ -216,7 +216,7 @@ async fn create(host: &Host, group: GroupId, seq: u32, bytes: u64, path: &str) -
     if let Err(error) = filled {
         drop(file);
         if let Err(error) = host.files.remove(&temporary).await {
-            crate::warn!(%group, file = temporary, %error, "cannot remove an unfinished segment");
+            tracing::warn!(%group, file = temporary, %error, "cannot remove an unfinished segment");
         }
         return Err(failed(error));
     }

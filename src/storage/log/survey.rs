@@ -1,6 +1,8 @@
 //! Describes the contents of a log without changing it, for the inspection of a data directory.
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::Files;
 
 use super::LogError;
 use super::flusher::lower;
@@ -8,8 +10,6 @@ use super::record::Record;
 use super::recover::{Survey, survey};
 use super::scan::{classify_tail, scan};
 use super::segment::{LOG_DIR, MAGIC, SEGMENT_HEADER_BYTES, Segment};
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::Files;
 
 /// The contents of the log of one group.
 #[derive(Clone, Debug, PartialEq, Eq)]

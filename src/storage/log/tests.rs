@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::LOG_BATCH_BYTES;
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::Rng;
+use confman_core::host::fake::{self, FakeHost};
 use rand::SeedableRng;
 
 use super::*;
-use crate::base::limits::LOG_BATCH_BYTES;
-use crate::base::{GroupId, LogIndex};
-use crate::host::Rng;
-use crate::host::fake::{self, FakeHost};
 
 mod damage;
 mod power_loss;

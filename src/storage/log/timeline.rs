@@ -3,8 +3,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use crate::base::limits::limits;
-use crate::base::{LogIndex, Monotonic, NodeId};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, Monotonic, NodeId};
 
 limits! {
     /// The entries that are remembered: more than can wait for a response at a time, with the default settings.

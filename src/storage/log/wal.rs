@@ -4,6 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId, LogIndex, Monotonic};
+use confman_core::host::Host;
+use confman_core::metrics::Metrics;
 use tokio::sync::{mpsc, oneshot};
 
 use super::flusher::{Done, Flusher, Op, Queued, Shared, State, lower};
@@ -14,9 +17,6 @@ use super::recover::recover;
 use super::timeline::{Step, Timeline};
 use super::writer::Writer;
 use super::{LogEntry, LogError, WalSettings};
-use crate::base::{GroupId, LogId, LogIndex, Monotonic};
-use crate::host::Host;
-use crate::metrics::Metrics;
 
 /// The write-ahead log of one group: entries, vote and committed id. Cheap to clone. A single task writes it.
 ///
@@ -277,7 +277,7 @@ impl Wal {
     }
 
     /// How long the last syncs took.
-    pub fn syncs(&self) -> &crate::host::Pace {
+    pub fn syncs(&self) -> &confman_core::host::Pace {
         &self.shared.syncs
     }
 

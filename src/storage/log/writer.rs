@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use bytes::BytesMut;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::Host;
 use tokio::sync::oneshot;
 
 use super::record::{LogMeta, Place, Record};
 use super::recover::Recovered;
 use super::segment::{SEGMENT_HEADER_BYTES, Segment};
 use super::{LogError, WalSettings};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogIndex};
-use crate::host::Host;
 
 limits! {
     /// The maximum length of a write, not counting its last record.
@@ -144,7 +144,7 @@ impl Writer {
                 Ok(Ok(prepared)) => prepared,
                 // The error may be old, and the segment was not used yet. Only an error of the second attempt counts.
                 Ok(Err(error)) => {
-                    crate::warn!(%error, "cannot prepare the next log segment in advance");
+                    tracing::warn!(%error, "cannot prepare the next log segment in advance");
                     None
                 }
                 // The host has stopped that task, and is about to stop this one.

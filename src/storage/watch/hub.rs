@@ -4,18 +4,17 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS, limits};
+use confman_core::base::{Level, LogId, LogIndex};
+use confman_core::host::{Host, StoreError, Work};
+use confman_core::model::{Entry, Key, Namespace};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
 use super::recent::Recent;
 use super::revision::EventRange;
 use super::watcher::Watcher;
 use super::{Ended, Filter, Revision, Since, Source};
-use crate::base::limits::limits;
-use crate::base::limits::{CHANGES_PASSED, WATCH_BYTES, WATCH_LINGER_MS, WATCH_REVISIONS};
-use crate::base::{Level, LogId, LogIndex};
-use crate::host::{Host, StoreError, Work};
 use crate::keys::{Changed, ChangedPage, KeyChange};
-use crate::model::{Entry, Key, Namespace};
 
 limits! {
     /// The maximum size of one read of the store: [`WATCH_BYTES`], and the largest revision, which has the values of a
@@ -152,7 +151,7 @@ impl Shared {
                 self.fetch_next_changes(budget).await;
             } else if let Err(error) = read {
                 // The watchers miss nothing: they get the changes once the store can be read again.
-                crate::warn!(%error, "cannot read new changes for watchers: trying again");
+                tracing::warn!(%error, "cannot read new changes for watchers: trying again");
                 self.host.sleep(RETRY_PAUSE.get()).await;
                 continue;
             }

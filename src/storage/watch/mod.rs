@@ -27,14 +27,12 @@ mod watcher;
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
-use crate::base::{GroupId, LogId};
-use crate::host::StoreError;
-use crate::model::{Grants, Key, Namespace, Role};
-
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::StoreError;
+use confman_core::model::{Grants, Key, Namespace, Role};
 pub use hub::Hub;
 pub use revision::{Event, Revision};
+use serde::{Deserialize, Serialize};
 pub use source::{Since, Source};
 pub use watcher::{Step, Watcher};
 

@@ -2,13 +2,12 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use confman_core::base::limits::{WATCH_REVISIONS, limits};
+use confman_core::base::{LogId, LogIndex, Monotonic};
+use confman_core::model::Namespace;
 use tokio::sync::Notify;
 
 use super::{Ended, Filter, Revision};
-use crate::base::limits::WATCH_REVISIONS;
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex, Monotonic};
-use crate::model::Namespace;
 
 limits! {
     /// The maximum size of the revisions in memory, besides [`WATCH_REVISIONS`].

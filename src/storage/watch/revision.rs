@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use bytes::Bytes;
+use confman_core::base::LogId;
+use confman_core::model::{Key, Namespace};
 
 use super::Filter;
-use crate::base::LogId;
 use crate::keys::KeyChange;
-use crate::model::{Key, Namespace};
 
 /// The changes of one revision, encoded as events.
 #[derive(Debug)]

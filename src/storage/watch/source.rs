@@ -1,12 +1,12 @@
 //! Where the changes come from.
 
+use confman_core::base::{Level, LogId, LogIndex};
+use confman_core::host::{BoxFuture, StoreError};
+use confman_core::model::{Key, Namespace};
 use serde::{Deserialize, Serialize};
 
 use super::{Ended, Filter};
-use crate::base::{Level, LogId, LogIndex};
-use crate::host::{BoxFuture, StoreError};
 use crate::keys::ChangedPage;
-use crate::model::{Key, Namespace};
 
 /// The state that is watched. Reading it may wait for the disk.
 pub trait Source: Send + Sync {

@@ -4,21 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_core::base::{LogIndex, Monotonic, WallTime};
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::host::{BoxFuture, Rng, StoreError};
+use confman_core::model::{KeyState, Tombstone};
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use proptest::test_runner::Config as ProptestConfig;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
-use super::*;
-use super::{Hub, Since, Source, Watcher};
-use crate::base::LogIndex;
-use crate::base::{Monotonic, WallTime};
-use crate::host::BoxFuture;
-use crate::host::fake::{self, FakeHost};
-use crate::host::{Rng, StoreError};
+use super::{Hub, Since, Source, Watcher, *};
 use crate::keys::{Changed, ChangedPage, KeyChange};
-use crate::model::{KeyState, Tombstone};
 
 /// The number of revisions in one read. It is low, so that there are many reads.
 const PAGE: usize = 7;

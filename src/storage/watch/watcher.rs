@@ -2,12 +2,12 @@ use std::collections::VecDeque;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use confman_core::base::{LogId, LogIndex, Monotonic};
 use tokio::sync::Notify;
 
 use super::hub::Shared;
 use super::recent::{Lookup, Recent};
 use super::{Ended, Filter, Revision};
-use crate::base::{LogId, LogIndex, Monotonic};
 
 /// A watcher: a position and a filter.
 pub struct Watcher {

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use confman_consensus::raft::{GroupStorage, apply_log};
 use confman_core::base::{GroupId, Level};
 use confman_core::host::Host;
-use confman_real::real::{Runtime, offline_host};
+use confman_real::{Runtime, offline_host};
 use confman_storage::apply::{ApplyHandle, ApplySettings, ApplyStatus};
 use confman_storage::log::{Snapshots, Wal, WalSettings};
 use serde_json::Value;

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use confman_client::client::{Feed, Reporter, RestartKeys, Update};
+use confman_client::{Feed, Reporter, RestartKeys, Update};
 use futures_util::future::select;
 use rand::RngExt;
 

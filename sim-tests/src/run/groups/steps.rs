@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_client::client::{Client, Error};
+use confman_client::{Client, Error};
 use confman_core::base::NodeId;
 use confman_core::wire::{AddMemberRequest, SetQuotaRequest, Slug};
 use rand::RngExt;

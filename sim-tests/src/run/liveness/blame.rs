@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_client::client::Client;
+use confman_client::Client;
 use confman_core::base::GroupId;
 use confman_core::wire::Warning;
 use serde_json::json;

@@ -7,6 +7,7 @@ use std::pin::pin;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use confman_core::config::format_duration;
 use futures_util::future::{Either, select};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -15,10 +16,9 @@ use tokio::net::{TcpListener, TcpStream};
 use super::pkce::Pkce;
 use super::provider::{Metadata, Parameters, Provider, ProviderError, Refusal, shown};
 use super::tokens::Issued;
-use crate::cli::access::secrets;
-use crate::cli::connection::variable;
-use crate::cli::{Failure, output};
-use crate::config::format_duration;
+use crate::access::secrets;
+use crate::connection::variable;
+use crate::{Failure, output};
 
 /// Providers have the redirect URI `http://127.0.0.1/callback`, and accept it with any port.
 const PATH: &str = "/callback";

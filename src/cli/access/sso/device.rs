@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use super::pkce::Pkce;
 use super::provider::{Metadata, Parameters, Provider, ProviderError, check_url, shown};
 use super::tokens::Issued;
-use crate::cli::{Failure, output};
+use crate::{Failure, output};
 
 const GRANT_TYPE: &str = "urn:ietf:params:oauth:grant-type:device_code";
 /// The time between two polls if the provider names none, and what `slow_down` adds to it (sections 3.2 and 3.5).

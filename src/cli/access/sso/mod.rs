@@ -25,22 +25,23 @@ mod tokens;
 
 use std::time::Duration;
 
+use confman_client::{Client, Error};
+use confman_core::config::format_duration;
+use confman_core::wire::{self, Slug};
+
 use self::provider::Provider;
-pub(in crate::cli) use self::renewal::Renewer;
+pub(crate) use self::renewal::Renewer;
 use self::store::{SignIn, Store};
 use self::tokens::Token;
 use super::profile::{self, Profile};
-use crate::cli::connection::choice::{self, Source};
-use crate::cli::connection::{ConnectionOptions, Endpoints};
-use crate::cli::{Failure, output};
-use crate::client::{Client, Error};
-use crate::config::format_duration;
-use crate::wire::{self, Slug};
+use crate::connection::choice::{self, Source};
+use crate::connection::{ConnectionOptions, Endpoints};
+use crate::{Failure, output};
 
 /// The start of the text about a provider that cannot be reached.
-pub(in crate::cli) const PROVIDER_IS_DOWN: &str = "the identity provider is unavailable";
+pub(crate) const PROVIDER_IS_DOWN: &str = "the identity provider is unavailable";
 /// What to do then.
-pub(in crate::cli) const PROVIDER_ADVICE: &str = "Nothing was changed. Check that this machine can reach the provider, \
+pub(crate) const PROVIDER_ADVICE: &str = "Nothing was changed. Check that this machine can reach the provider, \
     directly or through HTTPS_PROXY. If a private authority has signed its certificate, add that to the file of --ca";
 
 /// How a person signs in.
@@ -144,7 +145,7 @@ pub(super) fn sign_out(name: &str, profile: &Profile) -> Result<(), Failure> {
 
 #[derive(clap::Args)]
 #[command(after_help = TOKEN_EXAMPLES)]
-pub(in crate::cli) struct TokenArguments {
+pub(crate) struct TokenArguments {
     /// Use this profile of `confman login --sso` [env: CONFMAN_PROFILE] [default: that of the last login].
     #[arg(long, value_name = "NAME")]
     profile: Option<String>,
@@ -160,7 +161,7 @@ Examples:
 
 Exit codes: 0 success, 2 usage or no such sign-in, 3 the sign-in has ended, 4 the provider is unavailable.";
 
-pub(in crate::cli) fn print_token(arguments: &TokenArguments) -> Result<(), Failure> {
+pub(crate) fn print_token(arguments: &TokenArguments) -> Result<(), Failure> {
     let advice = "Sign in with `confman login --sso --address URL`";
     let wanted = choice::profile_name(arguments.profile.as_deref());
     let found = profile::find(wanted.as_deref())?;

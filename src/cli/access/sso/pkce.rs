@@ -4,8 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use sha2::{Digest, Sha256};
 
-use crate::cli::Failure;
-use crate::cli::access::secrets;
+use crate::Failure;
+use crate::access::secrets;
 
 pub(super) struct Pkce {
     verifier: String,

@@ -5,17 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::HttpUrl;
+use confman_core::config::is_safe_url;
+use confman_core::host::Transport;
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{Request, StatusCode};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{PROVIDER_ADVICE, PROVIDER_IS_DOWN};
-use crate::base::HttpUrl;
-use crate::cli::{Failure, output};
-use crate::config::is_safe_url;
-use crate::host::Transport;
-use crate::real;
+use crate::{Failure, output};
 
 /// A request gets at least this time, whatever `--timeout` is. If a command gives up on a renewal that the provider has
 /// executed, the new refresh token is lost.
@@ -64,7 +63,8 @@ pub(super) struct Refusal {
 impl Provider {
     /// `authority` is trusted in addition to the authorities of the system.
     pub fn new(client_id: &str, authority: Option<&Path>, timeout: Duration) -> Result<Provider, Failure> {
-        let transport = real::transport_to_provider(authority).map_err(|error| Failure::invalid(error.to_string()))?;
+        let transport =
+            confman_real::transport_to_provider(authority).map_err(|error| Failure::invalid(error.to_string()))?;
         Ok(Provider { client_id: client_id.to_owned(), transport, timeout: request_timeout(timeout) })
     }
 

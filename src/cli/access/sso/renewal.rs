@@ -7,15 +7,16 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use confman_client::{ClientConfig, Error, Refusal};
+use confman_core::wire::{Problem, Slug};
+
 use super::block_on;
 use super::provider::{Provider, ProviderError};
 use super::store::{Locked, SignIn, Store};
 use super::tokens::{Issued, Token, now_s};
-use crate::cli::access::profile::Profile;
-use crate::cli::connection::TlsFiles;
-use crate::cli::{Failure, UNAVAILABLE};
-use crate::client::{ClientConfig, Error, Refusal};
-use crate::wire::{Problem, Slug};
+use crate::access::profile::Profile;
+use crate::connection::TlsFiles;
+use crate::{Failure, UNAVAILABLE};
 
 /// The pause after a failed renewal, while the old token is valid.
 const PAUSE_WITH_TOKEN: Duration = Duration::from_secs(10);
@@ -25,7 +26,7 @@ const PAUSE_WITHOUT_TOKEN: Duration = Duration::from_secs(1);
 const RENEWAL_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The source of tokens for one profile.
-pub(in crate::cli) struct Renewer {
+pub(crate) struct Renewer {
     name: String,
     addresses: Vec<String>,
     authority: Option<PathBuf>,

@@ -8,13 +8,13 @@ use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use confman_real::{Readers, replace_file};
 use serde::{Deserialize, Serialize};
 
 use super::provider::request_timeout;
 use super::tokens::Token;
-use crate::cli::access::profile;
-use crate::cli::{Failure, input};
-use crate::real::{Readers, replace_file};
+use crate::access::profile;
+use crate::{Failure, input};
 
 /// The time between two attempts to take the lock.
 const LOCK_PAUSE: Duration = Duration::from_millis(20);

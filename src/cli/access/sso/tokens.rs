@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::provider::shown;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// The response of the token endpoint (RFC 6749, section 5.1).
 #[derive(Deserialize)]
@@ -21,7 +21,7 @@ pub(super) struct Issued {
 
 /// A token for the cluster. Its times are seconds since 1970 by the clock of this machine, which may be wrong.
 #[derive(Clone, Serialize, Deserialize)]
-pub(in crate::cli) struct Token {
+pub(crate) struct Token {
     pub jwt: String,
     /// The middle of its lifetime. A provider can be down for the second half, and no command fails.
     pub(super) renew_at_s: u64,

@@ -9,8 +9,8 @@ use tokio::process::Child;
 use tokio::time::timeout;
 
 use super::CHECK_TIMEOUT;
-use crate::cli::applications::run::Variables;
-use crate::cli::applications::{init, shell};
+use crate::applications::run::Variables;
+use crate::applications::{init, shell};
 
 pub(super) const NAME: &str = "the command of --health";
 

@@ -8,16 +8,16 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_client::Reporter;
+use confman_core::config::parse_duration;
+use confman_real::{ClientTls, TlsOptions};
 use tokio::time::{Instant, sleep};
 
 use self::history::{History, Verdict};
 use self::url::HealthUrl;
 use super::feed::Task;
 use super::run::Variables;
-use crate::cli::{Failure, output};
-use crate::client::Reporter;
-use crate::config::parse_duration;
-use crate::real::{ClientTls, TlsOptions};
+use crate::{Failure, output};
 
 /// The time before each check. A command without checks works if it survives this long.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub(super) struct HealthOptions {
     pub health_grace: Duration,
 }
 
-pub(in crate::cli) fn duration(text: &str) -> Result<Duration, &'static str> {
+pub(crate) fn duration(text: &str) -> Result<Duration, &'static str> {
     parse_duration(text).ok_or("expected a duration like 500ms, 10s or 5m")
 }
 

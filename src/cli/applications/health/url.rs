@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_real::{ClientTls, UNKNOWN_AUTHORITY, begin_response};
 use http::header::{ACCEPT, CONNECTION};
 use http::{Request, Uri};
 use http_body_util::{BodyExt, Limited};
 use tokio::time::timeout;
 
 use super::CHECK_TIMEOUT;
-use crate::real::{ClientTls, UNKNOWN_AUTHORITY, begin_response};
 
 pub(super) const NAME: &str = "the request of --health-url";
 

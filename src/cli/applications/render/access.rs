@@ -6,10 +6,9 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt, fchown};
 use std::process::Command;
 
+use confman_real::replace::Replacement;
+use confman_real::replace::rights::Rights;
 use rustix::process::getegid;
-
-use crate::real::replace::Replacement;
-use crate::real::replace::rights::Rights;
 
 #[derive(clap::Args)]
 pub(super) struct Access {

@@ -8,11 +8,11 @@ use futures_util::future::{Either, select};
 use rustix::process::Signal;
 use tokio::time::{sleep, timeout};
 
-use crate::cli::Failure;
-use crate::cli::applications::feed::Task;
-use crate::cli::applications::init::stop_skew_max;
-use crate::cli::applications::shell;
-use crate::cli::signals::{self, Signals};
+use crate::Failure;
+use crate::applications::feed::Task;
+use crate::applications::init::stop_skew_max;
+use crate::applications::shell;
+use crate::signals::{self, Signals};
 
 /// A command that hangs must not stop the updates.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(60);

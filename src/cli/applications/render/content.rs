@@ -1,11 +1,12 @@
 //! What entries become in a file.
 
+use confman_client::Update;
+use confman_core::wire::Entry;
+use confman_plans::formats::layout::Layout;
+
 use super::Arguments;
-use crate::cli::Failure;
-use crate::cli::applications::template::Template;
-use crate::client::Update;
-use crate::formats::layout::Layout;
-use crate::wire::Entry;
+use crate::Failure;
+use crate::applications::template::Template;
 
 #[derive(Clone)]
 pub(super) struct Content {

@@ -6,14 +6,15 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
+use confman_client::Mark;
+use confman_core::base::WallTime;
+use confman_real::replace::Replacement;
+use confman_real::replace::rights::Rights;
+
 use super::access::Access;
 use super::content::Content;
 use super::preview::Preview;
-use crate::base::WallTime;
-use crate::cli::{Failure, output};
-use crate::client::Mark;
-use crate::real::replace::Replacement;
-use crate::real::replace::rights::Rights;
+use crate::{Failure, output};
 
 pub(super) struct OutFile<'a> {
     path: &'a Path,

@@ -20,6 +20,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser};
+use confman_plans::formats::layout::Layout;
 
 use self::access::Access;
 use self::commands::{Commands, Stop};
@@ -28,15 +29,14 @@ use self::renderer::Renderer;
 use super::feed::FeedOptions;
 use super::health::{Health, HealthOptions};
 use super::shell;
-use crate::cli::bulk::formats::LayoutOptions;
-use crate::cli::connection::ReadOptions;
-use crate::cli::input::InputOptions;
-use crate::cli::{Failure, detached, output, signals};
-use crate::formats::layout::Layout;
+use crate::bulk::formats::LayoutOptions;
+use crate::connection::ReadOptions;
+use crate::input::InputOptions;
+use crate::{Failure, detached, output, signals};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     #[command(flatten)]
     source: FeedOptions,
     /// The format of the file.
@@ -90,7 +90,7 @@ Examples:
 Exit codes: 0 success, or --watch was stopped, 1 namespace not found, or the write or a command failed, 2 usage,
 3 refused, or the entries yield no file, 4 unavailable.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     if arguments.watch {
         detached::start_stderr(detached::note_dropped)?;
     }

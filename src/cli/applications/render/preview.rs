@@ -20,10 +20,11 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::{env, process};
 
-use crate::cli::output;
-use crate::real::Scratch;
-use crate::real::replace::rights::Rights;
-use crate::real::replace::{Replacement, folder_of};
+use confman_real::Scratch;
+use confman_real::replace::rights::Rights;
+use confman_real::replace::{Replacement, folder_of};
+
+use crate::output;
 
 /// The links for each folder above that of the file. One like `/tmp` can have any number of unrelated files.
 const OUTER_LINKS_MAX: usize = 10_000;

@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use confman_client::{Feed, Mark, Reporter, Start, Update};
 use tokio::time::timeout;
 
 use super::Arguments;
 use super::commands::{Commands, Stop};
 use super::content::{Content, Recipe};
 use super::file::OutFile;
-use crate::cli::applications::feed::{self, Updates, keep};
-use crate::cli::applications::health::Health;
-use crate::cli::applications::init::reap_orphans;
-use crate::cli::applications::run::Variables;
-use crate::cli::{Failure, output};
-use crate::client::{Feed, Mark, Reporter, Start, Update};
+use crate::applications::feed::{self, Updates, keep};
+use crate::applications::health::Health;
+use crate::applications::init::reap_orphans;
+use crate::applications::run::Variables;
+use crate::{Failure, output};
 
 /// The pause before a failed write or command is repeated.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);

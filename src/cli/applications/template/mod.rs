@@ -32,15 +32,15 @@ mod values;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use confman_core::wire::{Entry, ValueType};
 use minijinja::{
     AutoEscape, Environment, Error, ErrorKind, Output, State, UndefinedBehavior, Value, context, escape_formatter,
 };
 
 use self::missing::Missing;
 use self::translation::Translation;
-use crate::cli::Failure;
-use crate::cli::input::InputOptions;
-use crate::wire::{Entry, ValueType};
+use crate::Failure;
+use crate::input::InputOptions;
 
 /// The instructions that one rendering may execute: enough for a loop over 100,000 entries.
 const FUEL: u64 = if cfg!(test) { 20_000 } else { 100_000_000 };

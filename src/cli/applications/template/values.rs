@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use confman_core::wire::ValueType;
 use minijinja::value::{Kwargs, Object, ObjectRepr, ValueKind};
 use minijinja::{Error, ErrorKind, Value};
 use serde::ser::{Error as _, Serialize, Serializer};
@@ -12,7 +13,6 @@ use serde_json::value::RawValue;
 use super::filters::BUILT_IN;
 use super::meter::{self, Size, Text};
 use super::ordering::Group;
-use crate::wire::ValueType;
 
 /// The limit of `serde_json`.
 const DEPTH_MAX: usize = 128;

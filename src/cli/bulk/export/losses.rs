@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::cli::bulk::plan::write;
-use crate::cli::output;
-use crate::client::Client;
-use crate::formats::{self, Destination, Line, Source, existing};
-use crate::plan::{is_unchanged, is_within};
-use crate::wire::{Entry, Namespace, Policy, ValueType, Variables};
+use confman_client::Client;
+use confman_core::wire::{Entry, Namespace, Policy, ValueType, Variables};
+use confman_plans::formats::{self, Destination, Line, Source, existing};
+use confman_plans::plan::{is_unchanged, is_within};
+
+use crate::bulk::plan::write;
+use crate::output;
 
 /// Maximum number of keys that a note names.
 const KEYS_SHOWN: usize = 10;

@@ -3,30 +3,30 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use confman_client::Client;
+use confman_client::plans::Review;
+use confman_plans::formats::{Remedy, Unreadable};
+use confman_plans::plan::{Drafts, File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
 use serde_json::json;
 
 use super::layout::{self, Found};
 use super::proposal::{self, Proposal};
 use super::report::Report;
-use crate::cli::bulk::plan::consent::{Asking, WarningOptions};
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::bulk::plan::{self, show, write};
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::input::InputOptions;
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::Purpose;
-use crate::cli::{Failure, output};
-use crate::client::Client;
-use crate::client::plans::Review;
-use crate::formats::{Remedy, Unreadable};
-use crate::plan::{Drafts, File, FileOptions, Pace, Plan, Route, Wish, is_within, kind};
+use crate::bulk::plan::consent::{Asking, WarningOptions};
+use crate::bulk::plan::notes::{self, Files};
+use crate::bulk::plan::{self, show, write};
+use crate::connection::ConnectionOptions;
+use crate::input::InputOptions;
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged::Purpose;
+use crate::{Failure, output};
 
 /// Exit code of `--check`: the cluster differs from the files.
 const DIFFERS: u8 = 7;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Apply {
+pub(crate) struct Apply {
     /// The folder.
     folder: PathBuf,
     /// Only the files of this namespace and those below it. Can be repeated.
@@ -74,7 +74,7 @@ Examples:
 Exit codes: 0 applied, proposed or equal, 1 cancelled or aborted, 2 usage or an invalid file, 3 refused, 4 unavailable,
 5 outcome unknown, 7 --check found a difference.";
 
-pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
+pub(crate) fn apply(arguments: &Apply) -> Result<(), Failure> {
     let Apply { check, review, connection, .. } = arguments;
     let (format, (names, files)) = (connection.output()?, read_files(arguments)?);
     // Such problems depend on the entries that exist, unless no cluster responds.
@@ -100,7 +100,7 @@ pub(in crate::cli) fn apply(arguments: &Apply) -> Result<(), Failure> {
             })
         } else {
             if !arguments.yes && !plan.is_empty() {
-                crate::cli::connection::print_warnings(&client);
+                crate::connection::print_warnings(&client);
                 output::confirm(&format!("Make {summary}?"))?;
             }
             let proposal = Proposal { name: arguments.change.as_deref(), review, files: &names };

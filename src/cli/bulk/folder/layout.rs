@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::cli::bulk::plan::notes::refuse_any;
-use crate::cli::{Failure, output};
-use crate::formats::Source;
-use crate::wire::check_names;
+use confman_core::wire::check_names;
+use confman_plans::formats::Source;
+
+use crate::bulk::plan::notes::refuse_any;
+use crate::{Failure, output};
 
 /// A file of a namespace.
 pub(super) struct Found {

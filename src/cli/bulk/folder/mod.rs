@@ -13,5 +13,5 @@ mod proposal;
 mod pull;
 mod report;
 
-pub(in crate::cli) use self::apply::{Apply, apply};
-pub(in crate::cli) use self::pull::{Pull, pull};
+pub(crate) use self::apply::{Apply, apply};
+pub(crate) use self::pull::{Pull, pull};

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::cli::bulk::plan::notes::Files;
-use crate::cli::bulk::plan::write::refusal;
-use crate::cli::review::change::ReviewOptions;
-use crate::cli::{Failure, output};
-use crate::client::{ChangeAction, Client};
-use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+use confman_client::{ChangeAction, Client};
+use confman_core::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, TxnOp, TxnRequest};
+
+use crate::bulk::plan::notes::Files;
+use crate::bulk::plan::write::refusal;
+use crate::review::change::ReviewOptions;
+use crate::{Failure, output};
 
 pub(super) struct Proposal<'a> {
     pub name: Option<&'a str>,

@@ -4,21 +4,20 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use confman_client::Client;
+use confman_core::base::Encoding;
+use confman_core::wire::{Settings, Slug};
+use confman_plans::formats::{self, Destination, Parsed, Source, pulled};
+use confman_plans::plan::is_within;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use serde_json::json;
 
 use super::layout::{self, Found};
-use crate::base::Encoding;
-use crate::cli::bulk::plan::notes::refuse_any;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::output::{self, ProgressLines, count};
-use crate::cli::progress::Progress;
-use crate::cli::{Failure, namespaces};
-use crate::client::Client;
-use crate::formats::{self, Destination, Parsed, Source, pulled};
-use crate::plan::is_within;
-use crate::real;
-use crate::wire::{Settings, Slug};
+use crate::bulk::plan::notes::refuse_any;
+use crate::connection::{ConnectionOptions, Format};
+use crate::output::{self, ProgressLines, count};
+use crate::progress::Progress;
+use crate::{Failure, namespaces};
 
 /// The number of namespaces that are read at the same time.
 const READS_MAX: usize = 8;
@@ -26,7 +25,7 @@ const NAMED_FILES_MAX: usize = 10;
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Pull {
+pub(crate) struct Pull {
     /// The folder. It is created if necessary.
     folder: PathBuf,
     /// This namespace and those below it. Can be repeated [default: all].
@@ -58,7 +57,7 @@ impl Pull {
     }
 }
 
-pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
+pub(crate) fn pull(arguments: &Pull) -> Result<(), Failure> {
     let (folder, format) = (&arguments.folder, arguments.connection.format()?);
     let texts = arguments.connection.run_linearizable(async |client| fetch(&client, arguments).await)?;
     fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
@@ -88,7 +87,7 @@ pub(in crate::cli) fn pull(arguments: &Pull) -> Result<(), Failure> {
         let path = folder.join(layout::path_of(namespace)?);
         let write = || {
             fs::create_dir_all(path.parent().expect("it is in the folder"))?;
-            real::replace_file(&path, text.as_bytes(), real::Readers::AsBefore)?;
+            confman_real::replace_file(&path, text.as_bytes(), confman_real::Readers::AsBefore)?;
             old.filter(|old| old.path != path).map_or(Ok(()), |old| fs::remove_file(&old.path))
         };
         write().map_err(|error| unwritable(&path, &error))?;

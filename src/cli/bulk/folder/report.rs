@@ -1,15 +1,15 @@
 //! What `confman apply` prints.
 
+use confman_core::wire::{ChangeRequest, Settings};
+use confman_plans::plan::{Drafts, Effect, Plan, Route};
 use serde_json::{Value, json};
 
-use crate::cli::Failure;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::bulk::plan::show;
-use crate::cli::connection::Output;
-use crate::cli::output::{self, ProgressLines, Screen, count};
-use crate::cli::review::change;
-use crate::plan::{Drafts, Effect, Plan, Route};
-use crate::wire::{ChangeRequest, Settings};
+use crate::Failure;
+use crate::bulk::plan::notes::{self, Files};
+use crate::bulk::plan::show;
+use crate::connection::Output;
+use crate::output::{self, ProgressLines, Screen, count};
+use crate::review::change;
 
 pub(super) struct Report<'a> {
     format: Output,

@@ -1,7 +1,7 @@
 //! What Spring Cloud Consul would read differently from an imported file.
 
-use crate::plan::{Plan, Step};
-use crate::wire::ValueType;
+use confman_core::wire::ValueType;
+use confman_plans::plan::{Plan, Step};
 
 /// Spring's default prefix, and its default key for a whole file.
 const PREFIX: &str = "config";

@@ -1,11 +1,12 @@
 //! The last note of an import: how the program of the file gets its settings from now on.
 
+use confman_core::model::{Key, Namespace};
+use confman_plans::formats::layout::Layout;
+use confman_plans::formats::way_back::Writer;
+use confman_plans::formats::{Parsed, Source, consul_names, shell_word};
+use confman_plans::plan::Plan;
+
 use super::Import;
-use crate::formats::layout::Layout;
-use crate::formats::way_back::Writer;
-use crate::formats::{Parsed, Source, consul_names, shell_word};
-use crate::model::{Key, Namespace};
-use crate::plan::Plan;
 
 /// The note for a whole file, or for an export of Consul.
 pub(super) fn of_file(parsed: &Parsed, arguments: &Import) -> Option<String> {

@@ -5,18 +5,18 @@
 use std::collections::BTreeSet;
 
 use clap::builder::PossibleValuesParser;
+use confman_core::wire::PlanNote;
+use confman_plans::plan::{Plan, kind};
 
 use super::notes::{self, Files};
-use crate::cli::Failure;
-use crate::cli::output::{self, count};
-use crate::plan::{Plan, kind};
-use crate::wire::PlanNote;
+use crate::Failure;
+use crate::output::{self, count};
 
 /// The maximum number of keys that a question names.
 const NAMED_MAX: usize = 5;
 
 #[derive(clap::Args, Default)]
-pub(in crate::cli) struct WarningOptions {
+pub(crate) struct WarningOptions {
     /// Write despite the warnings of this kind. They are still printed. Can be repeated.
     #[arg(long, value_name = "KIND", value_parser = PossibleValuesParser::new(kind::warnings()), hide_possible_values = true)]
     allow_warning: Vec<String>,
@@ -30,7 +30,7 @@ pub(in crate::cli) struct WarningOptions {
 
 /// Whether a command may ask a person at a terminal.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::cli) enum Asking {
+pub(crate) enum Asking {
     OnTerminal,
     /// For `--yes`, which accepts no harm, and for a dry run, which ends as a script would.
     Never,

@@ -9,28 +9,28 @@
 //! | `show.rs` | the steps as a diff, as rows and as JSON |
 //! | `write.rs` | checks, progress, signals, and errors that say how far a plan got |
 
-pub(in crate::cli) mod consent;
-pub(in crate::cli) mod notes;
-pub(in crate::cli) mod revisions;
-pub(in crate::cli) mod show;
-pub(in crate::cli) mod write;
+pub(crate) mod consent;
+pub(crate) mod notes;
+pub(crate) mod revisions;
+pub(crate) mod show;
+pub(crate) mod write;
 
+use confman_client::Client;
+use confman_client::plans::Review;
+use confman_core::wire::{ChangeRequest, DiffItem};
+use confman_plans::plan::{self, Pace, Plan, Unplanned, Wish};
 use serde_json::json;
 
 use self::consent::{Asking, WarningOptions};
 use self::notes::Files;
-use crate::cli::connection::Format;
-use crate::cli::output::{self, Screen, count};
-use crate::cli::review::change::{self, ReviewOptions};
-use crate::cli::review::staged::{self, Purpose, WayBack};
-use crate::cli::{Failure, namespaces};
-use crate::client::Client;
-use crate::client::plans::Review;
-use crate::plan::{self, Pace, Plan, Unplanned, Wish};
-use crate::wire::{ChangeRequest, DiffItem};
+use crate::connection::Format;
+use crate::output::{self, Screen, count};
+use crate::review::change::{self, ReviewOptions};
+use crate::review::staged::{self, Purpose, WayBack};
+use crate::{Failure, namespaces};
 
 #[derive(clap::Args)]
-pub(in crate::cli) struct PlanOptions {
+pub(crate) struct PlanOptions {
     /// Show the changes, and let the cluster check them, without making them.
     #[arg(long)]
     pub dry_run: bool,
@@ -42,7 +42,7 @@ pub(in crate::cli) struct PlanOptions {
 }
 
 /// What became of a plan.
-pub(in crate::cli) enum Made {
+pub(crate) enum Made {
     /// It was empty, or a dry run.
     Nothing,
     /// The revision of its last transaction.
@@ -50,7 +50,7 @@ pub(in crate::cli) enum Made {
     Proposed(Box<ChangeRequest>),
 }
 
-pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
+pub(crate) async fn make(client: &Client, wish: Wish, pace: Pace) -> Result<Plan, Failure> {
     let is_rollback = matches!(wish, Wish::Rollback(..));
     let is_whole_revert = matches!(&wish, Wish::Revert(revert) if revert.within.is_none());
     let made = plan::make(client, wish, pace).await;
@@ -71,7 +71,7 @@ pub(in crate::cli) async fn make(client: &Client, wish: Wish, pace: Pace) -> Res
 }
 
 /// Prints the steps and the notes of a plan. Fails if it has problems, or warnings that stop it.
-pub(in crate::cli) fn present(plan: &Plan, options: &PlanOptions, format: Format) -> Result<(), Failure> {
+pub(crate) fn present(plan: &Plan, options: &PlanOptions, format: Format) -> Result<(), Failure> {
     notes::refuse_problems(&plan.notes.problems, &Files::new())?;
     if format == Format::Text && !plan.is_empty() {
         let screen = Screen::stdout();
@@ -88,7 +88,7 @@ fn changes(plan: &Plan) -> String {
 }
 
 /// Shows a plan, asks, and writes it. Where a policy wants approvals, it proposes it with `reason`.
-pub(in crate::cli) async fn carry_out(
+pub(crate) async fn carry_out(
     client: &Client,
     plan: &Plan,
     (options, review, format): (&PlanOptions, &ReviewOptions, Format),
@@ -118,7 +118,7 @@ pub(in crate::cli) async fn carry_out(
         return Ok(Made::Nothing);
     }
     if !options.yes {
-        crate::cli::connection::print_warnings(client);
+        crate::connection::print_warnings(client);
         output::confirm(&format!("{reason}: make {changes}?"))?;
     }
     // A revert is only about its own entries, and its transactions compare those.
@@ -183,13 +183,7 @@ async fn must_be_current(client: &Client, plan: &Plan) -> Result<(), Failure> {
 }
 
 /// Prints the result. `did` says what was done, like `rolled back a to 5:42`.
-pub(in crate::cli) fn report(
-    plan: &Plan,
-    made: &Made,
-    format: Format,
-    namespace: &str,
-    did: &str,
-) -> Result<(), Failure> {
+pub(crate) fn report(plan: &Plan, made: &Made, format: Format, namespace: &str, did: &str) -> Result<(), Failure> {
     let items = Vec::from_iter(show::effects(plan).map(|effect| show::item(plan, &effect)));
     let mut result = json!({ "items": items, "warnings": plan.notes.warnings, "skipped": plan.notes.skipped });
     if !plan.settings.is_empty() {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::Failure;
-use crate::cli::output;
-use crate::plan::kind;
-use crate::wire::PlanNote;
+use confman_core::wire::PlanNote;
+use confman_plans::plan::kind;
+
+use crate::{Failure, output};
 
 /// The maximum number of lines in a list.
 const SHOWN_MAX: usize = 50;
@@ -13,7 +13,7 @@ const SHOWN_MAX: usize = 50;
 const PLACES_MAX: usize = 8;
 
 /// The name of the file of each namespace, if there are several files.
-pub(in crate::cli) type Files = BTreeMap<String, String>;
+pub(crate) type Files = BTreeMap<String, String>;
 
 fn line(note: &PlanNote, files: &Files) -> String {
     let file = note.namespace.as_ref().and_then(|namespace| files.get(namespace));
@@ -26,7 +26,7 @@ fn line(note: &PlanNote, files: &Files) -> String {
 }
 
 /// The first of these lines, and the number of the others.
-pub(in crate::cli) fn capped(mut lines: impl Iterator<Item = String>) -> Vec<String> {
+pub(crate) fn capped(mut lines: impl Iterator<Item = String>) -> Vec<String> {
     let mut shown = Vec::from_iter(lines.by_ref().take(SHOWN_MAX));
     if let more @ 1.. = lines.count() {
         shown.push(format!("and {more} more"));
@@ -34,19 +34,19 @@ pub(in crate::cli) fn capped(mut lines: impl Iterator<Item = String>) -> Vec<Str
     shown
 }
 
-pub(in crate::cli) fn lines<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
+pub(crate) fn lines<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
     capped(notes.into_iter().map(|note| line(note, files)))
 }
 
 /// Fails if there are problems. `kind` gives the exit code.
-pub(in crate::cli) fn refuse_any(problems: Vec<String>, kind: fn(String) -> Failure) -> Result<(), Failure> {
+pub(crate) fn refuse_any(problems: Vec<String>, kind: fn(String) -> Failure) -> Result<(), Failure> {
     if problems.is_empty() {
         return Ok(());
     }
     Err(kind(capped(problems.into_iter()).join("\n")).advise("Nothing was written"))
 }
 
-pub(in crate::cli) fn refuse_problems<'a>(
+pub(crate) fn refuse_problems<'a>(
     problems: impl IntoIterator<Item = &'a PlanNote>,
     files: &Files,
 ) -> Result<(), Failure> {
@@ -61,7 +61,7 @@ pub(in crate::cli) fn refuse_problems<'a>(
 }
 
 /// Prints warnings on standard error.
-pub(in crate::cli) fn warn<'a>(warnings: impl IntoIterator<Item = &'a PlanNote>, files: &Files) {
+pub(crate) fn warn<'a>(warnings: impl IntoIterator<Item = &'a PlanNote>, files: &Files) {
     let (facts, warnings): (Vec<_>, Vec<_>) = warnings.into_iter().partition(|note| kind::only_informs(&note.kind));
     lines(facts, files).iter().for_each(|line| output::note(line));
     for line in lines_by_kind(warnings, files) {
@@ -99,6 +99,6 @@ fn by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>) -> BTreeMap<&'a st
 }
 
 /// Like [`lines`], but many warnings of one kind do not hide those of another.
-pub(in crate::cli) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
+pub(crate) fn lines_by_kind<'a>(notes: impl IntoIterator<Item = &'a PlanNote>, files: &Files) -> Vec<String> {
     by_kind(notes).into_values().flat_map(|notes| lines(notes, files)).collect()
 }

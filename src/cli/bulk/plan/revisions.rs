@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use confman_client::{Client, RecentRequest};
+use confman_core::base::LogId;
+use confman_core::wire::RecentRevision;
+use confman_plans::plan::Plan;
 use tokio::time::timeout;
 
-use crate::base::LogId;
-use crate::cli::{Failure, output};
-use crate::client::{Client, RecentRequest};
-use crate::plan::Plan;
-use crate::wire::RecentRevision;
+use crate::{Failure, output};
 
 /// This is only advice, so it delays a revert at most this long.
 const SEARCH_TIME: Duration = Duration::from_secs(3);
@@ -41,12 +41,7 @@ pub(super) async fn refuse_inherited(client: &Client, revision: LogId) -> Result
 }
 
 /// Warns if a revert has only some revisions of an import. `options` are those to repeat in the whole command.
-pub(in crate::cli) async fn warn_of_partial_import(
-    client: &Client,
-    plan: &Plan,
-    namespace: Option<&str>,
-    options: &str,
-) {
+pub(crate) async fn warn_of_partial_import(client: &Client, plan: &Plan, namespace: Option<&str>, options: &str) {
     if plan.steps.len() < 2 || plan.notes.change.is_some() {
         return;
     }

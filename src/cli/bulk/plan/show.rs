@@ -1,14 +1,14 @@
 //! The steps of a plan for people and for programs. All forms show effective entries, and none the value of a secret.
 //! Texts end up in logs and comments, so they also hide values that look like credentials.
 
+use confman_core::wire::{DiffChange, DiffItem, Settings, ValueType};
+use confman_plans::formats::pulled;
+use confman_plans::plan::{Effect, Plan, Seen};
 use serde_json::{Value, json};
 
-use crate::cli::entries::history::diff_row;
-use crate::cli::output::{Screen, Tone, count, plain};
-use crate::cli::terminal::diff;
-use crate::formats::pulled;
-use crate::plan::{Effect, Plan, Seen};
-use crate::wire::{DiffChange, DiffItem, Settings, ValueType};
+use crate::entries::history::diff_row;
+use crate::output::{Screen, Tone, count, plain};
+use crate::terminal::diff;
 
 /// The number of reached namespaces that a text names.
 const REACHED_SHOWN: usize = 10;
@@ -20,18 +20,18 @@ const HIDDEN: &str = "(hidden)";
 /// `+`, `-` or a space, and a text.
 type Line = (char, String);
 
-pub(in crate::cli) fn summary(plan: &Plan) -> String {
+pub(crate) fn summary(plan: &Plan) -> String {
     let changes = count(plan.steps.len() + plan.settings.len(), "change", "changes");
     format!("{changes} in {}", count(plan.namespaces().len(), "namespace", "namespaces"))
 }
 
 /// The steps by namespace and key.
-pub(in crate::cli) fn effects(plan: &Plan) -> impl Iterator<Item = Effect<'_>> {
+pub(crate) fn effects(plan: &Plan) -> impl Iterator<Item = Effect<'_>> {
     plan.namespaces().into_iter().flat_map(|namespace| plan.steps_of(namespace)).map(|step| plan.effect(step))
 }
 
 /// A diff with a heading for each namespace.
-pub(in crate::cli) fn text(plan: &Plan, screen: Screen) -> String {
+pub(crate) fn text(plan: &Plan, screen: Screen) -> String {
     let mut text = String::new();
     for namespace in plan.namespaces() {
         text += &(screen.paint(&format!("{namespace}{}", novelty(plan, namespace)), Tone::Heading) + "\n");
@@ -48,7 +48,7 @@ pub(in crate::cli) fn text(plan: &Plan, screen: Screen) -> String {
 }
 
 /// The diff of the first steps.
-pub(in crate::cli) fn preview(plan: &Plan) -> String {
+pub(crate) fn preview(plan: &Plan) -> String {
     let (mut text, mut last) = (String::new(), None);
     for effect in effects(plan).take(PREVIEW_STEPS_MAX) {
         if last.replace(effect.namespace) != Some(effect.namespace) {
@@ -63,7 +63,7 @@ pub(in crate::cli) fn preview(plan: &Plan) -> String {
     text
 }
 
-pub(in crate::cli) fn markdown(plan: &Plan) -> String {
+pub(crate) fn markdown(plan: &Plan) -> String {
     let mut text = String::new();
     for namespace in plan.namespaces() {
         text += &format!("#### `{namespace}`{}\n\n{}", novelty(plan, namespace), block(&lines(plan, namespace)));
@@ -72,14 +72,14 @@ pub(in crate::cli) fn markdown(plan: &Plan) -> String {
 }
 
 /// Users' text is only inside of code blocks, and none of its lines can end the block: each begins with a sign.
-pub(in crate::cli) fn block(lines: &[Line]) -> String {
+pub(crate) fn block(lines: &[Line]) -> String {
     let body = String::from_iter(lines.iter().map(|(sign, line)| format!("{sign} {line}\n")));
     let fence = "`".repeat(body.split(|c| c != '`').map(str::len).max().unwrap_or_default().max(2) + 1);
     format!("{fence}diff\n{body}{fence}\n\n")
 }
 
 /// The rows of `confman diff`. Of a long value they have the lines that differ. A last cell names the heirs.
-pub(in crate::cli) fn rows(plan: &Plan, screen: Screen) -> String {
+pub(crate) fn rows(plan: &Plan, screen: Screen) -> String {
     let row = |effect: Effect<'_>| {
         let mut item = diff_item(&effect);
         let values = effect.before.and_then(|seen| seen.value).zip(effect.after.and_then(|seen| seen.value));
@@ -112,7 +112,7 @@ fn diff_item(effect: &Effect<'_>) -> DiffItem {
 }
 
 /// An item of `confman diff`, with what a step has besides.
-pub(in crate::cli) fn item(plan: &Plan, effect: &Effect<'_>) -> Value {
+pub(crate) fn item(plan: &Plan, effect: &Effect<'_>) -> Value {
     let mut item = json!(diff_item(effect));
     item["reaches"] = plan.reaches(effect).into();
     item
@@ -195,10 +195,10 @@ fn compare(old: Option<String>, new: Option<String>) -> Vec<Line> {
 
 #[cfg(test)]
 mod tests {
+    use confman_plans::plan::testing::{Model, folder};
     use expect_test::expect;
 
     use super::*;
-    use crate::plan::testing::{Model, folder};
 
     #[test]
     fn a_file_from_windows_is_compared_by_lines() {

@@ -2,24 +2,24 @@
 
 use std::pin::pin;
 
+use confman_client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
+use confman_client::{Client, Error};
+use confman_core::wire::{Policy, Slug};
+use confman_plans::plan::{Plan, Route, Write};
 use futures_util::future::{Either, select, try_join_all};
 
 use super::notes::{self, Files};
-use crate::cli::progress::Progress;
-use crate::cli::review::staged::{self, Purpose, WayBack};
-use crate::cli::signals::{self, Signals};
-use crate::cli::{Failure, output};
-use crate::client::plans::{Event, Execution, Refused, Rehearsal, Review, changed_by_others};
-use crate::client::{Client, Error};
-use crate::plan::{Plan, Route, Write};
-use crate::wire::{Policy, Slug};
+use crate::progress::Progress;
+use crate::review::staged::{self, Purpose, WayBack};
+use crate::signals::{self, Signals};
+use crate::{Failure, output};
 
 /// A plan under more prefixes lists all policies, instead of reading each.
 const POLICY_READS_MAX: usize = 32;
 
 /// Decides what is written and what is proposed, and fails if the cluster would refuse that. With the names of its
 /// `files`, a plan is also checked against the schemas and quotas that a reader can see, and may take several changes.
-pub(in crate::cli) async fn rehearse(
+pub(crate) async fn rehearse(
     client: &Client,
     plan: &Plan,
     review: Review,
@@ -62,7 +62,7 @@ async fn policies_of(client: &Client, plan: &Plan) -> Result<Vec<Policy>, Error>
 }
 
 /// Policies or quotas.
-pub(in crate::cli) async fn rules<T>(
+pub(crate) async fn rules<T>(
     client: &Client,
     what: &str,
     list: impl Future<Output = Result<Vec<T>, Error>>,
@@ -76,7 +76,7 @@ pub(in crate::cli) async fn rules<T>(
 
 /// Makes these writes, in stages where a policy requires that. The first signal stops it after the current request, and a
 /// second one at once.
-pub(in crate::cli) async fn execute<'a>(
+pub(crate) async fn execute<'a>(
     client: &Client,
     plan: &'a Plan,
     writes: Vec<Write>,
@@ -182,7 +182,7 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
                 "the plan needs a review, and does not fit into one change: at most 512 entries in one Raft group";
             Failure::refused(what).advise("Divide the entries among several changes")
         }
-        Refused::Settings(_, error) if error.is_rollout_default() => crate::cli::namespaces::skipped_stages(),
+        Refused::Settings(_, error) if error.is_rollout_default() => crate::namespaces::skipped_stages(),
         Refused::Settings(namespace, error)
             if error.slug() == Some(Slug::ChangeRequired) || error.is_rollout_required() =>
         {
@@ -213,7 +213,7 @@ fn failure(plan: &Plan, refused: Refused) -> Failure {
 }
 
 /// Explains a failed condition.
-pub(in crate::cli) fn refusal(error: Error) -> Failure {
+pub(crate) fn refusal(error: Error) -> Failure {
     if error.slug() != Some(Slug::PreconditionFailed) {
         return error.into();
     }

@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::IS_OPTIMISED;
+use confman_core::wire::Cluster;
+use confman_real::ClientTls;
 use futures_util::future::join_all;
 use http_body_util::{BodyExt, Limited};
 use hyper::Request;
-
-use crate::base::IS_OPTIMISED;
-use crate::real::{self, ClientTls};
-use crate::wire::Cluster;
 
 /// The maximum size of the metrics of a node.
 const METRICS_BYTES_MAX: usize = 16 << 20;
@@ -48,7 +47,7 @@ impl Builds {
             request = request.header("X-API-Key", key);
         }
         let request = request.body(Bytes::new()).ok()?;
-        let response = real::begin_response(url, self.tls.as_ref(), request).await.ok()?;
+        let response = confman_real::begin_response(url, self.tls.as_ref(), request).await.ok()?;
         let body = Limited::new(response.into_body(), METRICS_BYTES_MAX).collect().await.ok()?;
         String::from_utf8(body.to_bytes().into()).ok()
     }

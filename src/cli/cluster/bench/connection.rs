@@ -4,13 +4,12 @@
 use std::io;
 
 use bytes::{Buf, BytesMut};
+use confman_real::ClientTls;
 use httparse::{Status, parse_chunk_size};
 use hyper::Uri;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
-
-use crate::real::ClientTls;
 
 /// The space for one read. A response to a read of one entry needs one read.
 const READ_BYTES: usize = 16 << 10;

@@ -27,6 +27,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::{ValueEnum, value_parser};
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::config::parse_duration;
+use confman_core::wire::{Cluster, ClusterNode};
+use confman_real::ClientTls;
 use futures_util::future::{Either, select};
 
 use self::builds::Builds;
@@ -36,19 +40,15 @@ use self::measure::{Plan, Report, measure};
 use self::namespace::Scratch;
 use self::requests::KEYS_MAX;
 use self::session::{Session, Stream, Target};
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::cli::Failure;
-use crate::cli::access::secrets;
-use crate::cli::connection::{ConnectionOptions, Mode};
-use crate::cli::output::{self, Screen, Tone, plain};
-use crate::cli::signals::{self, Signals};
-use crate::config::parse_duration;
-use crate::real::ClientTls;
-use crate::wire::{Cluster, ClusterNode};
+use crate::Failure;
+use crate::access::secrets;
+use crate::connection::{ConnectionOptions, Mode};
+use crate::output::{self, Screen, Tone, plain};
+use crate::signals::{self, Signals};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// Of 100 requests, the number of writes.
     #[arg(long, value_name = "PERCENT", default_value_t = 20, value_parser = value_parser!(u32).range(0..=100))]
     writes: u32,
@@ -128,7 +128,7 @@ fn duration(text: &str) -> Result<Duration, String> {
     duration.ok_or_else(|| "expected a duration like 500ms, 10s or 5m".to_owned())
 }
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let Arguments { writes, lists, connection, .. } = arguments;
     if writes + lists > 100 {
         return Err(Failure::invalid("--writes and --lists are more than 100 percent together"));

@@ -1,13 +1,13 @@
 //! The namespace that a measurement creates for itself, fills, and deletes at the end.
 
+use confman_client::{Client, Error};
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::wire::{Slug, TxnOp, TxnRequest, ValueType};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
 use super::load::Values;
 use super::requests::key;
-use crate::base::limits::TXN_OPS_MAX;
-use crate::cli::Failure;
-use crate::client::{Client, Error};
-use crate::wire::{Slug, TxnOp, TxnRequest, ValueType};
+use crate::Failure;
 
 /// The size of the values in one transaction, in bytes. A single value may be larger.
 const TXN_BYTES: usize = 512 << 10;

@@ -2,11 +2,12 @@
 
 use std::rc::Rc;
 
+use confman_real::ClientTls;
+
 use super::connection::{Address, Connection, Head};
 use super::fanout::Watcher;
 use super::load;
 use super::requests::{Requests, key};
-use crate::real::ClientTls;
 
 /// A request is redirected at most this often: once more than necessary if the leader changes in between.
 const REDIRECTS_MAX: usize = 2;

@@ -2,13 +2,13 @@
 
 use std::io;
 
+use confman_core::base::WallTime;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde_json::json;
 
 use super::collection::{Collection, pretty};
-use crate::base::WallTime;
-use crate::cli::cluster::status::Status;
+use crate::cluster::status::Status;
 
 /// It grows when a file or a member is removed or changes its meaning.
 const FORMAT: u32 = 1;

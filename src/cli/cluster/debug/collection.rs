@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use confman_client::{Client, Error, Survey};
+use confman_core::wire::{Cluster, Slug};
 use futures_util::future::{join, join_all};
 use serde::Serialize;
 
-use crate::cli::nodes::journal::redaction::redacted;
-use crate::client::{Client, Error, Survey};
-use crate::wire::{Cluster, Slug};
+use crate::nodes::journal::redaction::redacted;
 
 const CLUSTER: &str = "cluster.json";
 const METRICS: &str = "metrics.txt";

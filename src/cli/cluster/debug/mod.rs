@@ -7,17 +7,17 @@ use std::fs;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
+use confman_real::{Readers, replace_file};
 use serde_json::json;
 
 use self::collection::Collection;
-use crate::cli::connection::{ConnectionOptions, Format};
-use crate::cli::nodes::journal::now;
-use crate::cli::{Failure, output};
-use crate::real::{Readers, replace_file};
+use crate::connection::{ConnectionOptions, Format};
+use crate::nodes::journal::now;
+use crate::{Failure, output};
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The archive to write, or - for standard output [default: confman-debug-TIME.tar.gz].
     #[arg(value_name = "FILE")]
     file: Option<PathBuf>,
@@ -37,7 +37,7 @@ Examples:
 Exit codes: 0 success, also if some nodes are missing, 1 the file cannot be written, 2 usage, 3 refused, 4 no node
 responds.";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let format = arguments.connection.format()?;
     let time = now();
     let digits = String::from_iter(time.to_string().chars().take_while(|c| *c != '.').filter(|c| c.is_alphanumeric()));

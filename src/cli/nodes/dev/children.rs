@@ -10,11 +10,11 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
+use confman_core::config::SETTINGS;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::folder::{Cluster, DevNode};
-use crate::cli::Failure;
-use crate::config::SETTINGS;
+use crate::Failure;
 
 /// How long a node may take to stop before it is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -162,7 +162,7 @@ fn spawn(node: &DevNode) -> io::Result<Child> {
     // Its own process group: Ctrl-C reaches only `confman dev`, which then stops the nodes.
     command.process_group(0);
     #[cfg(target_os = "linux")]
-    crate::cli::signals::stop_with_parent(&mut command);
+    crate::signals::stop_with_parent(&mut command);
     command.spawn()
 }
 

@@ -6,16 +6,15 @@ use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
+use confman_core::config::NodeConfig;
+use confman_real::{ClientTls, Readers, TlsOptions, make_private, replace_file};
 use serde::{Deserialize, Serialize};
 
 use super::ports::Ports;
-use crate::cli::Failure;
-use crate::cli::access::authority::{Authority, Holder};
-use crate::cli::access::secrets;
-use crate::cli::nodes::configuration::read_config;
-use crate::config::NodeConfig;
-use crate::real::{ClientTls, TlsOptions};
-use crate::real::{Readers, make_private, replace_file};
+use crate::Failure;
+use crate::access::authority::{Authority, Holder};
+use crate::access::secrets;
+use crate::nodes::configuration::read_config;
 
 /// The files of a local cluster. Holds the lock of the folder, and its ports.
 pub(super) struct Cluster {
@@ -30,7 +29,7 @@ pub(super) struct Cluster {
 }
 
 /// How commands reach a local cluster.
-pub(in crate::cli) struct Access {
+pub(crate) struct Access {
     pub addresses: Vec<String>,
     pub admin_key: String,
     /// See [`Cluster::authority`].
@@ -120,7 +119,7 @@ impl Cluster {
 }
 
 /// Whether the folder has a local cluster.
-pub(in crate::cli) fn is_cluster(folder: &Path) -> bool {
+pub(crate) fn is_cluster(folder: &Path) -> bool {
     folder.join("dev.json").exists()
 }
 
@@ -141,7 +140,7 @@ fn issue_certificate(folder: &Path) -> Result<(), Failure> {
 }
 
 /// How to reach the cluster, which does not have to be running.
-pub(in crate::cli) fn access(folder: &Path) -> Result<Access, Failure> {
+pub(crate) fn access(folder: &Path) -> Result<Access, Failure> {
     let dev = read_dev_file(folder)?;
     let nodes = (1..=dev.nodes).map(|id| read_node(folder, id)).collect::<Result<Vec<_>, _>>()?;
     let addresses = nodes.into_iter().map(|node| node.url).collect();

@@ -27,14 +27,14 @@ use std::time::{Duration, Instant};
 use self::children::Children;
 use self::demo::Demo;
 use self::folder::Cluster;
-pub(in crate::cli) use self::folder::{Access, access, is_cluster};
+pub(crate) use self::folder::{Access, access, is_cluster};
 use self::probe::Probe;
 use self::screen::Screen;
 use super::nearby;
-use crate::cli::{Failure, connection, detached, signals};
+use crate::{Failure, connection, detached, signals};
 
 /// The default of `--data`.
-pub(in crate::cli) const FOLDER_DEFAULT: &str = "confman-data";
+pub(crate) const FOLDER_DEFAULT: &str = "confman-data";
 /// How often nodes are checked until all are ready.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How often nodes are checked after that.
@@ -44,7 +44,7 @@ const SLOW_START: Duration = Duration::from_secs(10);
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// Number of nodes: 1, 3 or 5 [default: that of the existing cluster, or 3].
     #[arg(long, value_parser = ["1", "3", "5"])]
     nodes: Option<String>,
@@ -74,7 +74,7 @@ Examples:
   confman dev --tls --data secure
   confman get demo greeting     in the same folder: uses this cluster and its admin key";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let started_at = Instant::now();
     detached::start_stderr(detached::note_dropped)?;
     detached::start_stdout()?;
@@ -83,7 +83,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let named = arguments.data.clone().or_else(|| connection::variable(connection::DEV).map(PathBuf::from));
     let folder = named.clone().unwrap_or_else(|| FOLDER_DEFAULT.into());
     nearby::check_dev(&folder, named.is_some())?;
-    crate::real::create_only_private_files();
+    confman_real::create_only_private_files();
     let cluster = Cluster::open(&folder, count, arguments.port, arguments.tls)?;
     let probe = Probe::new(cluster.client_tls()?).map_err(|error| Failure::failed(format!("cannot start: {error}")))?;
     let screen = Screen::new(arguments.json);
@@ -92,7 +92,7 @@ pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
         if is_ready {
             cluster.mark_formed();
             let demo = arguments.demo.then(|| Demo::start(&cluster)).transpose()?;
-            if !crate::base::IS_OPTIMISED {
+            if !confman_core::base::IS_OPTIMISED {
                 dev.screen.note("This is an unoptimised build. To measure or deploy, use `cargo build --release`.");
             }
             dev.screen.ready(&cluster, &dev.children, dev.leader, started_at.elapsed());

@@ -10,7 +10,7 @@ use std::net::{TcpListener, UdpSocket};
 use std::time::{Duration, Instant};
 
 use super::folder::DevNode;
-use crate::cli::Failure;
+use crate::Failure;
 
 /// The distance between the HTTP port and the peer port of a node.
 const PEER_PORT_OFFSET: u16 = 100;

@@ -4,11 +4,10 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_real::ClientTls;
 use http_body_util::{BodyExt, Limited};
 use hyper::{Request, StatusCode};
 use tokio::runtime::{Builder, Runtime};
-
-use crate::real::{self, ClientTls};
 
 /// Short, because the nodes run on this machine.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -39,7 +38,7 @@ impl Probe {
     fn get(&self, url: &str, path: &str) -> Option<Bytes> {
         let request = Request::get(path).body(Bytes::new()).ok()?;
         let response = async {
-            let response = real::begin_response(url, self.tls.as_ref(), request).await.ok()?;
+            let response = confman_real::begin_response(url, self.tls.as_ref(), request).await.ok()?;
             let is_success = response.status() == StatusCode::OK;
             let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.ok()?;
             is_success.then(|| body.to_bytes())

@@ -1,15 +1,15 @@
 //! The output of `confman dev`.
 
-use crate::formats::shell_word;
 use std::path::Path;
 use std::time::Duration;
 
+use confman_plans::formats::shell_word;
+use confman_real::output::{STDERR, STDOUT};
 use serde::Serialize;
 
 use super::children::Children;
 use super::folder::{Cluster, DevNode};
-use crate::cli::detached::print_line;
-use crate::real::output::{STDERR, STDOUT};
+use crate::detached::print_line;
 
 /// Prints text for people on stdout. With `--json`, stdout gets only the line of JSON, and the text goes to stderr.
 pub(super) struct Screen {
@@ -23,7 +23,7 @@ impl Screen {
 
     /// Prints an event.
     pub fn note(&self, text: &str) {
-        let text = crate::cli::output::harmless(text);
+        let text = crate::output::harmless(text);
         print_line(if self.json { &STDERR } else { &STDOUT }, &text);
     }
 

@@ -9,9 +9,9 @@ use toml::Table;
 
 use super::OPERATOR;
 use super::settings::{Member, Settings, own_section};
-use crate::cli::access::authority::{Authority, Holder};
-use crate::cli::nodes::configuration::read_config;
-use crate::cli::{Failure, input, output};
+use crate::access::authority::{Authority, Holder};
+use crate::nodes::configuration::read_config;
+use crate::{Failure, input, output};
 
 /// The files of a host that are the same everywhere. The Debian package has these units too.
 const FIXED: [(&str, &str); 4] = [

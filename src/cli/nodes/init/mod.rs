@@ -6,13 +6,14 @@ mod settings;
 
 use std::path::{Path, PathBuf};
 
+use confman_plans::formats::shell_word;
+use confman_service::secrets::MasterKeys;
+
 use self::folder::{ClusterFolder, Credentials, Existing};
 use self::host::Host;
 use self::settings::{Member, Provider, Settings};
-use crate::cli::access::secrets;
-use crate::cli::{Failure, output};
-use crate::formats::shell_word;
-use crate::secrets::MasterKeys;
+use crate::access::secrets;
+use crate::{Failure, output};
 
 /// The name of the folder with the files that stay with the operator.
 const OPERATOR: &str = "operator";
@@ -22,7 +23,7 @@ pub(super) const INSTALLED_MASTER_KEYS: &str = "/etc/confman/master.key";
 
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
-pub(in crate::cli) struct Arguments {
+pub(crate) struct Arguments {
     /// The folder to write. Its name is the name of the cluster.
     #[arg(value_name = "DIR")]
     folder: PathBuf,
@@ -55,7 +56,7 @@ Examples:
   confman init prod --host a.example,b.example,c.example --issuer https://login.example.com --client-id confman
   confman init prod --add --host d.example";
 
-pub(in crate::cli) fn run(arguments: &Arguments) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &Arguments) -> Result<(), Failure> {
     let hosts = &arguments.host;
     if let Some((_, twice)) = hosts.iter().enumerate().find(|(place, host)| hosts[..*place].contains(host)) {
         return Err(Failure::invalid(format!("the host {twice} is named twice")));
@@ -186,8 +187,9 @@ fn first_steps(arguments: &Arguments, name: &str, nodes: &[Member]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use confman_service::secrets::MasterKey;
+
     use super::*;
-    use crate::secrets::MasterKey;
 
     #[test]
     fn a_folder_must_have_all_installed_master_keys() {

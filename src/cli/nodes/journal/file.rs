@@ -6,10 +6,10 @@ use std::io::{self, Read, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use crate::node::Journal;
-use crate::node::event_file::{CURRENT, PREVIOUS, decode, encode};
-use crate::real::output::EVENTS;
-use crate::wire::debug::DebugEvent;
+use confman_core::wire::debug::DebugEvent;
+use confman_real::output::EVENTS;
+use confman_server::node::Journal;
+use confman_server::node::event_file::{CURRENT, PREVIOUS, decode, encode};
 
 /// At this size, the current file replaces the previous one. It has about 2,500 events then.
 const BYTES_MAX: u64 = 256 << 10;
@@ -20,7 +20,7 @@ pub(super) fn save(event: &DebugEvent) {
 }
 
 /// Loads the earlier events, and saves all of this process. Call it when the node has accepted the directory as its own.
-pub(in crate::cli::nodes) fn keep_in(folder: &Path, journal: Journal) {
+pub(in crate::nodes) fn keep_in(folder: &Path, journal: Journal) {
     let folder = folder.to_owned();
     let mut unloaded = Some(journal);
     // The first line is the event of the start, which is already waiting.
@@ -31,7 +31,7 @@ pub(in crate::cli::nodes) fn keep_in(folder: &Path, journal: Journal) {
         append(&folder, line)
     };
     if let Err(error) = EVENTS.start(sink, |_| {}) {
-        crate::warn!(%error, "cannot save the events of this node");
+        tracing::warn!(%error, "cannot save the events of this node");
     }
 }
 

@@ -8,20 +8,20 @@
 //! | `file.rs` | keeps the events for the next process |
 
 mod file;
-pub(in crate::cli) mod redaction;
+pub(crate) mod redaction;
 mod warnings;
 
 use std::collections::BTreeMap;
 use std::panic;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use confman_core::base::WallTime;
+use confman_core::config::{Loaded, SETTINGS};
+use confman_server::node::Journal;
 use serde_json::{Value, json};
 
 pub(super) use self::file::keep_in;
 pub(super) use self::warnings::WarningLayer;
-use crate::base::WallTime;
-use crate::config::{Loaded, SETTINGS};
-use crate::node::Journal;
 
 /// Begins the journal of this process.
 pub(super) fn begin(loaded: &Loaded) -> Journal {
@@ -51,7 +51,7 @@ pub(super) fn stopped(journal: &Journal) {
 }
 
 /// The time of this machine's clock.
-pub(in crate::cli) fn now() -> WallTime {
+pub(crate) fn now() -> WallTime {
     WallTime(0).after(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
 }
 

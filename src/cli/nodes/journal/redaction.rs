@@ -24,7 +24,7 @@ pub(super) fn with_bare_urls(text: &str) -> String {
 }
 
 /// Redacts a sentence that a node has written.
-pub(in crate::cli) fn redacted(text: &str) -> String {
+pub(crate) fn redacted(text: &str) -> String {
     let text = SENSITIVE.replace_all(text, format!("${{1}}{OMITTED}"));
     with_bare_urls(&text).chars().take(CHARS_MAX).collect()
 }

@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use confman_core::wire::debug::DebugWarning;
+use confman_server::node::Journal;
 use serde_json::{Value, json};
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber, span};
@@ -14,29 +16,27 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::now;
 use super::redaction::{OMITTED, redacted};
-use crate::node::Journal;
-use crate::wire::debug::DebugWarning;
 
 /// The module that logs fatal errors.
-const LIFELINE: &str = "confman::real::lifeline";
+const LIFELINE: &str = "confman_real::lifeline";
 
 /// The modules whose errors are about disks and other nodes. Others can quote settings, clients or foreign servers.
 const KEPT_MODULES: &[&str] = &[
-    "confman::apply",
-    "confman::audit",
-    "confman::log",
-    "confman::node::addresses",
-    "confman::node::bootstrap",
-    "confman::node::groups",
-    "confman::node::guard",
-    "confman::node::served",
-    "confman::node::shredder",
-    "confman::peer",
-    "confman::raft",
-    "confman::real::http",
-    "confman::real::net",
-    "confman::real::stores",
-    "confman::watch",
+    "confman_storage::apply",
+    "confman_storage::audit",
+    "confman_storage::log",
+    "confman_server::node::addresses",
+    "confman_server::node::bootstrap",
+    "confman_server::node::groups",
+    "confman_server::node::guard",
+    "confman_server::node::served",
+    "confman_server::node::shredder",
+    "confman_consensus::peer",
+    "confman_consensus::raft",
+    "confman_real::http",
+    "confman_real::net",
+    "confman_real::stores",
+    "confman_storage::watch",
     LIFELINE,
 ];
 
@@ -44,7 +44,7 @@ const KEPT_MODULES: &[&str] = &[
 const KEPT_FIELDS: &[&str] =
     &["action", "change", "group", "hook", "message", "method", "path", "ports", "problem", "revision", "settings"];
 
-pub(in crate::cli::nodes) struct WarningLayer(pub Journal);
+pub(in crate::nodes) struct WarningLayer(pub Journal);
 
 /// The Raft group of a span.
 struct Group(Value);
@@ -89,7 +89,7 @@ struct Fields {
 
 impl Fields {
     fn keeps(&self, field: &str) -> bool {
-        if !self.module.starts_with("confman::") {
+        if !self.module.starts_with("confman_") {
             // A library may print rows or log entries. Its module and line identify the message.
             return field == "log.target";
         }

@@ -1,10 +1,11 @@
 //! The warnings of the steps of a change that write entries.
 
+use confman_client::Client;
+use confman_core::wire::{ChangeRequest, ChangeState, PlanNote};
+use confman_plans::plan::{self, Pace, Revert, Secrets, Wish, kind};
+
 use super::fetch;
-use crate::cli::{Failure, UNAVAILABLE};
-use crate::client::Client;
-use crate::plan::{self, Pace, Revert, Secrets, Wish, kind};
-use crate::wire::{ChangeRequest, ChangeState, PlanNote};
+use crate::{Failure, UNAVAILABLE};
 
 /// If the node could not check all of a draft, the command reads the entries and checks them itself.
 pub(super) async fn checked(client: &Client, mut change: ChangeRequest) -> Result<ChangeRequest, Failure> {

@@ -10,13 +10,13 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
+use confman_core::wire::{ChangeDiff, Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
+use confman_real::temporary_folder;
 use serde::Serialize;
 use tempfile::TempDir;
 
-use crate::cli::connection::variable;
-use crate::cli::{Failure, input, output};
-use crate::real::temporary_folder;
-use crate::wire::{ChangeDiff, Compare, Entry, Labels, SetRequest, TxnOp, TxnRequest, ValueType};
+use crate::connection::variable;
+use crate::{Failure, input, output};
 
 const FORMAT: &str = r#"# Each line is one entry: namespace, key, type, the value as a JSON string, and optional labels.
 #   payments db.url string "postgres://db-1/payments" {"env":"prod"}
@@ -350,7 +350,7 @@ mod tests {
             namespace: "n".to_owned(),
             key: "k".to_owned(),
             base: Some(entry("k", "old", "1:1").into()),
-            proposed: Some(crate::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
+            proposed: Some(confman_core::wire::Proposed { value: Some("mine".to_owned()), ..Default::default() }),
             stale: true,
             ..ChangeDiff::default()
         };

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use confman_client::{Client, Error};
+use confman_core::wire::{ChangeRequest, ChangeState, Instance, InstanceStatus, ReportingInstances};
+
 use super::text;
-use crate::cli::Failure;
-use crate::cli::applications::instances::{rejection, restart_keys};
-use crate::cli::output::{self, count, one_line};
-use crate::cli::review::stages;
-use crate::client::{Client, Error};
-use crate::wire::{ChangeRequest, ChangeState, Instance, InstanceStatus, ReportingInstances};
+use crate::Failure;
+use crate::applications::instances::{rejection, restart_keys};
+use crate::output::{self, count, one_line};
+use crate::review::stages;
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// A list of thousands of canaries is much work for the nodes.
@@ -24,7 +25,7 @@ const NAMED_MAX: usize = 10;
 const LATE_AFTER_MS: u64 = 10_000;
 
 /// The stages of a draft, who reports, and what the rollout would not see. Empty if it has no stages.
-pub(in crate::cli::review) async fn forecast(client: &Client, draft: &ChangeRequest) -> Result<Vec<String>, Failure> {
+pub(in crate::review) async fn forecast(client: &Client, draft: &ChangeRequest) -> Result<Vec<String>, Failure> {
     let Some(plan) = &draft.rollout else { return Ok(Vec::new()) };
     let ReportingInstances { names, processes, principals, mut warnings, .. } =
         client.canaries(&draft.id).await?.reporting.unwrap_or_default();
@@ -51,15 +52,12 @@ async fn other_principals(client: &Client, draft: &ChangeRequest, allowed: &[Str
 }
 
 /// Prints the stages of a change, and the canaries that drop out, while it is scheduled. Returns its last state.
-pub(in crate::cli::review) async fn until_ended(
-    client: &Client,
-    change: ChangeRequest,
-) -> Result<ChangeRequest, Failure> {
+pub(in crate::review) async fn until_ended(client: &Client, change: ChangeRequest) -> Result<ChangeRequest, Failure> {
     until(client, change, |_| false).await
 }
 
 /// Like [`until_ended`], and also ends at the first state that `is_last` accepts.
-pub(in crate::cli::review) async fn until(
+pub(in crate::review) async fn until(
     client: &Client,
     mut change: ChangeRequest,
     is_last: impl Fn(&ChangeRequest) -> bool,
@@ -90,7 +88,7 @@ pub(in crate::cli::review) async fn until(
 }
 
 /// Reads a change after a pause. Waits while the cluster is unavailable.
-pub(in crate::cli::review) async fn next_state(client: &Client, id: &str) -> Result<Option<ChangeRequest>, Failure> {
+pub(in crate::review) async fn next_state(client: &Client, id: &str) -> Result<Option<ChangeRequest>, Failure> {
     let mut is_told = false;
     loop {
         tokio::time::sleep(PAUSE).await;
@@ -104,7 +102,7 @@ pub(in crate::cli::review) async fn next_state(client: &Client, id: &str) -> Res
 }
 
 /// The failure for a change that is neither published nor on its way.
-pub(in crate::cli::review) fn failure(change: &ChangeRequest) -> Failure {
+pub(in crate::review) fn failure(change: &ChangeRequest) -> Failure {
     let article = if change.state == ChangeState::Draft { "a " } else { "" };
     let why = change.notice.as_ref().map(|notice| format!(": {}", one_line(notice))).unwrap_or_default();
     Failure::failed(format!("change {} is {article}{}{why}", change.id, change.state.as_str()))
@@ -151,7 +149,7 @@ fn restart_request(canaries: &[Instance]) -> Option<String> {
 }
 
 /// The canaries of the current or last rollout. A command works without them.
-pub(in crate::cli::review) async fn canaries(client: &Client, change: &ChangeRequest) -> Vec<Instance> {
+pub(in crate::review) async fn canaries(client: &Client, change: &ChangeRequest) -> Vec<Instance> {
     if change.progress.is_none() && change.last_progress.is_none() {
         return Vec::new();
     }

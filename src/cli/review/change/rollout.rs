@@ -1,11 +1,12 @@
 //! `confman change publish`, `follow`, `advance` and `abort`.
 
+use confman_client::{ChangeAction, Client};
+use confman_core::wire::{ChangeRequest, ChangeState};
+
 use super::{Decision, checks, fetch, follow, text};
-use crate::cli::bulk::plan::consent::{Asking, WarningOptions};
-use crate::cli::connection::{ConnectionOptions, Format, WriteOptions};
-use crate::cli::{Failure, UNAVAILABLE, output};
-use crate::client::{ChangeAction, Client};
-use crate::wire::{ChangeRequest, ChangeState};
+use crate::bulk::plan::consent::{Asking, WarningOptions};
+use crate::connection::{ConnectionOptions, Format, WriteOptions};
+use crate::{Failure, UNAVAILABLE, output};
 
 #[derive(clap::Args)]
 pub(super) struct Publish {

@@ -1,13 +1,15 @@
 //! A change as text for people.
 
+use confman_client::Client;
+use confman_core::wire::{
+    ChangeDiff, ChangeRequest, ChangeState, FullEntry, InheritedValue, Instance, Labels, ValueType,
+};
+
 use super::follow;
-use crate::cli::bulk::plan::notes::{self, Files};
-use crate::cli::output::count;
-use crate::cli::review::stages;
-use crate::cli::terminal::diff;
-use crate::cli::terminal::names;
-use crate::client::Client;
-use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, FullEntry, InheritedValue, Instance, Labels, ValueType};
+use crate::bulk::plan::notes::{self, Files};
+use crate::output::count;
+use crate::review::stages;
+use crate::terminal::{diff, names};
 
 /// The number of descendants that an entry names. The JSON has more.
 const REACHED_NAMED_MAX: usize = 10;
@@ -42,7 +44,7 @@ fn waits_for(change: &ChangeRequest) -> Option<String> {
 }
 
 /// The line that reports a step.
-pub(in crate::cli) fn result(did: &str, change: &ChangeRequest) -> String {
+pub(crate) fn result(did: &str, change: &ChangeRequest) -> String {
     let mut facts = Vec::new();
     let mut add = |words: &str, value: &Option<String>| facts.extend(value.iter().map(|it| format!("{words} {it}")));
     match change.state {

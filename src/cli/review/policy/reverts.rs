@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::cli::Failure;
-use crate::client::Client;
-use crate::model::Content;
-use crate::plan::is_within;
-use crate::schema::{Budget, Schemas};
-use crate::wire::{ChangeDiff, ChangeState};
+use confman_client::Client;
+use confman_core::model::Content;
+use confman_core::wire::{ChangeDiff, ChangeState};
+use confman_plans::plan::is_within;
+use confman_plans::schema::{Budget, Schemas};
+
+use crate::Failure;
 
 /// Fails if one of these new schemas of a policy refuses a plain value that a revert would restore.
 pub(super) async fn check(

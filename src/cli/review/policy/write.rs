@@ -2,18 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::JSON_NODES_MAX;
+use confman_core::wire::{Policy, Rollout, SetPolicyRequest};
+use confman_plans::formats::json::count_nodes;
+use confman_plans::schema::Schemas;
 use serde_json::Value;
 
 use super::{HEADING, not_found, reverts, row, warn};
-use crate::base::limits::JSON_NODES_MAX;
-use crate::cli::Failure;
-use crate::cli::connection::ConnectionOptions;
-use crate::cli::review::stages::RolloutOptions;
-use crate::cli::terminal::input::InputOptions;
-use crate::cli::terminal::output::{self, Screen};
-use crate::formats::json::count_nodes;
-use crate::schema::Schemas;
-use crate::wire::{Policy, Rollout, SetPolicyRequest};
+use crate::Failure;
+use crate::connection::ConnectionOptions;
+use crate::review::stages::RolloutOptions;
+use crate::terminal::input::InputOptions;
+use crate::terminal::output::{self, Screen};
 
 const UPDATE_ADVICE: &str = "`confman policy update` keeps all that you do not name";
 

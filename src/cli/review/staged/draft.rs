@@ -1,10 +1,11 @@
 //! The change of a staged write. A job that repeats continues its earlier change, or replaces it.
 
-use crate::base::sha256;
-use crate::cli::review::change;
-use crate::cli::{Failure, output};
-use crate::client::{ChangeAction, Client};
-use crate::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, Slug, TxnOp, TxnRequest};
+use confman_client::{ChangeAction, Client};
+use confman_core::base::sha256;
+use confman_core::wire::{ChangeDiff, ChangeRequest, ChangeState, DraftRequest, Slug, TxnOp, TxnRequest};
+
+use crate::review::change;
+use crate::{Failure, output};
 
 /// The reason of such a change begins with this.
 const MARK: &str = "[staged]";

@@ -1,8 +1,9 @@
 //! The repair of a single secret, by a rollback. Unlike a draft, that also works for an old plain value.
 
+use confman_client::{Client, Error, RolledBack};
+use confman_core::wire::{Restore, TxnAnswer, TxnOutcome, TxnResult};
+
 use super::unless_required;
-use crate::client::{Client, Error, RolledBack};
-use crate::wire::{Restore, TxnAnswer, TxnOutcome, TxnResult};
 
 /// `None` if the cluster does not take it for a repair.
 pub(super) async fn repair(client: &Client, secret: &Restore) -> Result<Option<TxnAnswer>, Error> {

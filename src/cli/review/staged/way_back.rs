@@ -1,13 +1,14 @@
 //! A change that brings back earlier values. It skips the stages if the cluster accepts it as a repair.
 
-use super::{StagedWrite, draft, publish, secret};
-use crate::cli::review::change;
-use crate::cli::{Failure, output};
-use crate::client::{ChangeAction, Client, Error};
-use crate::plan::Plan;
-use crate::wire::{ChangeRequest, DraftRequest, Restore, TxnAnswer, TxnRequest};
+use confman_client::{ChangeAction, Client, Error};
+use confman_core::wire::{ChangeRequest, DraftRequest, Restore, TxnAnswer, TxnRequest};
+use confman_plans::plan::Plan;
 
-pub(in crate::cli) struct WayBack {
+use super::{StagedWrite, draft, publish, secret};
+use crate::review::change;
+use crate::{Failure, output};
+
+pub(crate) struct WayBack {
     pub txn: TxnRequest,
     /// The operations of `txn` that restore a secret. The cluster cannot compare secrets, so it needs their revisions.
     pub secrets: Vec<Restore>,
@@ -66,10 +67,7 @@ impl WayBack {
 }
 
 /// Publishes a draft at once if it is a repair, and otherwise in its stages.
-pub(in crate::cli) async fn repair_or_roll_out(
-    client: &Client,
-    draft: ChangeRequest,
-) -> Result<ChangeRequest, Failure> {
+pub(crate) async fn repair_or_roll_out(client: &Client, draft: ChangeRequest) -> Result<ChangeRequest, Failure> {
     let repair = ChangeAction::PublishWithoutRollout { digest: draft.digest.clone() };
     match client.act_on_change(&draft.id, repair).await {
         Err(error) if matches!(&error, Error::Refused(refusal) if refusal.status == 403) => {
@@ -81,7 +79,7 @@ pub(in crate::cli) async fn repair_or_roll_out(
 }
 
 /// Says why the cluster has refused a repair, and who could skip the stages.
-pub(in crate::cli) fn tell_why_staged(error: &Error) {
+pub(crate) fn tell_why_staged(error: &Error) {
     let Error::Refused(refusal) = error else { return };
     let member = refusal.problem.as_ref().and_then(|problem| problem.members.get("noRepair"));
     let why = match member.and_then(|member| member["message"].as_str()) {

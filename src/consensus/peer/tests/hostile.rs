@@ -1,6 +1,6 @@
 //! Nodes that violate the protocol.
 
-use crate::host::Link;
+use confman_core::host::Link;
 
 use super::*;
 

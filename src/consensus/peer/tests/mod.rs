@@ -11,13 +11,12 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-
+use confman_core::base::{GroupId, Monotonic, NodeId, StorageId};
+use confman_core::config::Secret;
+use confman_core::host::BoxFuture;
 use world::{World, storage_of};
 
 use super::*;
-use crate::base::{GroupId, Monotonic, NodeId, StorageId};
-use crate::config::Secret;
-use crate::host::BoxFuture;
 
 /// Admits the nodes 1 to 9 with their storage ids, except those in `shuts_out`.
 #[derive(Default)]

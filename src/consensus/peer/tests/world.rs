@@ -10,11 +10,10 @@ use std::task::{Context, Poll, Wake, Waker};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{Monotonic, NodeId, StorageId, WallTime};
+use confman_core::host::*;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::{mpsc, oneshot};
-
-use crate::base::{Monotonic, NodeId, StorageId, WallTime};
-use crate::host::*;
 
 /// The executor, the clock and the network. Cheap to clone.
 #[derive(Clone)]
@@ -133,7 +132,7 @@ impl World {
         Host {
             clock: Arc::new(self.clone()),
             spawn: Arc::new(self.clone()),
-            workers: Arc::new(crate::host::fake::AtOnce),
+            workers: Arc::new(confman_core::host::fake::AtOnce),
             entropy: Arc::new(self.clone()),
             files: here.clone(),
             stores: here.clone(),

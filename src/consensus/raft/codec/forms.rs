@@ -8,6 +8,8 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{Level, LogId, NodeId};
+use confman_core::model::Command;
 use openraft::entry::RaftEntry as _;
 use openraft::raft::{
     AppendEntriesRequest, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
@@ -16,8 +18,6 @@ use openraft::{AsyncRuntime, EntryPayload};
 use serde::{Deserialize, Serialize};
 
 use super::{Coded, Plain, read, write};
-use crate::base::{Level, LogId, NodeId};
-use crate::model::Command;
 use crate::raft::health::Health;
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
@@ -346,8 +346,9 @@ impl<R: AsyncRuntime> Coded for TransferLeaderResponse<Types<R>> {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
-    use crate::base::pins::Pins;
     use crate::raft::probe::ProbeResponse;
 
     #[test]

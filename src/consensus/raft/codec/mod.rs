@@ -10,14 +10,14 @@ mod tests;
 use std::io;
 
 use bytes::Bytes;
+use confman_core::base::{Level, encode_versioned};
+use confman_storage::log::LogEntry;
 use openraft::EntryPayload;
 use openraft::entry::RaftEntry as _;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::types::{Payload, RaftEntry, log_id_of, raft_log_id};
-use crate::base::{Level, encode_versioned};
-use crate::log::LogEntry;
 
 /// The version at [`Level::FIRST`]. Each level increases it by one.
 const FIRST_VERSION: u8 = 3;

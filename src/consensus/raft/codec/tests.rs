@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::{LogId, NodeId, RequestId, StorageId, WallTime};
+use confman_core::model::{Command, Content, Key, Namespace, Op, ValueType};
 use openraft::raft::TransferLeaderError;
 use openraft_rt_tokio::TokioRuntime;
 
 use super::*;
-use crate::base::{LogId, NodeId, RequestId, StorageId, WallTime};
-use crate::model::{Command, Content, Key, Namespace, Op, ValueType};
 use crate::raft::network::{ChunkResponse, SnapshotChunk};
 use crate::raft::read_index::{ReadIndexRequest, ReadIndexResponse};
 use crate::raft::status::Member;

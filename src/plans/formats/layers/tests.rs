@@ -1,11 +1,11 @@
 use std::collections::BTreeMap;
 
+use confman_core::wire::ValueType;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
 use crate::formats::{Destination, Source, read};
-use crate::wire::ValueType;
 
 /// The file of a namespace whose ancestors have the earlier layers.
 fn file(layout: &Layout, layers: Vec<Vec<Entry>>) -> String {

@@ -7,16 +7,17 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use confman_core::base::limits::DESCRIPTION_BYTES_MAX;
+use confman_core::model;
+use confman_core::syntax::tree::{Kind, Member, Node};
+use confman_core::wire::{Labels, Settings, ValueType, check_names};
+
 #[cfg(feature = "program")]
 pub use self::write::line;
 #[cfg(feature = "program")]
 pub use self::write::{value, write};
 use super::document::{Notation, Walk};
 use super::{Budget, Destination, Dialect, Leaf, Parsed, Problems, Remedy, Source, Unreadable};
-use crate::base::limits::DESCRIPTION_BYTES_MAX;
-use crate::model;
-use crate::syntax::tree::{Kind, Member, Node};
-use crate::wire::{Labels, Settings, ValueType, check_names};
 
 /// The value of the key `confman`.
 const MARKER: &str = "namespace/v1";

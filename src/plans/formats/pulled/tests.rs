@@ -1,11 +1,11 @@
+use confman_core::syntax::json::quoted;
+use confman_core::wire::Entry;
 use expect_test::expect;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
 use crate::formats::{Line, read};
-use crate::syntax::json::quoted;
-use crate::wire::Entry;
 
 fn parse(text: &str) -> Parsed {
     read(None, text, None, &Destination::namespace("n")).unwrap_or_else(|why| panic!("{why:?}\n{text}"))

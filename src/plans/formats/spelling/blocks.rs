@@ -1,10 +1,11 @@
 //! Lists and mappings of YAML with scalars that must stay without quotes. Those are not safe in brackets, so each item
 //! gets a line.
 
+use confman_core::syntax::tree::{Kind, Node};
+use confman_core::syntax::write;
+
 use super::is_changed_by_quotes;
 use crate::formats::{dialect, erb};
-use crate::syntax::tree::{Kind, Node};
-use crate::syntax::write;
 
 /// A deeper value stays on one line, because indentation would multiply its size.
 const LEVELS_MAX: usize = 8;

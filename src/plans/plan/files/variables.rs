@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::wire::{NewValue, PlanNote, Variables};
+
 use super::{File, FileOptions, changing_meaning};
 use crate::formats::{Line, Source};
 use crate::plan::credentials::strong_evidence;
 use crate::plan::state::State;
 use crate::plan::{Step, kind};
-use crate::wire::{NewValue, PlanNote, Variables};
 
 impl File {
     /// Gives a variable the key of the entry that it comes from, like `db.port` for `DB_PORT`.

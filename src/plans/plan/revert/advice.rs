@@ -1,6 +1,6 @@
 //! What to run for the events that no plan takes back.
 
-use crate::wire::AuditEvent;
+use confman_core::wire::AuditEvent;
 
 pub(super) fn for_event(event: &AuditEvent, within: Option<&str>) -> String {
     let place = within.map(|top| format!(" in {top}")).unwrap_or_default();

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogId;
+use confman_core::wire::{AuditEvent, Entry, PlanNote};
+
 use super::{Revert, general_note, writes_entry};
-use crate::base::LogId;
 use crate::plan::make::Source;
 use crate::plan::nesting::Nesting;
 use crate::plan::state::{State, Stored};
 use crate::plan::{Step, Wanted, kind, note, wishes};
-use crate::wire::{AuditEvent, Entry, PlanNote};
 
 /// What the revisions did, by namespace and key.
 #[derive(Default)]

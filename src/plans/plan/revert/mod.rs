@@ -13,12 +13,13 @@ mod settings;
 
 use std::collections::BTreeSet;
 
+use confman_core::base::LogId;
+use confman_core::wire::AuditEvent;
+
 use self::entries::Writes;
 use super::make::{Source, Unplanned, list, load};
 use super::state::State;
 use super::{Wanted, general_note, is_within, kind};
-use crate::base::LogId;
-use crate::wire::AuditEvent;
 
 /// The revisions to take back.
 #[derive(Clone, Debug, Default)]

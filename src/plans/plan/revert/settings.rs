@@ -2,11 +2,12 @@
 //!
 //! An event has the new parents as its detail if they changed. Of descriptions and owners it has only a digest.
 
+use confman_core::wire::{AuditEvent, Settings};
+
 use super::{Revert, advice, general_note};
 use crate::plan::make::{Source, find, load};
 use crate::plan::state::State;
 use crate::plan::{Wanted, kind, note};
-use crate::wire::{AuditEvent, Settings};
 
 /// Takes back a revision that wrote no entry. `event` is its first one.
 pub(super) async fn take_back<S: Source>(

@@ -1,7 +1,8 @@
 //! Warnings, rights and transactions, case by case.
 
+use confman_core::wire::{PlanEdit, Quota};
+
 use super::*;
-use crate::wire::{PlanEdit, Quota};
 
 fn import(namespace: &str, text: &str, secret_keys: &[&str]) -> Wish {
     let secret_keys = secret_keys.iter().map(|pattern| (*pattern).to_owned()).collect();

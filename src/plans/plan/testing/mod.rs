@@ -13,11 +13,11 @@ mod way_back;
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogId;
+use confman_core::wire::{Labels, PlanPromotion, TxnOp, ValueType};
 use futures_util::FutureExt;
 
 use super::*;
-use crate::base::LogId;
-use crate::wire::{Labels, PlanPromotion, TxnOp, ValueType};
 
 #[derive(Clone, Debug, Default)]
 pub struct Model {

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::{PlanEdit, PlanRollback};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
 use super::*;
 use crate::formats::pulled;
-use crate::wire::{PlanEdit, PlanRollback};
 
 /// A namespace inherits only from earlier ones, which are not the first in byte order.
 const NAMESPACES: [&str; 4] = ["m", "z", "a", "n"];

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::wire::{PlanEdit, PlanNote};
 use proptest::collection::{btree_map, vec};
 use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 
 use super::*;
 use crate::plan::{Excerpt, Secrets, check, kind};
-use crate::wire::{PlanEdit, PlanNote};
 
 const NAMESPACES: [&str; 4] = ["m", "z", "a", "n"];
 const KEYS: [&str; 4] = ["a", "A", "b", "c:d"];

@@ -1,10 +1,11 @@
 //! What an import says about the way back of its file, and what comes back.
 
+use confman_core::wire::Variables;
+
 use super::*;
 use crate::formats::ini_writer;
 use crate::formats::layout::Layout;
 use crate::formats::way_back::Writer;
-use crate::wire::Variables;
 
 fn options(namespace: &str, name: &str) -> FileOptions {
     FileOptions { name: Some(name.into()), namespace: Some(namespace.to_owned()), ..FileOptions::default() }

@@ -8,6 +8,9 @@ mod write;
 
 use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use confman_core::model::Entry;
+use confman_core::wire::Slug;
+use confman_service::api::Readiness;
 use serde_json::json;
 
 pub(super) use self::spring_watch::SpringWatches;
@@ -16,9 +19,6 @@ use super::response::answer::OwnBody;
 use super::response::problem::Problem;
 use super::response::shape;
 use super::{HttpState, swagger};
-use crate::api::Readiness;
-use crate::model::Entry;
-use crate::wire::Slug;
 
 const TOKEN: HeaderName = HeaderName::from_static("x-consul-token");
 /// The label that holds `Flags`.

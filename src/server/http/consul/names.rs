@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::api::Scope;
-use crate::formats::consul_names::{ROOT, beginnings, root};
-pub(super) use crate::formats::consul_names::{entry_of, name_of};
-use crate::model::{Grants, Namespace, Role};
+use confman_core::model::{Grants, Namespace, Role};
+use confman_plans::formats::consul_names::{ROOT, beginnings, root};
+pub(super) use confman_plans::formats::consul_names::{entry_of, name_of};
+use confman_service::api::Scope;
 
 /// All readable entries whose names begin with `prefix`, and perhaps a few others. `None` if the grants allow none.
 pub(super) fn below(prefix: &str, grants: &Arc<Grants>) -> Option<Scope> {
@@ -39,10 +39,10 @@ pub(super) fn is_tried_by_spring(folder: &str, grants: &Grants) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::model::Key;
     use proptest::prelude::*;
 
     use super::*;
-    use crate::model::Key;
 
     #[test]
     fn the_last_segment_is_the_key() {

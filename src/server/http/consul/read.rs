@@ -9,15 +9,17 @@ use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{JsonValue, Monotonic};
+use confman_core::host::AnyVisitor;
+use confman_core::model::{Entry, Namespace};
+use confman_core::wire::Slug;
+use confman_service::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree};
 use futures_util::future::{Either, select};
 use serde::Serialize;
 
 use super::spring_watch::{self, Siblings};
 use super::{flags_of, name_in, names, number, plain_text, slashes};
-use crate::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree};
-use crate::base::limits::limits;
-use crate::base::{JsonValue, Monotonic};
-use crate::host::AnyVisitor;
 use crate::http::HttpState;
 use crate::http::protocol::{Visit, reveal};
 use crate::http::response::answer::{Context, OwnBody};
@@ -25,8 +27,6 @@ use crate::http::response::cache::{self, Vacancy};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
 use crate::http::rest::watch;
-use crate::model::{Entry, Namespace};
-use crate::wire::Slug;
 
 limits! {
     /// How long a blocking query waits by default, and at most, as in Consul.

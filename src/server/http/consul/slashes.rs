@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use confman_service::api::{Detail, Reader, Scope};
+
 use super::read::{named, scope_of};
-use crate::api::{Detail, Reader, Scope};
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
 

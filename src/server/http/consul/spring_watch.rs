@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
+use confman_core::model::Namespace;
+use confman_service::api::{Detail, Reader, Scope, Tree};
+
 use super::names;
-use crate::api::{Detail, Reader, Scope, Tree};
-use crate::base::Monotonic;
-use crate::base::limits::limits;
 use crate::http::HttpState;
-use crate::model::Namespace;
 
 limits! {
     /// How long waits are short after a change. It covers a round of Spring, and its pause of a second.

@@ -5,11 +5,13 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
+use confman_core::wire::{NewValue, Slug, ValueType};
+use confman_service::api::{Caller, Detail, OnFollower, Reader, Scope, Submission};
 
 use super::read::{Named, below, named};
 use super::{FLAGS, name_in, names, number, slashes};
-use crate::api::{Caller, Detail, OnFollower, Reader, Scope, Submission};
-use crate::base::limits::TXN_OPS_MAX;
 use crate::http::HttpState;
 use crate::http::protocol::Visit;
 use crate::http::request::auth::Authorize;
@@ -19,8 +21,6 @@ use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::http::rest::config;
-use crate::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
-use crate::wire::{NewValue, Slug, ValueType};
 
 struct Writer {
     state: HttpState,

@@ -1,8 +1,9 @@
 //! Generates `src/docs/errors.md` from the table of slugs. The member `docs` of a problem links to its entry.
 
+use confman_core::wire::Slug;
+use confman_core::wire::problem::ROLLOUT_REQUIRED;
+
 use super::problems::STAGES_REQUIRED;
-use crate::wire::Slug;
-use crate::wire::problem::ROLLOUT_REQUIRED;
 
 const HEAD: &str = "\
 # Errors

@@ -3,12 +3,12 @@
 //! A member has the same schema in all types: `revision` is always a version token, for example. The types in `wire/`
 //! therefore do not repeat it.
 
+use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
+use confman_core::model::UNPRINTABLE;
+use confman_core::wire::FullEntry;
 use serde_json::{Map, Value, json};
 
-use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX, VALUE_BYTES_MAX};
 use crate::http::request::consistency;
-use crate::model::UNPRINTABLE;
-use crate::wire::FullEntry;
 
 /// The `format` of a version token. There is no pattern, because tokens are opaque to clients and may look different
 /// in a later release.
@@ -224,12 +224,12 @@ fn key() -> Value {
 mod tests {
     use axum::http::header::IF_MATCH;
     use axum::http::{HeaderMap, HeaderValue};
+    use confman_core::base::LogId;
+    use confman_core::model::Key;
 
     use super::*;
-    use crate::base::LogId;
     use crate::http::openapi::testing::validator;
     use crate::http::request::conditional::of_write;
-    use crate::model::Key;
 
     /// All texts of up to `length` characters from this alphabet.
     fn texts(alphabet: &str, length: usize) -> Vec<String> {
@@ -260,7 +260,7 @@ mod tests {
     fn a_form_is_what_is_taken() {
         same(key(), &texts("a./ ", 5), |text| Key::parse(text).is_ok());
         same(version(), &texts("05:", 4), |text| text.parse::<LogId>().is_ok());
-        same(duration(), &texts("1ms.", 4), |text| crate::config::parse_duration(text).is_some());
+        same(duration(), &texts("1ms.", 4), |text| confman_core::config::parse_duration(text).is_some());
         let header = |text: &str| HeaderMap::from_iter([(IF_MATCH, HeaderValue::from_str(text).expect("ASCII"))]);
         same(etags("*"), &texts("\"*, a", 6), |text| of_write(&header(text)).is_ok());
         same(etags("*"), &texts("W/\",", 6), |text| of_write(&header(text)).is_ok());

@@ -16,6 +16,7 @@ use std::sync::LazyLock;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_service::api::Caller;
 use serde_json::{Map, Value, json};
 
 use self::problems::problems_of;
@@ -27,7 +28,6 @@ use super::request::{conditional, session};
 use super::response::problem::Problem;
 use super::response::{answer, shape, stale};
 use super::routes::{GROUPS, Group, endpoints};
-use crate::api::Caller;
 
 pub(super) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "getOpenApi",

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::wire::problem::ROLLOUT_REQUIRED;
+use confman_core::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 use serde_json::{Map, Value, json};
 
 use super::forms::reference;
@@ -11,8 +13,6 @@ use crate::http::request::session;
 use crate::http::response::problem::LOCATION;
 use crate::http::response::shape::VERSION;
 use crate::http::response::stale;
-use crate::wire::problem::ROLLOUT_REQUIRED;
-use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
 /// The status of a request that arrived too slowly. The server itself sends it, as a problem of type
 /// `invalid-request`.

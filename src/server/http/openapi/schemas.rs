@@ -4,6 +4,8 @@
 //! Also, utoipa does not distinguish what a request may omit from what a response always has, and its schemas of enums
 //! accept unknown members that serde refuses.
 
+use confman_core::wire::problem::ROLLOUT_REQUIRED;
+use confman_core::wire::{FailedCompare, Rollout, Slug, TYPE_BASE, Violation};
 use schemars::generate::SchemaSettings;
 use schemars::transform::RecursiveTransform;
 use schemars::{Schema, SchemaGenerator};
@@ -12,8 +14,6 @@ use serde_json::{Map, Value, json};
 use super::forms::{self, Form, reference};
 use crate::http::endpoint::Media;
 use crate::http::routes::endpoints;
-use crate::wire::problem::ROLLOUT_REQUIRED;
-use crate::wire::{FailedCompare, Rollout, Slug, TYPE_BASE, Violation};
 
 /// All schemas by name, and the generator of references to them.
 pub(super) struct Schemas {

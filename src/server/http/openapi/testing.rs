@@ -3,11 +3,11 @@
 use std::sync::LazyLock;
 
 use axum::http::{HeaderMap, StatusCode};
+use confman_core::base::LogId;
 use jsonschema::Validator;
 use serde_json::{Map, Value, json};
 
 use super::{answer, document, forms};
-use crate::base::LogId;
 use crate::http::endpoint::Endpoint;
 use crate::http::request::path;
 
@@ -85,8 +85,8 @@ pub fn contradiction(line: &str, sent: &Sent<'_>, came: &Came<'_>) -> Option<Str
 
 /// A response documents its problems with an example of each.
 fn problem(response: &Value, came: &Came<'_>) -> Option<String> {
-    let examples = response["content"][crate::wire::PROBLEM_CONTENT_TYPE]["examples"].as_object()?;
-    let slug = serde_json::from_str::<crate::wire::Problem>(came.body).ok()?.slug()?;
+    let examples = response["content"][confman_core::wire::PROBLEM_CONTENT_TYPE]["examples"].as_object()?;
+    let slug = serde_json::from_str::<confman_core::wire::Problem>(came.body).ok()?.slug()?;
     (!examples.contains_key(slug.as_str())).then(|| format!("{slug} is not documented: {}", came.body))
 }
 

@@ -1,8 +1,9 @@
 use std::collections::BTreeSet;
 
+use confman_core::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
+
 use super::testing::{GENERATED, invalid};
 use super::*;
-use crate::wire::{self, PROBLEM_CONTENT_TYPE, Slug};
 
 /// Every operation of a document, with its method and path.
 fn operations(document: &Value) -> impl Iterator<Item = (String, &Value)> {

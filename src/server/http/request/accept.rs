@@ -1,9 +1,9 @@
 //! Content negotiation: the media type of a response (RFC 9110, section 12.5.1).
 
 use axum::http::{HeaderMap, header};
+use confman_core::wire::Slug;
 
 use crate::http::response::problem::Problem;
-use crate::wire::Slug;
 
 /// Returns the offer that the client prefers, or the first one if there is a tie. Fails if the client accepts none.
 pub(crate) fn choose<'a>(headers: &HeaderMap, offers: &[&'a str]) -> Result<&'a str, Problem> {

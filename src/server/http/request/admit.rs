@@ -7,17 +7,16 @@ use axum::extract::{RawPathParams, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, header};
 use axum::response::{IntoResponse, Response};
+use confman_core::base::{GroupId, NodeId};
+use confman_core::host::{AnyVisitor, CertificateExpiry};
+use confman_core::model::{InvalidName, Key, Namespace, Role};
+use confman_service::api::{Audience, Caller, Client, Credentials, Reader, Wanted};
 
-use super::auth;
 use super::consistency::{self, Consistency};
 use super::query::Query;
 use super::relay::Relayed;
 use super::write::IDEMPOTENCY_KEY;
-use super::{accept, body, read, session};
-use crate::api::Caller;
-use crate::api::{Audience, Client, Credentials, Reader, Wanted};
-use crate::base::{GroupId, NodeId};
-use crate::host::{AnyVisitor, CertificateExpiry};
+use super::{accept, auth, body, read, session};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint, Parameter, in_path};
 use crate::http::openapi::forms;
@@ -26,7 +25,6 @@ use crate::http::response::answer::{Context, Matched};
 use crate::http::response::problem::Problem;
 use crate::http::rest::secrets::REVEAL;
 use crate::http::rest::{health, tickets};
-use crate::model::{InvalidName, Key, Namespace, Role};
 
 /// An admitted request.
 pub struct Call {

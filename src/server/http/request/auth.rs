@@ -5,19 +5,19 @@ use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use confman_core::base::limits::limits;
+use confman_core::base::sha256;
+use confman_core::config::{self, ApiKey, certificate_digest};
+use confman_core::host::CertificateNames;
+use confman_core::model::{ApiKeyState, Grant, Grants, Missing, Namespace, Role, SecretHash};
+use confman_core::wire::Slug;
+use confman_service::api::{Caller, Credentials, Ended, Freshness, Proof, ReadError};
+use confman_service::oidc::{self, TokenError};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
-use crate::api::{Caller, Credentials, Ended, Freshness, Proof, ReadError};
-use crate::base::limits::limits;
-use crate::base::sha256;
-use crate::config::{self, ApiKey, certificate_digest};
-use crate::host::CertificateNames;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
-use crate::model::{ApiKeyState, Grant, Grants, Missing, Namespace, Role, SecretHash};
-use crate::oidc::{self, TokenError};
-use crate::wire::Slug;
 
 pub(crate) const X_API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 
@@ -333,8 +333,9 @@ pub(crate) fn challenged(detail: &str) -> Problem {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::config::Role;
+
     use super::*;
-    use crate::config::Role;
     use crate::http::tests::Rest;
 
     fn key(name: &str, secret: &str, role: Role) -> ApiKey {

@@ -3,15 +3,15 @@
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, header};
 use bytes::Bytes;
+use confman_core::base::limits::{BODY_BYTES_MAX, JSON_NODES_MAX};
+use confman_core::base::text;
+use confman_core::host::Host;
+use confman_core::syntax::json::count_nodes;
+use confman_core::wire::{self, Slug};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use serde::de::DeserializeOwned;
 
-use crate::base::limits::{BODY_BYTES_MAX, JSON_NODES_MAX};
-use crate::base::text;
-use crate::host::Host;
 use crate::http::response::problem::Problem;
-use crate::syntax::json::count_nodes;
-use crate::wire::{self, Slug};
 
 /// Reads a JSON object. If it is invalid, the error shows `example`.
 pub(crate) fn json<T: DeserializeOwned + Send + 'static>(

@@ -5,14 +5,14 @@
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::model::{Condition, Revisions};
+use confman_core::wire::Slug;
 
-use crate::base::LogId;
 use crate::http::endpoint::{Answer, Parameter, answer, in_header};
 use crate::http::openapi::forms;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Condition, Revisions};
-use crate::wire::Slug;
 
 /// The conditional headers of reads with an ETag.
 pub(crate) const OF_READS: &[Parameter] = &[

@@ -1,19 +1,19 @@
 //! The consistency of a read: its mode, the version that it must see, and how long it may wait for that.
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use confman_core::base::{SessionToken, VersionVector};
+use confman_core::config::parse_duration;
+use confman_core::wire::Slug;
+use confman_service::api::{Freshness, Wanted};
 
 use super::query::{HOP, Query};
 use super::session;
 use super::write::{HOPS_MAX, location};
-use crate::api::{Freshness, Wanted};
-use crate::base::{SessionToken, VersionVector};
-use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
 use crate::http::openapi::forms;
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
-use crate::wire::Slug;
 
 /// The parameters of every read of the replicated state.
 pub(crate) const PARAMETERS: &[Parameter] = &[

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::WallTime;
+use confman_core::base::limits::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
+use confman_service::api::PageRequest;
 use serde_json::json;
 
 use super::path::decode;
-use crate::api::PageRequest;
-use crate::base::WallTime;
-use crate::base::limits::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
 use crate::http::endpoint::{Parameter, in_query};
 use crate::http::response::problem::Problem;
 

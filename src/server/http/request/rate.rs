@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::api::Caller;
-use crate::base::Monotonic;
-use crate::base::limits::limits;
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
+use confman_core::wire::Slug;
+use confman_service::api::Caller;
+
 use crate::http::response::problem::Problem;
-use crate::wire::Slug;
 
 limits! {
     /// Principals are forgotten from this number on, if they could send at the full rate again.
@@ -61,9 +62,10 @@ impl Rates {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::model::{ApiKeyName, Grants, Role};
+    use confman_service::api::Proof;
+
     use super::*;
-    use crate::api::Proof;
-    use crate::model::{ApiKeyName, Grants, Role};
 
     fn caller(principal: &str, is_of_cluster: bool) -> Caller {
         let (name, sha256) = ("key", [0; 32]);

@@ -2,21 +2,21 @@
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::model::Namespace;
+use confman_core::wire::Slug;
+use confman_service::api::{Age, Freshness, Wanted};
 
 use super::admit::Call;
 use super::query::Query;
 use super::{consistency, relay};
-use crate::api::{Age, Freshness, Wanted};
-use crate::base::GroupId;
-use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Effect, Endpoint};
 use crate::http::response::problem::Problem;
 use crate::http::response::stale;
 use crate::http::rest::diff::AGAINST;
 use crate::http::rest::watch::WATCH;
-use crate::model::Namespace;
-use crate::wire::Slug;
 
 /// The parameters with which a read asks for an earlier state.
 const OF_THE_PAST: [&str; 4] = ["at", "from", "to", "cursor"];

@@ -8,18 +8,18 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use confman_core::base::{GroupId, RequestId};
+use confman_core::wire;
+use confman_service::api::{ApiHandle, Audience, ReadError};
 use serde::{Deserialize, Serialize};
 use tower::Service;
 
 use super::admit::Call;
 use super::consistency::{X_CONFMAN_CONSISTENCY, X_CONFMAN_MIN_VERSION};
 use super::session::X_CONFMAN_SESSION;
-use crate::api::{ApiHandle, Audience, ReadError};
-use crate::base::{GroupId, RequestId};
 use crate::http::response::answer::{Context, complete, discloses, make_canonical};
 use crate::http::response::problem::Problem;
 use crate::http::{HttpState, RestApi};
-use crate::wire;
 
 /// The headers that the handlers of reads use.
 const PASSED: [HeaderName; 6] = [
@@ -141,8 +141,9 @@ fn failed(reason: impl ToString) -> ReadError {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
-    use crate::base::pins::Pins;
 
     #[test]
     fn bytes() {

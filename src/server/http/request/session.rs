@@ -2,8 +2,8 @@
 
 use axum::http::{HeaderMap, HeaderName};
 use axum::response::Response;
+use confman_core::base::{LogId, SessionToken, VersionVector};
 
-use crate::base::{LogId, SessionToken, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Header, Parameter, in_header};
 use crate::http::openapi::forms;

@@ -5,16 +5,17 @@
 
 use std::sync::Arc;
 
+use confman_core::base::RequestId;
+use confman_core::base::limits::limits;
+use confman_core::config::IssuerConfig;
+use confman_core::model::{Findings, Role};
+use confman_core::wire::Slug;
+use confman_service::api::{Caller, Credentials, Proof, ReadError};
+use confman_service::oidc::{Person, Session};
+
 use super::auth::cannot_ask;
-use crate::api::{Caller, Credentials, Proof, ReadError};
-use crate::base::RequestId;
-use crate::base::limits::limits;
-use crate::config::IssuerConfig;
 use crate::http::HttpState;
 use crate::http::response::problem::{Problem, no_leader};
-use crate::model::{Findings, Role};
-use crate::oidc::{Person, Session};
-use crate::wire::Slug;
 
 limits! {
     /// The number of values of claims that a refusal names.

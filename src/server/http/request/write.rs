@@ -3,15 +3,18 @@
 use std::sync::Arc;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level};
+use confman_core::config::FollowerWrites;
+use confman_core::model::{Applied, IdempotencyKey, Namespace, Op, Outcome};
+use confman_core::wire::Slug;
+pub(crate) use confman_service::api::Intent;
+use confman_service::api::{
+    Caller, Credentials, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary,
+};
 
 use super::query::{HOP, Query};
 use super::{auth, conditional, session};
-use crate::api::Credentials;
-pub(crate) use crate::api::Intent;
-use crate::api::{Caller, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level};
-use crate::config::FollowerWrites;
 use crate::http::HttpState;
 use crate::http::endpoint::{Parameter, in_header, in_query};
 use crate::http::openapi::forms;
@@ -20,8 +23,6 @@ use crate::http::response::answer::Context;
 use crate::http::response::denial;
 use crate::http::response::problem::Problem;
 use crate::http::rest::quotas;
-use crate::model::{Applied, IdempotencyKey, Namespace, Op, Outcome};
-use crate::wire::Slug;
 
 pub(super) const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const X_CONFMAN_ROLLOUT: &str = "x-confman-rollout";

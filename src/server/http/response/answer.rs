@@ -9,18 +9,18 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use confman_core::base::{RequestId, TraceContext};
+use confman_core::wire::{self, Slug};
+use confman_service::api::Disclosed;
 
 use super::problem::Problem;
 use super::slow::{self, Answered, Progress};
-use crate::api::Disclosed;
-use crate::base::{RequestId, TraceContext};
 use crate::http::endpoint::{Header, Parameter, in_header};
 use crate::http::openapi::forms;
 use crate::http::request::path;
 use crate::http::rest::health::{HEALTH, READY};
 use crate::http::rest::metrics::METRICS;
 use crate::http::{HttpState, routes};
-use crate::wire::{self, Slug};
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const CACHE_CONTROL: HeaderValue = HeaderValue::from_static("private, no-cache");
@@ -160,11 +160,11 @@ pub(crate) async fn answer(state: &HttpState, endpoints: &Router, mut request: R
     // Failed readiness checks are logged only at the debug level, because a load balancer may repeat them every second.
     // The log has their cause once.
     if let Some(reason) = refusal.and_then(|refusal| refusal.reason).filter(|_| template != READY) {
-        crate::error!(request_id, node, group, %method, path = template, status, micros, reason, "request failed");
+        tracing::error!(request_id, node, group, %method, path = template, status, micros, reason, "request failed");
     } else if response.status().is_server_error() && template != READY {
-        crate::info!(request_id, node, group, %method, path = template, status, micros, "request failed");
+        tracing::info!(request_id, node, group, %method, path = template, status, micros, "request failed");
     } else {
-        crate::debug!(request_id, node, group, %method, path = template, status, micros, "request");
+        tracing::debug!(request_id, node, group, %method, path = template, status, micros, "request");
     }
     response
 }

@@ -12,14 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
+use confman_core::host::Host;
+use confman_service::api::Reader;
 use serde::Serialize;
 use tokio::sync::{OnceCell, SetOnce};
 
 use super::gzip::{self, Preference};
-use crate::api::Reader;
-use crate::base::Monotonic;
-use crate::base::limits::limits;
-use crate::host::Host;
 
 limits! {
     /// The memory for all responses. A single one can have half of it.
@@ -222,10 +222,10 @@ impl Encoded {
 mod tests {
     use std::pin::pin;
 
+    use confman_core::host::fake;
     use futures_util::poll;
 
     use super::*;
-    use crate::host::fake;
 
     async fn is_kept(cache: &Cache, key: usize, version: &[u8], bytes: usize) -> bool {
         cache.find(Key(name(&key)), version).await.map_err(|vacancy| vacancy.fill(vec![0; bytes], 0)).is_ok()

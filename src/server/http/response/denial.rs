@@ -1,12 +1,12 @@
 //! The problems for commands that a policy, a change request, inheritance or a secret refuses.
 
+use confman_core::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Objection, Role, Shortcut, Violation};
+use confman_core::wire::{self, Slug};
+use confman_service::api::Caller;
 use serde_json::{Value, json};
 
 use super::problem::Problem;
-use crate::api::Caller;
 use crate::http::request::auth::Authorize;
-use crate::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Objection, Role, Shortcut, Violation};
-use crate::wire::{self, Slug};
 
 pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
     let refuse = |slug, why: String| Problem::new(slug, format!("nothing was written: {why}"));
@@ -99,7 +99,7 @@ pub(crate) fn problem(denial: Denial, caller: &Caller) -> Problem {
     }
 }
 
-fn wrong_type(misfit: &crate::model::Misfit) -> Problem {
+fn wrong_type(misfit: &confman_core::model::Misfit) -> Problem {
     let name = misfit.value_type.as_str();
     let detail = format!(
         "nothing was written: {}/-/{} has the type {name}, and the value is not a valid {name} value. Correct it, or change \

@@ -76,8 +76,9 @@ pub(crate) fn mark(mut response: Response) -> Response {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::sha256;
+
     use super::*;
-    use crate::base::sha256;
 
     /// The length of the input at which the compressor writes its first block.
     fn end_of_first_block(data: &[u8]) -> usize {

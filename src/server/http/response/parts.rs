@@ -3,13 +3,13 @@
 use axum::body::Body;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::base::limits::RESPONSE_PART_BYTES;
+use confman_core::host::PartBytes;
+use confman_service::api::{ListAnswer, ReadError, Reader, UnreadEntries};
 use futures_util::{StreamExt, stream};
 
 use super::shape;
-use crate::api::{ListAnswer, ReadError, Reader, UnreadEntries};
-use crate::base::LogId;
-use crate::base::limits::RESPONSE_PART_BYTES;
-use crate::host::PartBytes;
 use crate::http::rest::file::content_type;
 
 /// A part of a body, and the entries after it.
@@ -36,7 +36,7 @@ pub(crate) fn response(
     let rest = stream::try_unfold((reader.parts(), first.unread, encode), |(parts, unread, encode)| async move {
         let Some(unread) = unread else { return Ok::<_, ReadError>(None) };
         let part = parts.next(unread, encode.clone()).await.flatten();
-        let part = part.inspect_err(|error| crate::info!(%error, "cannot send the rest of a response"))?;
+        let part = part.inspect_err(|error| tracing::info!(%error, "cannot send the rest of a response"))?;
         Ok(Some((part.bytes, (parts, part.unread, encode))))
     });
     response.map(|_| Body::from_stream(stream::iter([Ok(first.bytes)]).chain(rest)))

@@ -4,14 +4,14 @@
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use confman_core::base::{LogId, with_short_quotes};
+use confman_core::wire::Slug;
+use confman_service::api::{ReadError, Refusal, WriteError};
 use serde_json::{Map, Value};
 
 use super::shape;
-use crate::api::{ReadError, Refusal, WriteError};
-use crate::base::{LogId, with_short_quotes};
 use crate::http::endpoint::Header;
 use crate::http::rest::secrets;
-use crate::wire::Slug;
 
 pub(crate) const LOCATION: Header = Header {
     name: "Location",

@@ -3,13 +3,13 @@
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::limits::ENTRY_JSON_BYTES;
+use confman_core::base::{JsonValue, LogId};
+use confman_core::{model, wire};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use crate::base::limits::ENTRY_JSON_BYTES;
-use crate::base::{JsonValue, LogId};
 use crate::http::endpoint::Header;
-use crate::{model, wire};
 
 pub(crate) const X_CONFMAN_VERSION: HeaderName = HeaderName::from_static("x-confman-version");
 

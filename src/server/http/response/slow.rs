@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::http::Method;
+use confman_core::base::{LogId, Monotonic};
+use confman_core::wire::Slug;
 
 use super::answer::Context;
-use crate::base::{LogId, Monotonic};
 use crate::http::HttpState;
 use crate::http::rest::watch::WATCH;
-use crate::wire::Slug;
 
 /// The progress of a request. Its handler writes it, and the outermost layer reads it.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ pub(super) fn log_if_slow(state: &HttpState, answered: &Answered<'_>) {
     let ended = began.after(*time);
     let applied = steps.applied.map_or(ended, |applied| applied.min(ended));
     let identity = state.api().identity();
-    crate::warn!(
+    tracing::warn!(
         request_id = context.request_id.as_str(),
         node = identity.node.0,
         group = identity.group.0,

@@ -2,11 +2,11 @@
 
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
+use confman_core::wire::Slug;
+use confman_service::api::Age;
 
 use super::problem::Problem;
-use crate::api::Age;
 use crate::http::endpoint::Header;
-use crate::wire::Slug;
 
 const X_CONFMAN_STALE_MS: HeaderName = HeaderName::from_static("x-confman-stale-ms");
 

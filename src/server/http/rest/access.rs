@@ -2,11 +2,14 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::config::IssuerConfig;
+use confman_core::model::{Grants, Namespace, Role};
+use confman_core::wire::{AccessList, GrantSource, NamespaceAccess};
+use confman_service::api::{ApiKeys, NamedGrant};
+use confman_service::oidc::FileGrant;
 
 use super::grant_forms::{role, roles, secrets};
 use super::grants::why_inactive;
-use crate::api::{ApiKeys, NamedGrant};
-use crate::config::IssuerConfig;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -14,9 +17,6 @@ use crate::http::request::admit::Call;
 use crate::http::request::auth::Authorize;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Grants, Namespace, Role};
-use crate::oidc::FileGrant;
-use crate::wire::{AccessList, GrantSource, NamespaceAccess};
 
 const NAMESPACE: Parameter = Parameter {
     required: true,

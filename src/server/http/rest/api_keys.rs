@@ -2,11 +2,13 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::config::parse_duration;
+use confman_core::model::{ApiKeyName, ApiKeyState, Applied, Grants, NewApiKey, Op, Outcome, Role};
+use confman_core::wire::{self, ApiKeyList, ApiKeySecret, KeyLeftovers, RotateApiKeyRequest, Slug};
 
 use super::grant_forms::{parse_expiry, parse_grants, roles};
 use super::key_leftovers;
-use crate::base::LogId;
-use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -15,8 +17,6 @@ use crate::http::request::body;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ApiKeyName, ApiKeyState, Applied, Grants, NewApiKey, Op, Outcome, Role};
-use crate::wire::{self, ApiKeyList, ApiKeySecret, KeyLeftovers, RotateApiKeyRequest, Slug};
 
 const KEYS: &str = "/api/v1/keys";
 const KEY: &str = "/api/v1/keys/{name}";

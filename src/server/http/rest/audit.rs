@@ -2,10 +2,12 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::host::Work;
+use confman_core::model::{Namespace, Role};
+use confman_core::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
+use confman_service::api::{EventFilter, Recipient, Verification};
 
-use crate::api::{EventFilter, Recipient, Verification};
-use crate::base::GroupId;
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -14,8 +16,6 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Namespace, Role};
-use crate::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
 
 const ACTOR: Parameter = in_query("actor", forms::text, "Only actors that contain this text, ignoring case.");
 const KEY: Parameter = in_query("key", forms::text, "Only keys that contain this text, ignoring case.");
@@ -105,7 +105,7 @@ pub(crate) async fn verify(state: HttpState, call: Call) -> Result<Response, Pro
     if let Some(broken) = &found.broken {
         let (request_id, events) = (call.context.request_id.as_str(), found.verified.events);
         let event = broken.event.map(|id| id.to_string());
-        crate::error!(request_id, event, events, reason = broken.what, "the audit chain is broken");
+        tracing::error!(request_id, event, events, reason = broken.what, "the audit chain is broken");
     }
     let body = AuditVerification { groups,
         valid: found.broken.is_none(),

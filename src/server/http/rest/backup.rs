@@ -5,17 +5,17 @@ use std::io;
 use axum::body::Body;
 use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
+use confman_core::model::{ClusterAction, ClusterEvent};
+use confman_core::wire::Slug;
+use confman_service::api::{Backup, ReadError, Refusal};
 use futures_util::stream;
 use schemars::Schema;
 
-use crate::api::{Backup, ReadError, Refusal};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, Media, answer, reads};
 use crate::http::request::admit::Call;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ClusterAction, ClusterEvent};
-use crate::wire::Slug;
 
 /// The media type of a backup. Its format is specific to Confman, and has checksums.
 const MEDIA_TYPE: &str = "application/octet-stream";
@@ -56,7 +56,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let revision = backup.revision;
     if call.method != Method::HEAD {
         let (actor, request_id) = (&call.caller().principal, &call.context.request_id);
-        crate::info!(request_id = request_id.as_str(), actor, %revision, "a backup is taken");
+        tracing::info!(request_id = request_id.as_str(), actor, %revision, "a backup is taken");
         let detail = format!("revision {revision} from node {}", state.main().identity().node);
         let event = ClusterEvent { action: ClusterAction::BackupDownload, key: None, detail };
         state.main().record(event, actor, request_id).await;
@@ -64,7 +64,7 @@ pub(crate) async fn get(state: HttpState, call: Call) -> Result<Response, Proble
     let name = format!("attachment; filename=\"confman-{}-{}.backup\"", revision.term, revision.index);
     let mut response = shape::empty(StatusCode::OK, Some(revision));
     if let Some(warning) = &backup.warning {
-        crate::warn!(%revision, "{warning}");
+        tracing::warn!(%revision, "{warning}");
         response
             .headers_mut()
             .insert(shape::X_CONFMAN_WARNING, HeaderValue::from_str(warning).expect("a warning is ASCII"));
@@ -83,7 +83,7 @@ async fn next(mut backup: Backup) -> io::Result<Option<(bytes::Bytes, Backup)>> 
     match backup.next().await {
         Ok(bytes) => Ok(bytes.map(|bytes| (bytes, backup))),
         Err(what) => {
-            crate::error!(revision = %backup.revision, what, "a backup could not be finished");
+            tracing::error!(revision = %backup.revision, what, "a backup could not be finished");
             Err(io::Error::other(what))
         }
     }

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::rollouts::{shown_plan, shown_progress};
-use crate::api::Recipient;
-use crate::base::{Level, WallTime};
-use crate::config::format_duration;
-use crate::model::{
+use confman_core::base::{Level, WallTime};
+use confman_core::config::format_duration;
+use confman_core::model::{
     ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Key, Namespace, Role, RolloutSummary, TxnOp,
 };
-use crate::wire::{self, InheritedValue, MissingApprovals};
+use confman_core::wire::{self, InheritedValue, MissingApprovals};
+use confman_service::api::Recipient;
+
+use super::rollouts::{shown_plan, shown_progress};
 
 pub(super) fn details(shown: ChangeView, recipient: Recipient<'_>) -> wire::ChangeRequest {
     let digest = digest(&shown, recipient);

@@ -4,14 +4,22 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::{LogId, WallTime};
+use confman_core::config::parse_duration;
+use confman_core::model::{
+    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Op, Outcome, Qualifier, Review,
+    Role, Step, Txn, TxnOp,
+};
+use confman_core::wire::{
+    self, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName, PublishRequest, RejectRequest,
+    ResourceList, Slug, TxnRequest,
+};
+use confman_service::api::{Found, Keys, Recipient, ResourceFilter, plain_over_secret};
 use serde_json::json;
 
 use super::change_details::details;
 use super::resources::{self, Served};
 use super::{checks, restore, rollouts, txn};
-use crate::api::{Found, Keys, Recipient, ResourceFilter, plain_over_secret};
-use crate::base::{LogId, WallTime};
-use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{
     Access, Answer, Endpoint, Handler, Parameter, answer, in_path, in_query, json, reads, writes,
@@ -23,14 +31,6 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, execute, note, on_follower, submission};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Digest, Draft, Grants, Key, Namespace, Op, Outcome, Qualifier, Review,
-    Role, Step, Txn, TxnOp,
-};
-use crate::wire::{
-    self, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName, PublishRequest, RejectRequest,
-    ResourceList, Slug, TxnRequest,
-};
 
 const CHANGES: &str = "/api/v1/changes";
 const CHANGE: &str = "/api/v1/changes/{id}";

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::host::Work;
+use confman_core::model::{Key, Namespace};
+use confman_core::wire::{ChangeRequest, PlanNote, TxnOp};
+use confman_plans::plan::{self, Secrets};
+use confman_service::api::{Excerpt, ExcerptKeys, ReadError, Reader};
+
 use super::reach::{self, Extent};
-use crate::api::{Excerpt, ExcerptKeys, ReadError, Reader};
-use crate::base::limits::limits;
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
-use crate::model::{Key, Namespace};
-use crate::plan::{self, Secrets};
-use crate::wire::{ChangeRequest, PlanNote, TxnOp};
 
 limits! {
     /// The number of checks that a node computes at the same time. They do not wait for plans, which take far longer.

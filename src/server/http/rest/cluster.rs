@@ -2,20 +2,20 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::{GroupId, LogId, NodeId};
+use confman_core::config::Unencrypted;
+use confman_core::model::Role;
+use confman_core::wire::diagnosis::diagnose;
+use confman_core::wire::{self, Slug};
+use confman_service::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
 
 use super::groups;
-use crate::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
-use crate::base::{GroupId, LogId, NodeId};
-use crate::config::Unencrypted;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, local};
 use crate::http::request::admit::Call;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::wire::diagnosis::diagnose;
-use crate::wire::{self, Slug};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {

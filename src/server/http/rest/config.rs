@@ -3,13 +3,15 @@
 use axum::body::Body;
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::model::{self, Content, Key, Namespace, Op, Outcome, Role};
+use confman_core::wire::{self, CheckValue, FullEntry, NewValue, Slug};
+use confman_service::api::{Moment, ReadOptions, Reader};
 
 use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;
 use super::{file, past};
-use crate::api::{Moment, ReadOptions, Reader};
-use crate::base::LogId;
-use crate::base::limits::VALUE_BYTES_MAX;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, json, reads, text, writes};
 use crate::http::openapi::forms::{self, one_of};
@@ -18,8 +20,6 @@ use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write, wri
 use crate::http::request::{accept, body, conditional};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{self, Content, Key, Namespace, Op, Outcome, Role};
-use crate::wire::{self, CheckValue, FullEntry, NewValue, Slug};
 
 /// The media type of a response that contains only the value.
 const VALUE: &str = "text/plain";

@@ -3,11 +3,11 @@
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_service::api::{ReadAnswer, Reader, Selection};
 use serde::Serialize;
 
 use super::file::content_type;
-use crate::api::{ReadAnswer, Reader, Selection};
-use crate::base::LogId;
 use crate::http::HttpState;
 use crate::http::request::conditional;
 use crate::http::response::cache::{self, Encoded, Vacancy};

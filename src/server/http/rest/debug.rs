@@ -2,13 +2,13 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::model::Role;
+use confman_core::wire::debug::DebugReport;
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::wire::debug::DebugReport;
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "getDebugReport",

@@ -2,6 +2,10 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::model::{Namespace, Role};
+use confman_core::wire::{DiffChange, DiffItem, DiffList, Pagination, Slug};
+use confman_service::api::{DiffAnswer, Difference, Disclosure, Hidden, Moment, ReadError, ReadOptions};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
@@ -9,8 +13,6 @@ use super::config::EFFECTIVE;
 use super::past::moment;
 use super::patch;
 use super::secrets::REVEAL;
-use crate::api::{DiffAnswer, Difference, Disclosure, Hidden, Moment, ReadError, ReadOptions};
-use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -19,8 +21,6 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Namespace, Role};
-use crate::wire::{DiffChange, DiffItem, DiffList, Pagination, Slug};
 
 /// With it, a request may concern two groups.
 pub(crate) const AGAINST: &str = "against";

@@ -2,16 +2,18 @@
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::Level;
+use confman_core::base::limits::{RESPONSE_PART_BYTES, limits};
+use confman_core::host::Work;
+use confman_core::model::{Content, Entry};
+use confman_core::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
+use confman_plans::formats::layout::Layout;
+use confman_plans::formats::spelling;
+use confman_service::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
 use schemars::json_schema;
 
 use super::current::Asked;
 use super::{references, secrets};
-use crate::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
-use crate::base::Level;
-use crate::base::limits::{RESPONSE_PART_BYTES, limits};
-use crate::formats::layout::Layout;
-use crate::formats::spelling;
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{JSON, Media};
 use crate::http::request::query::Query;
@@ -19,12 +21,10 @@ use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Content, Entry};
-use crate::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
 
 /// The limit of the API. It is low in unit tests, so that they reach it quickly.
 pub(in crate::http) const FILE_BYTES_MAX: usize =
-    if cfg!(test) { 64 << 10 } else { crate::base::limits::FILE_BYTES_MAX };
+    if cfg!(test) { 64 << 10 } else { confman_core::base::limits::FILE_BYTES_MAX };
 
 limits! {
     /// The memory for the entries of a file that is not written entry by entry.

@@ -1,10 +1,11 @@
 //! Grants in requests and responses. API keys and the grants of the cluster share these forms.
 
-use crate::base::WallTime;
+use confman_core::base::WallTime;
+use confman_core::model::{Grant, Grants, Namespace, Role};
+use confman_core::wire;
+
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
-use crate::model::{Grant, Grants, Namespace, Role};
-use crate::wire;
 
 pub(super) fn parse_grants(roles: Vec<wire::Grant>, secrets: &[String]) -> Result<Grants, Problem> {
     let mut grants = roles.into_iter().map(parse_grant).collect::<Result<Vec<_>, _>>()?;

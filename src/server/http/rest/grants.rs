@@ -1,11 +1,13 @@
 //! The grants of the cluster. Who asks sees and changes only those that lie within its own grants of the role admin.
 
 use axum::response::Response;
+use confman_core::base::limits::limits;
+use confman_core::model::{ApiKeyName, ClaimValue, ClusterGrant, Grants, Record, Role};
+use confman_core::wire::{self, ResourceList, SetGrantRequest, Slug};
+use confman_service::api::{Found, Keys};
 
 use super::grant_forms::{parse_expiry, parse_grants, roles, secrets};
 use super::resources::{self, Served};
-use crate::api::{Found, Keys};
-use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -14,8 +16,6 @@ use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ApiKeyName, ClaimValue, ClusterGrant, Grants, Record, Role};
-use crate::wire::{self, ResourceList, SetGrantRequest, Slug};
 
 const GRANT: &str = "/api/v1/grants/{name}";
 const MANAGES: Access = Access::Somewhere(Role::Admin);

@@ -5,11 +5,14 @@ use std::time::Duration;
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use confman_core::base::limits::{ROUTED_PREFIXES_MAX, limits};
+use confman_core::base::{GroupId, LogId, NodeId};
+use confman_core::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
+use confman_core::wire;
+use confman_core::wire::Slug;
+use confman_service::api::{GroupView, MemberView};
 
 use super::members::known_members;
-use crate::api::{GroupView, MemberView};
-use crate::base::limits::{ROUTED_PREFIXES_MAX, limits};
-use crate::base::{GroupId, LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, administers, answer, in_path, json, local};
 use crate::http::request::admit::Call;
@@ -17,9 +20,6 @@ use crate::http::request::write::write;
 use crate::http::request::{body, session};
 use crate::http::response::problem::{LOCATION, Problem};
 use crate::http::response::shape;
-use crate::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
-use crate::wire;
-use crate::wire::Slug;
 
 const GROUPS: &str = "/api/v1/groups";
 const GROUP: &str = "/api/v1/groups/{group}";

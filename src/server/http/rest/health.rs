@@ -2,15 +2,15 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::wire::{Health, Ready, Slug};
+use confman_service::api::{ReadError, Readiness, outdated_advice};
 
-use crate::api::{ReadError, Readiness, outdated_advice};
-use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
 use crate::http::response::problem::{Problem, no_leader};
 use crate::http::response::{shape, stale};
-use crate::wire::{Health, Ready, Slug};
 
 pub(crate) const HEALTH: &str = "/health";
 pub(crate) const READY: &str = "/health/ready";
@@ -45,7 +45,7 @@ pub(crate) async fn ready(state: HttpState, _: Call) -> Result<Response, Problem
     Ok(shape::json(StatusCode::OK, None, &Ready { status: "ready".to_owned(), leader }))
 }
 
-/// Refuses a client while the state is below [`Level::OLDEST_SERVED`](crate::base::Level::OLDEST_SERVED).
+/// Refuses a client while the state is below [`Level::OLDEST_SERVED`](confman_core::base::Level::OLDEST_SERVED).
 pub(crate) fn refuse_if_outdated(state: &HttpState) -> Result<(), Problem> {
     match state.main().outdated_level() {
         Some(_) => leader_if_ready(state).map(drop),

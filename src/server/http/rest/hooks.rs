@@ -4,14 +4,21 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::limits::limits;
+use confman_core::base::{HttpUrl, VersionVector};
+use confman_core::config::parse_duration;
+use confman_core::model::{
+    Action, ApiKeyName, Attempt, EventFilter, Grants, Hook, HookFormat, HookSecret, HookUrl, Namespace, Op, Outcome,
+    Record, Role, SigningSecret, key_matches,
+};
+use confman_core::wire::{
+    self, HookResponse, ResourceList, RotateHookRequest, SetHookRequest, SkipMessageRequest, Slug,
+};
+use confman_service::api::{Found, Keys};
+use confman_service::hooks;
+use confman_service::hooks::Message;
 
 use super::resources::{self, Served};
-use crate::api::{Found, Keys};
-use crate::base::limits::limits;
-use crate::base::{HttpUrl, VersionVector};
-use crate::config::parse_duration;
-use crate::hooks;
-use crate::hooks::Message;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -21,11 +28,6 @@ use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::{refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{
-    Action, ApiKeyName, Attempt, EventFilter, Grants, Hook, HookFormat, HookSecret, HookUrl, Namespace, Op, Outcome,
-    Record, Role, SigningSecret, key_matches,
-};
-use crate::wire::{self, HookResponse, ResourceList, RotateHookRequest, SetHookRequest, SkipMessageRequest, Slug};
 
 const HOOK: &str = "/api/v1/hooks/{name}";
 const MANAGES: Access = Access::Somewhere(Role::Admin);

@@ -2,19 +2,19 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::model::Role;
+use confman_core::wire::{self, NamesRequest, SignIn};
+use confman_service::api::Proof;
 
 use super::access;
 use super::grant_forms::{roles, secrets};
-use crate::api::Proof;
-use crate::base::limits::PAGE_ITEMS_MAX;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::wire::{self, NamesRequest, SignIn};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {

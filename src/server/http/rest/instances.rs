@@ -4,17 +4,20 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::config::parse_duration;
+use confman_core::model::{InstanceId, Role};
+use confman_core::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL, RESTART_KEYS_MAX};
+use confman_core::wire::{AppliedValues, Death, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
+use confman_service::api::{
+    Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal,
+    Rejected, Report, Requests, Running, Unreadable,
+};
 
 use super::config::EFFECTIVE;
 use super::references::{self, RESOLVE};
 use super::{list, watch};
-use crate::api::{
-    Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal,
-    Rejected, Report, Requests, Running, Unreadable,
-};
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::config::parse_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -23,9 +26,6 @@ use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
-use crate::model::{InstanceId, Role};
-use crate::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL, RESTART_KEYS_MAX};
-use crate::wire::{AppliedValues, Death, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
 
 const INSTANCES: &str = "/api/v1/instances/{namespace}";
 

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::{Caller, EventFilter, Found, PageRequest, People, Reader, Refusal, ResourceFilter};
-use crate::base::WallTime;
-use crate::base::limits::PAGE_ITEMS_MAX;
-use crate::model::{ChangeRequest, ChangeState, Hook, Namespace};
-use crate::wire::{ApiKey, KeyLeftovers};
+use confman_core::base::WallTime;
+use confman_core::base::limits::PAGE_ITEMS_MAX;
+use confman_core::model::{ChangeRequest, ChangeState, Hook, Namespace};
+use confman_core::wire::{ApiKey, KeyLeftovers};
+use confman_service::api::{Caller, EventFilter, Found, PageRequest, People, Reader, Refusal, ResourceFilter};
 
 /// `all` has the keys that the caller may manage.
 pub(super) async fn of_key(reader: &Reader<'_>, key: &ApiKey, all: &[ApiKey]) -> Result<KeyLeftovers, Refusal> {

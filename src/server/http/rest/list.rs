@@ -6,18 +6,20 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use confman_core::base::limits::ENTRY_JSON_BYTES;
+use confman_core::base::{Level, LogId};
+use confman_core::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
+use confman_core::wire::{EntryView, FullEntry, Slug};
+use confman_plans::formats::layout::Layout;
+use confman_service::api::{
+    Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
+};
 
 use super::config::EFFECTIVE;
 use super::current::Asked;
 use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;
 use super::{file, past};
-use crate::api::{
-    Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
-};
-use crate::base::limits::ENTRY_JSON_BYTES;
-use crate::base::{Level, LogId};
-use crate::formats::layout::Layout;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, JSON, Parameter, answer, in_query, reads, text};
 use crate::http::openapi::forms::{self, one_of};
@@ -27,8 +29,6 @@ use crate::http::request::{accept, conditional};
 use crate::http::response::parts::{self, Part};
 use crate::http::response::problem::Problem;
 use crate::http::response::{gzip, shape};
-use crate::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
-use crate::wire::{EntryView, FullEntry, Slug};
 
 pub(super) const PREFIX: Parameter = in_query("prefix", forms::text, "Only entries whose keys begin with this.");
 pub(super) const REQUIRED: Parameter =
@@ -236,7 +236,7 @@ async fn resolved_page(
     conditional::read(headers, etag, applied, || shape::json_bytes(StatusCode::OK, applied, body))
 }
 
-/// Writes an [`EntryList`](crate::wire::EntryList) in parts.
+/// Writes an [`EntryList`](confman_core::wire::EntryList) in parts.
 struct PageEncoder {
     namespace: Namespace,
     shown: Option<Vec<&'static str>>,

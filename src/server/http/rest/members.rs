@@ -2,12 +2,16 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-
-use crate::api::{
+use confman_core::base::NodeId;
+use confman_core::config::{is_base_url, is_peer_address};
+use confman_core::model::Role;
+use confman_core::wire::{
+    self, AddMemberRequest, MemberChanged, PromoteMemberRequest, ReplaceMemberRequest, Slug, TransferRequest,
+};
+use confman_service::api::{
     ChangeRequest, Changed, Credentials, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
 };
-use crate::base::NodeId;
-use crate::config::{is_base_url, is_peer_address};
+
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Answer, Endpoint, Parameter, administers, answer, in_query, json, local};
 use crate::http::openapi::forms;
@@ -16,10 +20,6 @@ use crate::http::request::body;
 use crate::http::request::write::{on_follower, or_redirect};
 use crate::http::response::problem::{LOCATION, Problem, no_leader};
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::wire::{
-    self, AddMemberRequest, MemberChanged, PromoteMemberRequest, ReplaceMemberRequest, Slug, TransferRequest,
-};
 
 const MEMBERS: &str = "/api/v1/cluster/members";
 const MEMBER: &str = "/api/v1/cluster/members/{node}";

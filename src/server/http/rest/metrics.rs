@@ -1,24 +1,23 @@
 //! `GET /metrics`, and the metrics of all HTTP requests.
 
-use std::array;
-use std::fmt;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
+use std::{array, fmt};
 
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
+use confman_core::host::Work;
+use confman_core::metrics::{CONTENT_TYPE, Durations, Report};
+use confman_core::wire::Slug;
 
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, local, text};
 use crate::http::request::admit::Call;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
 use crate::http::routes::names;
-use crate::metrics::{CONTENT_TYPE, Durations, Report};
-use crate::wire::Slug;
 
 pub(crate) const METRICS: &str = "/metrics";
 

@@ -2,10 +2,12 @@
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
+use confman_core::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
+use confman_service::api::{Caller, PageRequest, Reader};
 
-use crate::api::{Caller, PageRequest, Reader};
-use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
-use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
 use crate::http::openapi::forms;
@@ -15,8 +17,6 @@ use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, write, write_check
 use crate::http::request::{body, conditional, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
-use crate::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
-use crate::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
 
 const NAMESPACE: &str = "/api/v1/namespaces/{namespace}";
 

@@ -2,11 +2,13 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::{GroupId, LogId, VersionVector};
+use confman_core::model::{KeyState, Op, Outcome, Role};
+use confman_core::wire::{Erasure, FullEntry, HistoryItem, HistoryList, RollbackRequest, Slug};
+use confman_service::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
 
 use super::config;
 use super::secrets::REVEAL;
-use crate::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
-use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};
 use crate::http::openapi::forms;
@@ -16,8 +18,6 @@ use crate::http::request::query::{CURSOR, LIMIT, Query};
 use crate::http::request::write::{DRY_RUN, OVERRIDE, ROLLOUT, write};
 use crate::http::response::problem::{self, Problem};
 use crate::http::response::shape;
-use crate::model::{KeyState, Op, Outcome, Role};
-use crate::wire::{Erasure, FullEntry, HistoryItem, HistoryList, RollbackRequest, Slug};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[
     Endpoint {

@@ -4,9 +4,8 @@
 //! values of half a megabyte can make a patch of gigabytes. Here, the comparison ends when the patch is longer than
 //! the value. The tests apply our patches with that package.
 
+use confman_core::wire::{Entry, ValueType};
 use serde_json::{Value, json};
-
-use crate::wire::{Entry, ValueType};
 
 /// Returns a patch from `before` to `after`. `None` if one of them is not of type `json`, or has a number that parsing
 /// could change. If it is shorter to replace the whole value, the patch does that.

@@ -7,25 +7,27 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use confman_core::base::LogId;
+use confman_core::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
+use confman_core::host::Work;
+use confman_core::model::{ChangeRequest, ChangeState, Key, Labels, Namespace, PARENTS_MAX, Role};
+use confman_core::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
+use confman_plans::formats::{self, Unreadable};
+use confman_plans::plan::{
+    self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind,
+};
+use confman_service::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
 use tokio::sync::SemaphorePermit;
 
 use super::checks;
 use super::past::parse_moment;
 use super::reach::{self, Extent};
-use crate::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
-use crate::base::LogId;
-use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, limits};
-use crate::formats::{self, Unreadable};
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{ChangeRequest, ChangeState, Key, Labels, Namespace, PARENTS_MAX, Role};
-use crate::plan::{self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind};
-use crate::wire::{self, PlanFile, PlanNote, PlanRequest, PlanRevert, Slug, TxnOp};
 
 limits! {
     FURTHER_REVISIONS_MAX: usize = 100;
@@ -79,7 +81,7 @@ async fn post(state: HttpState, mut call: Call) -> Result<Response, Problem> {
         body::json_within(host, &call.headers, std::mem::take(&mut call.body), EXAMPLE, BODY_NODES_MAX.get()).await?;
     let reader = call.reader(&state).linearizable().await?;
     if let Some(ops) = take_check(&mut request)? {
-        let is_upgraded = state.main().level() >= crate::base::Level::KEPT_KINDS;
+        let is_upgraded = state.main().level() >= confman_core::base::Level::KEPT_KINDS;
         let secrets = if is_upgraded { Secrets::Given } else { Secrets::GivenBeforeUpgrade };
         let warnings = checks::warnings(&state, &reader, ops, secrets).await?;
         return Ok(shape::json(StatusCode::OK, None, &wire::Plan { warnings, ..wire::Plan::default() }));

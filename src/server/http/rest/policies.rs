@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::limits::limits;
+use confman_core::host::Work;
+use confman_core::model::{Grants, Key, Namespace, Op, Policies, Policy, Protection, Record, Role, SchemaSet};
+use confman_core::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
+use confman_plans::schema::Schemas;
+use confman_service::api::{Found, Keys, Reader};
 
 use super::resources::{self, Served};
 use super::rollouts;
-use crate::api::{Found, Keys, Reader};
-use crate::base::limits::limits;
-use crate::host::Work;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
 use crate::http::request::admit::Call;
@@ -20,9 +23,6 @@ use crate::http::request::write::{write, write_checked};
 use crate::http::response::problem::Problem;
 use crate::http::response::{denial, shape};
 use crate::http::{HttpState, spring};
-use crate::model::{Grants, Key, Namespace, Op, Policies, Policy, Protection, Record, Role, SchemaSet};
-use crate::schema::Schemas;
-use crate::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
 
 const POLICY: &str = "/api/v1/policies/{namespace}";
 limits! {

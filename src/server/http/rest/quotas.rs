@@ -2,8 +2,10 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{Grants, Limits, Namespace, Op, Outcome, QuotaState, Role};
+use confman_core::wire::{Quota, QuotaList, SetQuotaRequest, Slug};
 
-use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, administers, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -11,8 +13,6 @@ use crate::http::request::write::write;
 use crate::http::request::{body, session};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Grants, Limits, Namespace, Op, Outcome, QuotaState, Role};
-use crate::wire::{Quota, QuotaList, SetQuotaRequest, Slug};
 
 const QUOTA: &str = "/api/v1/quotas/{namespace}";
 

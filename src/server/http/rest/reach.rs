@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::Level;
+use confman_core::base::limits::TXN_OPS_MAX;
+use confman_core::host::Work;
+use confman_core::model::{Grants, Key, Namespace, Role};
+use confman_core::wire::{PlanNote, PlanOutline, Slug};
+use confman_plans::plan::kind::BLOCKS_REVERT;
+use confman_plans::plan::{self, Follower, Reach};
+use confman_service::api::{ExcerptKeys, Reader};
+
 use super::checks::masked;
 use super::plans::{self, Node};
-use crate::api::{ExcerptKeys, Reader};
-use crate::base::Level;
-use crate::base::limits::TXN_OPS_MAX;
-use crate::host::Work;
 use crate::http::HttpState;
 use crate::http::response::problem::Problem;
-use crate::model::{Grants, Key, Namespace, Role};
-use crate::plan::kind::BLOCKS_REVERT;
-use crate::plan::{self, Follower, Reach};
-use crate::wire::{PlanNote, PlanOutline, Slug};
 
 /// How much a check may read.
 #[derive(Clone, Copy, PartialEq, Eq)]

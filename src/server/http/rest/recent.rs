@@ -2,9 +2,11 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::model::{Namespace, Role};
+use confman_core::wire::{RecentList, Slug};
+use confman_service::api::{RecentFilter, RecentPage};
 
-use crate::api::{RecentFilter, RecentPage};
-use crate::base::GroupId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -13,8 +15,6 @@ use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Namespace, Role};
-use crate::wire::{RecentList, Slug};
 
 const NAMESPACE: Parameter = in_query(
     "namespace",

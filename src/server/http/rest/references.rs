@@ -1,12 +1,13 @@
 //! The parameter `resolve` of entries, lists and files.
 
+use confman_core::model::{Entry, Namespace};
+use confman_core::wire::Slug;
+use confman_service::api::{BrokenReference, Moment, Reader, Resolved};
+
 use super::secrets;
-use crate::api::{BrokenReference, Moment, Reader, Resolved};
 use crate::http::endpoint::{Parameter, in_query};
 use crate::http::openapi::forms;
 use crate::http::response::problem::Problem;
-use crate::model::{Entry, Namespace};
-use crate::wire::Slug;
 
 pub(super) const RESOLVE: Parameter = in_query(
     "resolve",

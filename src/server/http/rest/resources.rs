@@ -2,20 +2,20 @@
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{Applied, Grants, Namespace, Op, Outcome, Record, Resource};
+use confman_core::wire::{ResourceList, Slug};
+use confman_service::api::{Found, Keys, ResourceFilter};
 use serde::Serialize;
 use serde_json::value::to_raw_value;
 
-use crate::api::{Found, Keys, ResourceFilter};
-use crate::base::limits::VALUE_BYTES_MAX;
-use crate::base::{GroupId, LogId};
 use crate::http::HttpState;
 use crate::http::request::admit::Call;
 use crate::http::request::session;
 use crate::http::request::write::write;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Applied, Grants, Namespace, Op, Outcome, Record, Resource};
-use crate::wire::{ResourceList, Slug};
 
 /// How the API shows a kind of resource.
 pub(crate) trait Served: Resource {

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::{Caller, EarlierValue, Reader};
-use crate::base::LogId;
+use confman_core::base::LogId;
+use confman_core::model::nesting::{LABEL, NO_LABEL, has_separator};
+use confman_core::model::{Content, Denial, Draft, Key, Labels, Txn, TxnOp};
+use confman_core::wire::{Restore, Slug};
+use confman_service::api::{Caller, EarlierValue, Reader};
+
 use crate::http::request::write::Intent;
 use crate::http::response::denial;
 use crate::http::response::problem::{self, Problem};
-use crate::model::nesting::{LABEL, NO_LABEL, has_separator};
-use crate::model::{Content, Denial, Draft, Key, Labels, Txn, TxnOp};
-use crate::wire::{Restore, Slug};
 
 /// Replaces the last operations of a draft, which hold the places of these secrets. Returns the revision that was read.
 pub(super) async fn fill(

@@ -1,12 +1,15 @@
 //! Rolling changes: their stages, their canaries, and the steps of people.
 
 use axum::response::Response;
+use confman_core::base::limits::limits;
+use confman_core::config::format_duration;
+use confman_core::model::{ChangeRequest, Op, Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
+use confman_core::wire::instance::check_labels;
+use confman_core::wire::{AbortRequest, AdvanceRequest, InstanceList, Rollout, RolloutProgress, RolloutStage, Slug};
+use confman_service::api::Found;
 
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};
-use crate::api::Found;
-use crate::base::limits::limits;
-use crate::config::format_duration;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, reads};
 use crate::http::request::admit::Call;
@@ -14,9 +17,6 @@ use crate::http::request::body;
 use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::write::{Intent, OVERRIDE, note};
 use crate::http::response::problem::Problem;
-use crate::model::{ChangeRequest, Op, Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
-use crate::wire::instance::check_labels;
-use crate::wire::{AbortRequest, AdvanceRequest, InstanceList, Rollout, RolloutProgress, RolloutStage, Slug};
 
 limits! {
     STAGES_MAX: usize = 16;

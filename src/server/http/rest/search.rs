@@ -2,11 +2,13 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::model::Role;
+use confman_core::wire::{SearchItem, SearchList, Slug};
+use confman_service::api::Match;
 use serde_json::json;
 
-use crate::api::Match;
-use crate::base::GroupId;
-use crate::base::limits::limits;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};
 use crate::http::request::admit::Call;
@@ -14,8 +16,6 @@ use crate::http::request::query::{CURSOR, LIMIT};
 use crate::http::request::session;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::wire::{SearchItem, SearchList, Slug};
 
 limits! {
     TEXT_CHARS_MAX: usize = 256;

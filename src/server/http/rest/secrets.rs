@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::{LogId, NodeId};
+use confman_core::model::{Keyring, Op, Outcome, Role};
+use confman_core::wire::{self, Slug};
+use confman_service::api::{Hidden, KeyStatus};
 
-use crate::api::{Hidden, KeyStatus};
-use crate::base::{LogId, NodeId};
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -15,8 +17,6 @@ use crate::http::request::body;
 use crate::http::request::write::{refused, write};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Keyring, Op, Outcome, Role};
-use crate::wire::{self, Slug};
 
 pub(crate) const REVEAL: Parameter = in_query(
     "reveal",

@@ -6,9 +6,12 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use bytes::Bytes;
+use confman_core::base::WallTime;
+use confman_core::model::Role;
+use confman_core::wire::{Slug, WatchTicket};
+use confman_service::api::{Caller, Credentials, Proof};
+use confman_service::oidc::Session;
 
-use crate::api::{Caller, Credentials, Proof};
-use crate::base::WallTime;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, answer, json, local};
 use crate::http::request::admit::Call;
@@ -16,9 +19,6 @@ use crate::http::request::auth::{self, Authorize};
 use crate::http::request::body;
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::Role;
-use crate::oidc::Session;
-use crate::wire::{Slug, WatchTicket};
 
 pub(crate) static ENDPOINTS: &[Endpoint] = &[Endpoint {
     id: "createWatchTicket",

@@ -2,10 +2,12 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use confman_core::base::LogId;
+use confman_core::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
+use confman_core::wire::{self, CheckValue, Slug, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, ValueType};
 use serde_json::Value;
 
 use super::config::content;
-use crate::base::LogId;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, writes};
 use crate::http::openapi::forms;
@@ -15,8 +17,6 @@ use crate::http::request::query::Query;
 use crate::http::request::write::{DRY_RUN, Intent, OVERRIDE, ROLLOUT, write_values};
 use crate::http::response::problem::Problem;
 use crate::http::response::shape;
-use crate::model::{Compare, FailedCompare, Key, Namespace, Op, OpResult, Outcome, Role, Txn, TxnOp};
-use crate::wire::{self, CheckValue, Slug, TxnAnswer, TxnOutcome, TxnRequest, TxnResult, ValueType};
 
 pub(super) const DUPLICATES: Parameter = in_query(
     "duplicates",

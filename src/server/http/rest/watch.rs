@@ -10,16 +10,18 @@ use std::time::Duration;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
+use confman_core::base::VersionVector;
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
+use confman_core::config::parse_duration;
+use confman_core::host::AnyVisitor;
+use confman_core::model::Namespace;
+use confman_core::wire::{self, Slug};
+use confman_service::api::{Caller, Feed, Filter, Message, ReadAnswer, ReadError};
 use futures_util::stream;
 use schemars::json_schema;
 
 use super::config::EFFECTIVE;
 use super::secrets::REVEAL;
-use crate::api::{Caller, Feed, Filter, Message, ReadAnswer, ReadError};
-use crate::base::VersionVector;
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
-use crate::config::parse_duration;
-use crate::host::AnyVisitor;
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Header, Media, Parameter, answer, in_header, in_query, json, reads};
 use crate::http::openapi::forms;
@@ -29,8 +31,6 @@ use crate::http::request::{consistency, session};
 use crate::http::response::answer::Context;
 use crate::http::response::problem::Problem;
 use crate::http::response::{shape, stale};
-use crate::model::Namespace;
-use crate::wire::{self, Slug};
 
 /// The media type of a stream (HTML standard, section 9.2).
 const EVENT_STREAM: &str = "text/event-stream";

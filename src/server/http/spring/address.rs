@@ -1,10 +1,11 @@
 //! The paths of Spring Cloud Config, and the namespaces that they name.
 
-use crate::base::limits::limits;
-use crate::base::{LogId, VersionVector};
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, VersionVector};
+use confman_core::model::{Namespace, SpringSource};
+use confman_core::wire::Slug;
+
 use crate::http::response::problem::Problem;
-use crate::model::{Namespace, SpringSource};
-use crate::wire::Slug;
 
 limits! {
     /// The maximum number of sources that a path names. Each takes a read.

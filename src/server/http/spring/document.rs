@@ -1,5 +1,8 @@
 //! The bodies of responses. Numbers are copied as text, so they keep their digits.
 
+use confman_plans::formats::Dialect;
+use confman_plans::formats::keys::Group;
+use confman_plans::formats::nested::{self, Style};
 use serde_json::json;
 
 use super::address::{Address, Format};
@@ -7,9 +10,6 @@ use super::flatten::Scalar;
 use super::merge::Merged;
 use super::property_sources::PropertySource;
 use super::{BYTES_MAX, Budget, DEPTH_MAX};
-use crate::formats::Dialect;
-use crate::formats::keys::Group;
-use crate::formats::nested::{self, Style};
 use crate::http::response::problem::Problem;
 
 /// Spring's `Environment`.

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::Entry;
+use confman_core::syntax::tree::{self, Builder, Kind, Node};
+use confman_core::wire::{Slug, ValueType};
+use confman_plans::formats::{Dialect, json, keys};
+
 use super::{Budget, DEPTH_MAX};
-use crate::formats::{Dialect, json, keys};
 use crate::http::response::problem::Problem;
-use crate::model::Entry;
-use crate::syntax::tree::{self, Builder, Kind, Node};
-use crate::wire::{Slug, ValueType};
 
 /// A string, a number or a boolean. The last two are JSON.
 pub(super) struct Scalar {

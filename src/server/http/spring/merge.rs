@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::wire::layers::Target;
+use confman_core::wire::layers::rule::{Form, Place, remaining};
+
 use super::flatten::{Properties, Scalar};
 use super::names;
 use super::sources::Origin;
-use crate::wire::layers::Target;
-use crate::wire::layers::rule::{Form, Place, remaining};
 
 /// The properties of a file.
 pub(super) type Merged<'a> = BTreeMap<&'a str, &'a Scalar>;

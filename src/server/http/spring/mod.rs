@@ -20,6 +20,9 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use confman_core::base::limits::limits;
+use confman_core::model::ValueType;
+use confman_core::wire::Slug;
 
 use self::address::{Address, Format};
 use self::merge::{Layer, Merged};
@@ -31,9 +34,6 @@ use super::protocol::{Protocol, Route, Visit, reveal};
 use super::response::problem::Problem;
 use super::response::shape;
 use super::{HttpState, swagger};
-use crate::base::limits::limits;
-use crate::model::ValueType;
-use crate::wire::Slug;
 
 limits! {
     /// The maximum size of the entries of a request, of their properties, and of the response. All are held in memory.

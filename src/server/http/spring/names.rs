@@ -17,7 +17,7 @@ pub(super) fn uniform(key: &str) -> String {
 
 /// The name of the outermost list that a property is a part of.
 pub(super) fn list_of(key: &str) -> Option<&str> {
-    crate::wire::layers::rule::outer_lists(key).next()
+    confman_core::wire::layers::rule::outer_lists(key).next()
 }
 
 /// Whether it is the condition of a document. Boot would refuse the source, or skip it and keep its last values.

@@ -4,11 +4,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::model::{Namespace, Protection, SpringSource};
+use confman_service::api::{EntryQuery, PageRequest, Reader, Refusal};
+
 use super::address::{DEFAULT_PROFILE, SHARED};
-use crate::api::{EntryQuery, PageRequest, Reader, Refusal};
-use crate::base::limits::limits;
 use crate::http::HttpState;
-use crate::model::{Namespace, Protection, SpringSource};
 
 limits! {
     /// The number of namespaces in one list, and how long the whole search may take.

@@ -11,12 +11,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use confman_core::wire::ValueType;
+
 use super::address::{Address, DEFAULT_PROFILE};
 use super::flatten::Scalar;
 use super::merge::{Layer, Property};
 use super::names;
 use super::sources::Origin;
-use crate::wire::ValueType;
 
 static ON_DEFAULT_PROFILE: LazyLock<Scalar> =
     LazyLock::new(|| Scalar { value_type: ValueType::String, text: DEFAULT_PROFILE.to_owned(), is_null: false });

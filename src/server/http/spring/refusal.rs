@@ -1,8 +1,9 @@
 //! The problem for a write to a source that is less protected than a profile which it reaches.
 
+use confman_core::model::{Namespace, Protection};
+use confman_core::wire::Slug;
+
 use crate::http::response::problem::Problem;
-use crate::model::{Namespace, Protection};
-use crate::wire::Slug;
 
 /// `policy` is the prefix of the profile, if the caller may read it.
 pub(crate) fn weak_source(source: &Namespace, policy: Option<Namespace>, needed: Protection) -> Problem {

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::model::Protection;
+use confman_service::api::{Reader, Refusal};
+
 use super::address::Address;
-use crate::api::{Reader, Refusal};
-use crate::model::Protection;
 
 /// Withholds the sources that are less protected than one of the namespaces of the application.
 pub(super) async fn keep_reviewed(reader: &Reader<'_>, address: &mut Address) -> Result<(), Refusal> {

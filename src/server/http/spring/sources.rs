@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::{GroupId, LogId, VersionVector};
+use confman_core::model::{Entry, Key, Namespace};
+use confman_service::api::{EntryQuery, Locator, Moment, ReadError, Reader, Refusal};
+
 use super::Budget;
 use super::address::{Address, Label, Named, unknown_label};
-use crate::api::{EntryQuery, Locator, Moment, ReadError, Reader, Refusal};
-use crate::base::{GroupId, LogId, VersionVector};
 use crate::http::response::problem::Problem;
-use crate::model::{Entry, Key, Namespace};
 
 pub(super) struct Environment {
     /// Strongest first.

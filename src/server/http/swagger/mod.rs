@@ -8,6 +8,7 @@ use std::sync::{LazyLock, OnceLock};
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use axum::response::Response;
+use confman_core::wire::Slug;
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
 use super::HttpState;
@@ -16,7 +17,6 @@ use super::openapi::forms::one_of;
 use super::request::admit::Call;
 use super::response::gzip;
 use super::response::problem::Problem;
-use crate::wire::Slug;
 
 /// The files that the page loads.
 const ASSETS: &[&str] = &["swagger-ui.css", "swagger-ui-bundle.js", "start.js"];

@@ -1,8 +1,9 @@
 //! Lists and files that are asked for again.
 
+use confman_service::secrets::{MasterKey, MasterKeys};
+
 use super::Rest;
 use super::compression::{fetch, revalidate};
-use crate::secrets::{MasterKey, MasterKeys};
 
 #[test]
 fn a_repeated_list_has_the_current_entries_and_revision() {

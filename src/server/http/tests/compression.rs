@@ -3,10 +3,10 @@
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, Response};
 use bytes::Bytes;
+use confman_core::base::sha256;
 use tower::ServiceExt;
 
 use super::{ADMIN, JSON, Rest};
-use crate::base::sha256;
 use crate::http::response::gzip::decompress;
 
 const GZIP: &str = "Accept-Encoding: gzip";

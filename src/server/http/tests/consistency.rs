@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use confman_core::base::{LogId, RequestId};
+use confman_core::model::{Content, Key, Namespace, Op, ValueType};
+use confman_service::api::{Age, ReadIndexError, Staleness};
 use expect_test::expect;
 
 use super::{ADMIN, READER, Rest};
-use crate::api::{Age, ReadIndexError, Staleness};
-use crate::base::{LogId, RequestId};
-use crate::model::{Content, Key, Namespace, Op, ValueType};
 
 /// Sets a key of namespace `n` on a node, as if the leader had replicated it.
 fn apply(rest: &Rest, value: &str) {

@@ -1,12 +1,12 @@
 //! Raw values, and namespaces as files.
 
+use confman_core::base::RequestId;
+use confman_core::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, VALUE_BYTES_MAX};
+use confman_core::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::base::RequestId;
-use crate::base::limits::{PAGE_ITEMS_MAX, TXN_OPS_MAX, VALUE_BYTES_MAX};
 use crate::http::rest::file::FILE_BYTES_MAX;
-use crate::model::{Content, Key, Namespace, Op, Txn, TxnOp, ValueType};
 
 const TEXT: &str = "Content-Type: text/plain";
 

@@ -1,10 +1,10 @@
 //! The form of requests: malformed, unknown and unsupported parts cause an error, and are never ignored.
 
 use axum::body::Body;
+use confman_core::base::limits::{BODY_BYTES_MAX, VALUE_BYTES_MAX};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::base::limits::{BODY_BYTES_MAX, VALUE_BYTES_MAX};
 
 const A: &[&str] = &[ADMIN, JSON];
 const R: &[&str] = &[READER];

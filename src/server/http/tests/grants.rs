@@ -2,21 +2,21 @@
 
 use std::fmt::Write as _;
 
+use confman_core::base::{LogId, RequestId};
+use confman_core::config::FollowerWrites;
+use confman_core::model::testing::grants;
+use confman_core::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
+use confman_service::api::ReadIndexError;
+use confman_service::api::testing::World;
+use confman_service::secrets::{MasterKey, MasterKeys};
 use expect_test::expect;
 use serde_json::Value;
 
 use super::{ADMIN, JSON, Rest, Seen};
-use crate::api::ReadIndexError;
-use crate::api::testing::World;
-use crate::base::{LogId, RequestId};
-use crate::config::FollowerWrites;
 use crate::http::endpoint::{Access, Effect};
 use crate::http::openapi::testing::body_of;
 use crate::http::request::auth::{NEW_KEY_WAITS_MAX, hash_of};
 use crate::http::routes::endpoints;
-use crate::model::testing::grants;
-use crate::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
-use crate::secrets::{MasterKey, MasterKeys};
 
 /// Creates a key with these grants, and returns its header.
 pub(super) fn key(rest: &Rest, name: &str, of: &str) -> String {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use confman_core::base::{LogId, RequestId};
+use confman_core::model::{Content, Key, Namespace, Op, ValueType};
 use expect_test::expect;
 
 use super::{ADMIN, Rest};
-use crate::base::{LogId, RequestId};
-use crate::model::{Content, Key, Namespace, Op, ValueType};
 
 fn filled() -> Rest {
     let rest = Rest::node(1);

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{LogId, NodeId};
+use confman_service::api::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
-use crate::base::{LogId, NodeId};
 
 const FOUR: &str = r#"{"id":4,"peer":"10.0.0.4:7500","url":"http://10.0.0.4:7400/"}"#;
 const MEMBERS: &str = "/api/v1/cluster/members";

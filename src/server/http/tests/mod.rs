@@ -27,9 +27,11 @@ mod writes;
 use std::fmt::Write as _;
 
 use axum::Router;
-use axum::body::Body;
-use axum::body::HttpBody as _;
+use axum::body::{Body, HttpBody as _};
 use axum::http::{HeaderMap, Request, StatusCode};
+use confman_core::config::{ApiKey, FollowerWrites, Role};
+use confman_core::metrics::Metrics;
+use confman_service::api::testing::{FakeNode, World};
 use futures_util::FutureExt;
 use http_body_util::BodyExt;
 use serde_json::Value;
@@ -38,9 +40,6 @@ use tower::ServiceExt;
 
 use super::openapi::testing::{Came, Sent, contradiction};
 use super::{HttpState, Options, router};
-use crate::api::testing::{FakeNode, World};
-use crate::config::{ApiKey, FollowerWrites, Role};
-use crate::metrics::Metrics;
 
 pub const ADMIN: &str = "X-API-Key: cm_admin_secret_0000";
 pub const READER: &str = "X-API-Key: cm_reader_secret_000";

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use confman_core::base::RequestId;
+use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
+use confman_core::config::FollowerWrites;
+use confman_core::model::{Namespace, Op};
+use confman_service::api::testing::{Scripted, World};
+use confman_service::api::{PeerError, ProposeError};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::testing::{Scripted, World};
-use crate::api::{PeerError, ProposeError};
-use crate::base::RequestId;
-use crate::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
-use crate::config::FollowerWrites;
-use crate::model::{Namespace, Op};
 
 const BODY: &str = r#"{"description":"money","owner":"pay@example.org"}"#;
 

@@ -1,11 +1,11 @@
 //! The node and the cluster: health, readiness, `/cluster`.
 
+use confman_core::config::FollowerWrites;
+use confman_service::api::PeerError;
+use confman_service::api::testing::World;
 use expect_test::expect;
 
 use super::{ADMIN, Rest};
-use crate::api::PeerError;
-use crate::api::testing::World;
-use crate::config::FollowerWrites;
 
 #[test]
 fn readiness_needs_a_leader_and_a_recovered_node() {

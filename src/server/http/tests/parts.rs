@@ -2,12 +2,12 @@
 
 use axum::body::Body;
 use axum::http::Request;
+use confman_core::base::limits::RESPONSE_PART_BYTES;
+use confman_core::wire::{Entry, EntryList, FileFormat, FileWriter, ValueType};
 use http_body_util::BodyExt;
 use tower::ServiceExt;
 
 use super::{ADMIN, READER, Rest};
-use crate::base::limits::RESPONSE_PART_BYTES;
-use crate::wire::{Entry, EntryList, FileFormat, FileWriter, ValueType};
 
 const KEYS: std::ops::Range<usize> = 10..20;
 const PATHS: [&str; 2] = ["/api/v1/config/a", "/api/v1/config/a?format=json"];

@@ -1,11 +1,11 @@
 //! Reads of past states: reads at a moment, history, diffs and rollbacks.
 
+use confman_core::base::{LogId, WallTime};
+use confman_service::api::testing::LOG_TIME;
 use expect_test::expect;
 use serde_json::json;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::testing::LOG_TIME;
-use crate::base::{LogId, WallTime};
 
 /// Entries of `n` with a history. Each write is one second after the previous one. `a` is set (1), set (2), deleted
 /// (3) and set (4). `b` is set to a number (5) and to another one (6). `c` is set to JSON (7) and extended (8).
@@ -178,14 +178,14 @@ fn a_moment_that_is_none_is_refused_and_one_to_come_is_waited_for() {
     assert_eq!(rest.world.elapsed().as_secs(), 5);
 
     let (state, host) = (rest.node.state.clone(), rest.node.host.clone());
-    let op = crate::model::Op::Delete {
-        namespace: crate::model::Namespace::parse("n").expect("a namespace"),
-        key: crate::model::Key::parse("a").expect("a key"),
+    let op = confman_core::model::Op::Delete {
+        namespace: confman_core::model::Namespace::parse("n").expect("a namespace"),
+        key: confman_core::model::Key::parse("a").expect("a key"),
     };
     rest.node.host.spawn("replication", async move {
         host.sleep(std::time::Duration::from_millis(20)).await;
         state.set_log_time(WallTime(LOG_TIME.0 + 9000));
-        state.apply(op, "boss@test".to_owned(), crate::base::RequestId::from_random(1));
+        state.apply(op, "boss@test".to_owned(), confman_core::base::RequestId::from_random(1));
     });
     assert_eq!(rest.get(&format!("/api/v1/config/n/a?at={}", time(8, 500))).json()["value"], "four");
     assert_eq!(rest.get("/api/v1/config/n/a").status, 404);

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use confman_service::api::testing::World;
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::testing::World;
 use crate::http::Options;
 
 #[test]

@@ -1,19 +1,19 @@
 //! What a reader decides for all protocols: grants, revocation, and which responses no cache may store.
 
+use confman_core::base::{GroupId, LogId, RequestId};
+use confman_core::config::{self, ApiKey, MonitoringConfig};
+use confman_core::model::{ApiKeyName, EventFilter, Grant, Hook, HookFormat, HookSecret, HookUrl, Key, Namespace, Op};
+use confman_service::api::testing::World;
+use confman_service::api::{EntryQuery, Moment, ReadOptions, Reader, Refusal};
+use confman_service::secrets::{MasterKey, MasterKeys};
 use expect_test::expect;
 use sha2::{Digest, Sha256};
 
 use super::grants::key;
 use super::{ADMIN, JSON, READER, Rest};
-use crate::api::testing::World;
-use crate::api::{EntryQuery, Moment, ReadOptions, Reader, Refusal};
-use crate::base::{GroupId, LogId, RequestId};
-use crate::config::{self, ApiKey, MonitoringConfig};
 use crate::http::Options;
 use crate::http::request::auth::hash_of;
 use crate::http::response::answer::Context;
-use crate::model::{ApiKeyName, EventFilter, Grant, Hook, HookFormat, HookSecret, HookUrl, Key, Namespace, Op};
-use crate::secrets::{MasterKey, MasterKeys};
 
 fn apply(rest: &Rest, op: Op) {
     rest.node.state.apply(op, "confman".to_owned(), RequestId::default());

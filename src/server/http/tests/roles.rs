@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use confman_core::model::Role;
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
 use crate::http::openapi::testing::body_of;
 use crate::http::routes::endpoints;
-use crate::model::Role;
 
 /// An example path for a path template.
 fn path_of(template: &str) -> String {

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::config::IssuerConfig;
+use confman_service::oidc::IdentityProvider;
+use confman_service::oidc::fake::{FakeProvider, claims, config};
 use expect_test::expect;
 
 use super::{JSON, Rest, World};
-use crate::config::IssuerConfig;
 use crate::http::Options;
-use crate::oidc::IdentityProvider;
-use crate::oidc::fake::{FakeProvider, claims, config};
 
 /// The wall clock of a fake host begins at this second.
 const NOW: u64 = 1_700_000_000;

@@ -1,10 +1,10 @@
 //! Transactions.
 
+use confman_core::base::limits::{TXN_OPS_MAX, VALUE_BYTES_MAX};
 use expect_test::expect;
 use serde_json::{Value, json};
 
 use super::{ADMIN, JSON, READER, Rest, Seen};
-use crate::base::limits::{TXN_OPS_MAX, VALUE_BYTES_MAX};
 
 fn post(rest: &Rest, headers: &[&str], body: &Value) -> Seen {
     rest.send("POST /api/v1/txn", &[&[ADMIN, JSON], headers].concat(), body.to_string())

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
+use confman_core::base::LogId;
+use confman_service::api::{Age, Staleness};
 use expect_test::expect;
 use http_body_util::BodyExt;
 use serde_json::Value;
 use tower::ServiceExt;
 
 use super::{ADMIN, JSON, READER, Rest, Seen};
-use crate::api::{Age, Staleness};
-use crate::base::LogId;
 use crate::http::openapi::testing::invalid;
 
 const STREAM: &str = "Accept: text/event-stream";

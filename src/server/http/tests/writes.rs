@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use confman_core::base::RequestId;
+use confman_core::config::FollowerWrites;
+use confman_core::model::{Content, Key, Namespace, Op, ValueType};
+use confman_service::api::testing::{Scripted, World};
+use confman_service::api::{PeerError, ProposeError};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, Rest};
-use crate::api::testing::{Scripted, World};
-use crate::api::{PeerError, ProposeError};
-use crate::base::RequestId;
-use crate::config::FollowerWrites;
-use crate::model::{Content, Key, Namespace, Op, ValueType};
 
 const BODY: &str = r#"{"value":"v"}"#;
 

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::host::Work;
+use confman_core::model::{AuditEvent, Hook, HookFormat, Record, Resource, View};
+use confman_service::api::{AuditRecord, Hooks};
+use confman_service::hooks::{self, Message};
+use confman_storage::apply::model_view;
+
 use super::{Deliveries, Served};
-use crate::api::{AuditRecord, Hooks};
-use crate::apply::model_view;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::hooks::{self, Message};
-use crate::host::Work;
-use crate::model::{AuditEvent, Hook, HookFormat, Record, Resource, View};
 use crate::node::duties::{CHECK_INTERVAL, Duties};
 
 limits! {
@@ -129,7 +130,7 @@ impl Courier {
             }
             if backoff == BACKOFF_MIN.get() {
                 let host = &self.hook.url;
-                crate::warn!(hook = name, %host, ?result, "a hook fails: its events wait, and are sent again");
+                tracing::warn!(hook = name, %host, ?result, "a hook fails: its events wait, and are sent again");
             }
             let again = host.clock.now().after(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX.get()).max(backoff));
             backoff = BACKOFF_MAX.get().min(backoff * 2);

@@ -11,12 +11,13 @@ use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::model::{Hook, HookProgress, Op, Record};
+use confman_service::api::Hooks;
+
 use self::courier::Courier;
 use super::duties::{CHECK_INTERVAL, Duties};
-use crate::api::Hooks;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::model::{Hook, HookProgress, Op, Record};
 
 limits! {
     /// The time between two reports of the positions.

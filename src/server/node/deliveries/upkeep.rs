@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, Pauses};
+use confman_core::host::Work;
+use confman_core::model::{EndedHook, Hook, Op, Record};
+use confman_service::api::AuditRecord;
+use confman_service::hooks::{self, Message};
+
 use super::courier::BACKOFF_MIN;
-use crate::api::AuditRecord;
-use crate::base::limits::limits;
-use crate::base::{LogIndex, Pauses};
-use crate::hooks::{self, Message};
-use crate::host::Work;
-use crate::model::{EndedHook, Hook, Op, Record};
 use crate::node::duties::{CHECK_INTERVAL, Duties};
 
 limits! {

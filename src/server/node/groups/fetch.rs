@@ -7,18 +7,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
+use confman_consensus::raft::{GroupStorage, read_vote};
+use confman_core::base::{GroupId, LogId, NodeId};
+use confman_core::host::DiskWork;
+use confman_service::api::{OpenState, SentState};
+use confman_storage::apply::DiskSpace;
+use confman_storage::log::SnapshotMeta;
 use futures_util::TryStreamExt;
 use openraft::AsyncRuntime;
 use serde::{Deserialize, Serialize};
 
 use super::Context;
-use crate::api::{OpenState, SentState};
-use crate::apply::DiskSpace;
-use crate::base::{GroupId, LogId, NodeId};
-use crate::host::DiskWork;
-use crate::log::SnapshotMeta;
 use crate::node::backup;
-use crate::raft::{GroupStorage, read_vote};
 
 /// The description of a [`SentState`]. It is sent between nodes, so the order of fields is fixed.
 #[derive(Serialize, Deserialize)]
@@ -120,11 +120,12 @@ impl Offer {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+    use confman_service::secrets::DataKeys;
+
     use super::*;
-    use crate::base::pins::Pins;
     use crate::node::groups::record::ReplicaRecord;
     use crate::node::served::Served;
-    use crate::secrets::DataKeys;
 
     #[test]
     fn bytes() {

@@ -21,24 +21,23 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_consensus::peer::PeerHandle;
+use confman_consensus::raft::RaftHandle;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, RequestId};
+use confman_core::config::NodeConfig;
+use confman_core::host::{Host, Traces};
+use confman_core::model::{Applied, GroupOp, Op, Outcome, Write};
+use confman_service::api::{LeaderRequest, OnFollower, Services};
+use confman_storage::apply::ApplyHandle;
 use openraft::AsyncRuntime;
 use rand::RngExt;
+pub use record::ReplicaRecord;
+pub(super) use scope::Scope;
 use tracing::Instrument;
 
 use super::replica::Replica;
 use super::served::Served;
-use crate::api::{LeaderRequest, OnFollower, Services};
-use crate::apply::ApplyHandle;
-use crate::base::limits::limits;
-use crate::base::{GroupId, RequestId};
-use crate::config::NodeConfig;
-use crate::host::{Host, Traces};
-use crate::model::{Applied, GroupOp, Op, Outcome, Write};
-use crate::peer::PeerHandle;
-use crate::raft::RaftHandle;
-
-pub use record::ReplicaRecord;
-pub(super) use scope::Scope;
 
 limits! {
     /// How often the tasks look at what changes without the registry, like the leader of a group.
@@ -128,7 +127,7 @@ impl Context {
             Ok(_) => return true,
             Err(error) => error.to_string(),
         };
-        crate::debug!(why, "cannot {what} yet");
+        tracing::debug!(why, "cannot {what} yet");
         false
     }
 }

@@ -6,11 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId, Subject, Trouble};
+use confman_core::model::{GroupMembers, GroupOp, Registry};
+
 use super::Context;
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId, Subject, Trouble};
-use crate::model::{GroupMembers, GroupOp, Registry};
-use crate::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
 
 limits! {
     /// How long a change may take, including a learner's catching up. The next attempt goes on from there.

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use std::io;
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{Files, Host};
+use confman_storage::log::{LOG_DIR, LogError};
 use serde::{Deserialize, Serialize};
 
-use crate::base::{GroupId, LogId};
-use crate::host::{Files, Host};
-use crate::log::{LOG_DIR, LogError};
 use crate::node::StartError;
 use crate::node::small_file::{self, remove};
 
@@ -24,7 +24,7 @@ pub enum ReplicaRecord {
     Unmade,
     /// The files are a replica. Written before its first vote, so the node never makes the group a second time.
     Running {
-        /// See [`RaftSettings::votes_from`](crate::raft::RaftSettings::votes_from).
+        /// See [`RaftSettings::votes_from`](confman_consensus::raft::RaftSettings::votes_from).
         votes_from: LogId,
     },
     /// The group has moved away, and its files are left over. If it returns, the new replica keeps the promises of the
@@ -66,8 +66,8 @@ impl ReplicaRecord {
 
 /// Removes the log, the snapshots and the stores of a group, durably.
 pub(super) async fn remove_data(host: &Host, group: GroupId) -> Result<(), StartError> {
-    crate::apply::remove_stores(host, group).await?;
-    for dir in [LOG_DIR, crate::log::snapshot::SNAPSHOT_DIR] {
+    confman_storage::apply::remove_stores(host, group).await?;
+    for dir in [LOG_DIR, confman_storage::log::snapshot::SNAPSHOT_DIR] {
         for path in files_of(&*host.files, dir, group).await? {
             remove(&*host.files, &path).await?;
         }
@@ -89,8 +89,9 @@ async fn files_of(files: &dyn Files, dir: &str, group: GroupId) -> io::Result<Ve
 
 #[cfg(test)]
 mod tests {
+    use confman_core::host::fake;
+
     use super::*;
-    use crate::host::fake;
 
     #[tokio::test]
     async fn a_record_keeps_its_bytes_and_damage_is_detected() {

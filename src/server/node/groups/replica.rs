@@ -5,23 +5,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::raft;
+use confman_consensus::raft::{CopyDoesNotFit, GroupStorage, RaftHandle, RaftRole};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, Pauses, Term, Trouble};
+use confman_core::host::DiskWork;
+use confman_core::model::GroupState;
+use confman_service::api::Readied;
+use confman_storage::apply::DiskSpace;
+use confman_storage::log::{LOG_DIR, LogError};
 use futures_util::future::select;
 use openraft::AsyncRuntime;
 use tokio::sync::Mutex;
 
 use super::fetch::{NoOffer, Offer, Sources};
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
-use crate::api::Readied;
-use crate::apply::DiskSpace;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Pauses, Term, Trouble};
-use crate::host::DiskWork;
-use crate::log::{LOG_DIR, LogError};
-use crate::model::GroupState;
 use crate::node::replica::{Joining, Surroundings};
 use crate::node::{StartError, storage};
-use crate::raft;
-use crate::raft::{CopyDoesNotFit, GroupStorage, RaftHandle, RaftRole};
 
 limits! {
     /// The pause after a copy has failed, while the disk is full, and between requests for the state.
@@ -154,7 +154,7 @@ impl Keeper {
     /// Makes the group from this node's rows of group 0.
     async fn derive<R: AsyncRuntime>(&self) -> Result<Option<Opened>, StartError> {
         let (Context { services, config, main, .. }, group) = (&*self.context, self.group);
-        crate::info!("copying the rows of a new group");
+        tracing::info!("copying the rows of a new group");
         self.write(ReplicaRecord::Unmade).await?;
         let (scope, storage) = self.open::<R>().await?;
         let prepared =
@@ -163,7 +163,7 @@ impl Keeper {
             Ok(birth) => {
                 storage.wal.save_vote(self.first_vote::<R>(birth)).await?;
                 self.write(ReplicaRecord::Running { votes_from: birth }).await?;
-                crate::info!(%birth, "made the replica of a new group");
+                tracing::info!(%birth, "made the replica of a new group");
                 Ok(Some(Opened { scope, storage, votes_from: birth, is_newborn: true }))
             }
             Err(error) => {
@@ -204,7 +204,7 @@ impl Keeper {
         match offer.receive::<R>(&storage, disk_space.reporting_to(&self.context.main), vote).await {
             Ok(last) => {
                 self.write(ReplicaRecord::Running { votes_from }).await?;
-                crate::info!(from, %last, "fetched the state of a group");
+                tracing::info!(from, %last, "fetched the state of a group");
                 Ok(Some(Opened { scope, storage, votes_from, is_newborn: false }))
             }
             Err(error) => {
@@ -216,7 +216,10 @@ impl Keeper {
 
     /// Closes an unfinished copy.
     async fn give_up(&self, scope: Scope, storage: GroupStorage, failure: Failure) {
-        crate::warn!(error = failure.why, "the copy for a new group has ended: it begins again if it is still needed");
+        tracing::warn!(
+            error = failure.why,
+            "the copy for a new group has ended: it begins again if it is still needed"
+        );
         storage.apply.stop().await;
         scope.close().await;
         *self.failure.lock().await = Some(failure);
@@ -268,7 +271,7 @@ impl Keeper {
         let (scope, storage) = self.open::<R>().await?;
         storage.wal.save_vote(vote).await?;
         self.write(ReplicaRecord::Running { votes_from }).await?;
-        crate::info!(%votes_from, "made an empty replica");
+        tracing::info!(%votes_from, "made an empty replica");
         Ok(Opened { scope, storage, votes_from, is_newborn: false })
     }
 
@@ -341,7 +344,7 @@ impl Keeper {
         let votes_from = votes_from.max(wal.last().unwrap_or_default());
         self.write(ReplicaRecord::Removed { vote, votes_from }).await?;
         if offer.is_none() {
-            crate::info!("the group has moved away: deleting its replica");
+            tracing::info!("the group has moved away: deleting its replica");
         }
         Ok(offer)
     }

@@ -6,13 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Monotonic, NodeId, WallTime};
+use confman_core::host::{BoxFuture, Clock, File, Files, Host, Lifeline, Spawn, TaskHandle};
 use futures_util::future::{AbortHandle, Abortable};
 use tokio::sync::{RwLock, oneshot};
 use tracing::Instrument;
-
-use crate::base::limits::limits;
-use crate::base::{GroupId, Monotonic, NodeId, WallTime};
-use crate::host::{BoxFuture, Clock, File, Files, Host, Lifeline, Spawn, TaskHandle};
 
 limits! {
     /// Longer sleeps end at a multiple of [`TIMER_STEP`]. Otherwise the periodic tasks of each replica would wake the
@@ -24,7 +23,7 @@ limits! {
 
 /// The span for the log lines of a replica.
 pub(super) fn span(node: NodeId, group: GroupId) -> tracing::Span {
-    crate::info_span!(parent: None, "node", node = node.0, group = group.0)
+    tracing::info_span!(parent: None, "node", node = node.0, group = group.0)
 }
 
 /// See the module.

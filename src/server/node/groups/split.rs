@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::raft::RaftRole;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId, Subject, Trouble};
+use confman_core::model::{GroupOp, Phase};
+use confman_service::api::{LeaderRequest, Readied};
 use futures_util::future::join_all;
 
 use super::Context;
-use crate::api::{LeaderRequest, Readied};
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId, Subject, Trouble};
-use crate::model::{GroupOp, Phase};
-use crate::raft::RaftRole;
 
 limits! {
     /// How often the voters are asked how far they are.
@@ -70,7 +70,7 @@ pub(super) async fn run(context: Arc<Context>) {
             if majority_since.is_some_and(is_due) {
                 let (what, actor, request_id) = (op.to_string(), split.actor.clone(), split.request_id.clone());
                 if context.change_registry(LeaderRequest { actor, request_id, ..context.request(op) }).await {
-                    crate::info!(ready, voters = voters.len(), step = what, "a split has advanced");
+                    tracing::info!(ready, voters = voters.len(), step = what, "a split has advanced");
                     majority_since = None;
                 }
             }

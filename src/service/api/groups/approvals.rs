@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{GroupId, RequestId};
+use confman_core::model::{ApprovingKey, Grants, Op, OpenChange, Record, Role, Write};
 use rand::RngExt;
 
 use super::gateway::Gateway;
 use super::locator::Locator;
 use super::{Found, ResourceQuery, Wanted};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
-use crate::base::{GroupId, RequestId};
-use crate::model::{ApprovingKey, Grants, Op, OpenChange, Record, Role, Write};
 
 /// Voids the approvals of revoked API keys.
 pub struct Approvals {

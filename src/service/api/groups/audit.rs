@@ -6,6 +6,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::PAGE_ITEMS_BYTES;
+use confman_core::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
+use confman_core::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry, Role};
+use confman_storage::audit::{Break, with_values};
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -15,11 +20,6 @@ use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{ApiHandle, AuditAnswer, AuditRecord, Freshness, PageRequest, ReadError, Verification};
-use crate::audit::{Break, with_values};
-use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{GroupId, LogId, Monotonic, VersionVector, WallTime};
-use crate::keys::StateView;
-use crate::model::{Action, AuditEvent, EventId, Grants, Namespace, Registry, Role};
 
 /// The place of an event in the common order. The term in its id orders the groups.
 type Place = (WallTime, EventId);

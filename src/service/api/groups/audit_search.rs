@@ -4,6 +4,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
+use confman_core::base::{VersionVector, WallTime};
+use confman_core::model::{AuditEvent, EventId, Grants, Namespace};
 use serde::Serialize;
 
 use super::Wanted;
@@ -11,9 +14,6 @@ use super::audit::AuditLog;
 use super::inherited::{InheritedEvents, Inheritors};
 use crate::api::replica::write::forward;
 use crate::api::{AuditAnswer, AuditRecord, PageRequest, ReadError};
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, limits};
-use crate::base::{VersionVector, WallTime};
-use crate::model::{AuditEvent, EventId, Grants, Namespace};
 
 limits! {
     /// The number of pages of the audit log that are searched for one response.

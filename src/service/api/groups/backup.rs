@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::{GroupId, WallTime};
 use futures_util::future::{Either, join, join_all, select};
 use futures_util::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
@@ -20,7 +21,6 @@ use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, SnapshotFile};
 use super::status::GroupStatus;
 use super::streams::ByteStream;
 use crate::api::{Backup, ReadError};
-use crate::base::{GroupId, WallTime};
 
 /// How far the time of each attempt is ahead, in milliseconds.
 const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::apply::model_view;
-use crate::base::LogIndex;
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{
+use confman_core::base::LogIndex;
+use confman_core::host::StoreError;
+use confman_core::model::{
     CHANGE_BYTES_MAX, ChangeRequest, ChangeState, ChangeView, Entry, Namespace, Policies, Record, TxnOp,
 };
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 
 pub(super) fn read(view: &StateView, record: &Record) -> Result<ChangeView, StoreError> {
     let mut shown = ChangeView::of(&model_view(view), record)?;

@@ -5,6 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
+use confman_core::base::limits::{WATCH_BYTES, limits};
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::{BoxFuture, StoreError, Work};
+use confman_core::model::{Key, Namespace};
+use confman_storage::keys::{Changed, ChangedPage, KeyChange};
+use confman_storage::watch::{Ended, Hub, Since, Source};
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -14,12 +20,6 @@ use super::locator::{Locator, is_watched};
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::watch::{Changes, encode_event, taken_after};
 use crate::api::{ApiHandle, Filter, Freshness, ReadError, Watcher};
-use crate::base::limits::{WATCH_BYTES, limits};
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{BoxFuture, StoreError, Work};
-use crate::keys::{Changed, ChangedPage, KeyChange};
-use crate::model::{Key, Namespace};
-use crate::watch::{Ended, Hub, Since, Source};
 
 limits! {
     /// The pause after no replica has responded.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::SchemaSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::model::SchemaSet;
 
 /// The texts of schemas, by their patterns.
 type Texts = BTreeMap<String, String>;

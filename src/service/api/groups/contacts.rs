@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_consensus::raft::Timing;
+use confman_core::base::{GroupId, Monotonic, NodeId};
+use confman_core::config::RaftConfig;
+
 use super::locator::Locator;
 use crate::api::{Age, Readiness, Staleness};
-use crate::base::{GroupId, Monotonic, NodeId};
-use crate::config::RaftConfig;
-use crate::raft::Timing;
 
 /// What this node has heard from the replicas of a group on other nodes.
 #[derive(Default)]

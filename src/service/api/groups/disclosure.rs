@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use confman_core::model::{Entry, Grants, Namespace, Role};
+use confman_core::wire;
 use serde::{Deserialize, Serialize};
 
 use super::locator::Locator;
 use crate::api::replica::vault::{Keys, Vault};
 use crate::api::{Difference, ReadError};
-use crate::model::{Entry, Grants, Namespace, Role};
 use crate::secrets::Unopened;
-use crate::wire;
 
 /// Who reads. It is sent between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use confman_core::model::{Applied, Clearance, Key, Namespace, Op, Outcome, Write};
+
 use super::write::Writes;
 use crate::api::{LeaderRequest, OnFollower, WriteError};
-use crate::model::{Applied, Clearance, Key, Namespace, Op, Outcome, Write};
 
 /// The group of the entry comes last, so that the audit event says that all is done.
 pub(in crate::api) async fn erase(

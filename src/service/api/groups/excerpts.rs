@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::limits::limits;
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{Grants, Namespace};
+use confman_storage::keys::{Excerpt, ExcerptKeys, ExcerptReader, ReferrerIndex, StateView};
 use serde::{Deserialize, Serialize};
 
 use super::relatives::Relatives;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::ReadError;
-use crate::base::limits::limits;
-use crate::host::{StoreError, Work};
-use crate::keys::{Excerpt, ExcerptKeys, ExcerptReader, ReferrerIndex, StateView};
-use crate::model::{Grants, Namespace};
 
 limits! {
     /// The number of children that are listed. With more, the excerpt says that it is incomplete.

@@ -4,6 +4,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, NodeId, WallTime};
+use confman_core::host::BoxFuture;
+use confman_core::model::{Applied, Write};
 use futures_util::TryFutureExt;
 use futures_util::future::{Either, select, try_join_all};
 use serde::de::DeserializeOwned;
@@ -18,10 +22,6 @@ use super::transport::{PING_INTERVAL, Transport};
 use crate::api::{
     ApiHandle, Backend, Freshness, LeaderRequest, OnFollower, PeerError, RaftRole, ReadError, WriteError,
 };
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, NodeId, WallTime};
-use crate::host::BoxFuture;
-use crate::model::{Applied, Write};
 
 limits! {
     /// How long a request looks for a replica. The start of a group takes less than this.

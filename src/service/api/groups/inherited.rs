@@ -3,6 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::GroupId;
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{AuditEvent, EventId, Grant, Grants, Namespace, Role};
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -10,10 +14,6 @@ use super::gateway::Gateway;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::ReadError;
-use crate::base::GroupId;
-use crate::host::{StoreError, Work};
-use crate::keys::StateView;
-use crate::model::{AuditEvent, EventId, Grant, Grants, Namespace, Role};
 
 /// Whose inherited events are wanted. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]

@@ -6,6 +6,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::limits::PAGE_ITEMS_BYTES;
+use confman_core::base::{GroupId, LogId, VersionVector};
+use confman_core::model::{Grants, Namespace, NamespaceState, QuotaState};
+use confman_storage::keys::{NamespacePage, StateView, namespace_bytes};
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -15,10 +19,6 @@ use super::relatives::Relatives;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{Moment, PageRequest, ReadAnswer, ReadError};
-use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{GroupId, LogId, VersionVector};
-use crate::keys::{NamespacePage, StateView, namespace_bytes};
-use crate::model::{Grants, Namespace, NamespaceState, QuotaState};
 
 /// A page of the namespaces of one group.
 #[derive(Clone, Serialize, Deserialize)]

@@ -5,17 +5,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::{GroupId, HeardTime, LogId, Monotonic, NodeId, VersionVector};
+use confman_core::host::Host;
+use confman_core::model::{Grants, Namespace, Registry};
+use confman_storage::apply::ApplyHandle;
+use confman_storage::keys::Scope;
+use confman_storage::keys::meta::Summary;
 use tokio::sync::Notify;
 use tokio::sync::futures::OwnedNotified;
 
 use super::Wanted;
 use crate::api::{ApiHandle, Filter, Freshness, ReadError};
-use crate::apply::ApplyHandle;
-use crate::base::{GroupId, HeardTime, LogId, Monotonic, NodeId, VersionVector};
-use crate::host::Host;
-use crate::keys::Scope;
-use crate::keys::meta::Summary;
-use crate::model::{Grants, Namespace, Registry};
 
 /// The groups of a cluster, as one node knows them.
 pub struct Locator {

@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
+use confman_core::base::{GroupId, LogId, Monotonic};
+use confman_core::model::{ContentFilter, Entry, Grants, Key, Namespace};
+use confman_storage::keys::Excerpt;
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -13,10 +17,6 @@ use super::relatives::HiddenDescendants;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::effective;
 use crate::api::{ApiHandle, Moment, ReadAnswer, ReadError, Selection};
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX};
-use crate::base::{GroupId, LogId, Monotonic};
-use crate::keys::Excerpt;
-use crate::model::{ContentFilter, Entry, Grants, Key, Namespace};
 
 /// The next entries of a namespace, in byte order. It is sent between nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogId;
+use confman_core::host::Work;
+use confman_core::model::references::{Referent, Resolver, Unresolved, has_references};
+use confman_core::model::{Entry, Key, Namespace, ValueType};
+use confman_core::wire;
+
 use super::disclosure::{Disclosure, Hidden};
 use crate::api::replica::read::effective::lineage;
 use crate::api::{ApiHandle, Moment, ReadError};
-use crate::base::LogId;
-use crate::host::Work;
-use crate::model::references::{Referent, Resolver, Unresolved, has_references};
-use crate::model::{Entry, Key, Namespace, ValueType};
-use crate::wire;
 
 /// Entries with their references replaced, for one reader. An entry that has used a secret is a secret, and still needs
 /// the [`Disclosure`] of that reader to be shown.

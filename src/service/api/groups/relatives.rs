@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::host::StoreError;
+use confman_core::model::{Grants, Inheritance, Namespace, NamespaceState, Role};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::apply::model_view;
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{Grants, Inheritance, Namespace, NamespaceState, Role};
 
 /// Some namespaces, their descendants, and the ancestors of both.
 pub(super) struct Relatives {

@@ -4,13 +4,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::gateway::Gateway;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::{ApiHandle, ReadError, Wanted};
-use crate::base::GroupId;
-use crate::host::BoxFuture;
 
 /// Executes an HTTP request on a replica. Request and response are in the encoding of `http/request/relay.rs`.
 type RelayHandler = Box<dyn Fn(ApiHandle, Bytes) -> BoxFuture<'static, Result<Bytes, ReadError>> + Send + Sync>;

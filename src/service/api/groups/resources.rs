@@ -3,6 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, limits};
+use confman_core::base::{GroupId, LogId, VersionVector};
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{
+    ChangeRequest, ChangeState, ChangeView, Grants, Namespace, OpenChange, Record, Resource, ResourceKind, Scope,
+};
+use confman_storage::keys::{StateView, Steps, resources};
 use futures_util::StreamExt;
 use futures_util::future::try_join_all;
 use futures_util::stream::FuturesUnordered;
@@ -14,13 +21,6 @@ use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use super::{Wanted, change_requests};
 use crate::api::{ApiHandle, ReadError};
-use crate::base::limits::{PAGE_ITEMS_BYTES, limits};
-use crate::base::{GroupId, LogId, VersionVector};
-use crate::host::{StoreError, Work};
-use crate::keys::{StateView, Steps, resources};
-use crate::model::{
-    ChangeRequest, ChangeState, ChangeView, Grants, Namespace, OpenChange, Record, Resource, ResourceKind, Scope,
-};
 
 limits! {
     /// A page of a list by time ends early after it has skipped this much.

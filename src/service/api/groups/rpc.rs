@@ -1,4 +1,4 @@
-//! Typed requests between nodes ([`FrameKind::Group`](crate::peer::FrameKind)).
+//! Typed requests between nodes ([`FrameKind::Group`](confman_consensus::peer::FrameKind)).
 //!
 //! A feature declares each of its requests next to its code: an [`Rpc`] goes to any replica of a group, and a [`NodeRpc`]
 //! to one node. `service/requests.rs` decodes them. The order of all fields and variants is fixed.
@@ -7,6 +7,8 @@ use std::marker::PhantomData;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::{LogId, Monotonic, NodeId};
+use confman_core::host::BoxFuture;
 use futures_util::{StreamExt, TryFutureExt, stream};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,8 +17,6 @@ use super::locator::Locator;
 use super::streams::{ByteStream, Piece};
 use crate::api::replica::write::forward;
 use crate::api::{ApiHandle, ReadError};
-use crate::base::{LogId, Monotonic, NodeId};
-use crate::host::BoxFuture;
 
 /// A request to a replica of a group. `State` is the feature that serves it, if the replica alone cannot.
 pub(in crate::api) trait Rpc<State = ()>: Clone + Serialize + Send + Sync + 'static {

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::model::{Grant, Grants, Namespace, Policies, Policy, Protection, Role, SpringSource};
+
 use super::resources::Resources;
 use super::{Found, ResourceQuery, Wanted};
 use crate::api::ReadError;
-use crate::model::{Grant, Grants, Namespace, Policies, Policy, Protection, Role, SpringSource};
 
 /// What the policies that these sources reach demand of them, by their prefixes.
 pub(super) async fn demands_on(

@@ -5,6 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId};
+use confman_core::host::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::locator::Locator;
@@ -12,9 +15,6 @@ use super::rpc::{NodeRpc, NodeRpcKind};
 use super::streams::{ByteStream, Piece};
 use super::transport::Transport;
 use crate::api::ReadError;
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId};
-use crate::host::BoxFuture;
 
 limits! {
     /// The time until the first bytes.

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use confman_core::base::{GroupId, NodeId};
+use confman_core::host::Work;
+use confman_core::model::{Grants, GroupState, Phase, Role, Take, obstacle_to_split};
+use confman_storage::apply::model_view;
+use confman_storage::keys::split::SplitPreview;
+
 use super::locator::Locator;
 use crate::api::{ApiHandle, GroupReport, GroupView, MemberView, ReadError, Readiness, Staleness};
-use crate::apply::model_view;
-use crate::base::{GroupId, NodeId};
-use crate::host::Work;
-use crate::keys::split::SplitPreview;
-use crate::model::{Grants, GroupState, Phase, Role, Take, obstacle_to_split};
 
 /// Describes the groups, and says whether this node is ready in all of them.
 pub struct GroupStatus {

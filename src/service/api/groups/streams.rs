@@ -5,6 +5,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::{SEND_BYTES, limits};
+use confman_core::base::{GroupId, Monotonic, NodeId};
+use confman_core::host::Host;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rand::RngExt;
@@ -14,9 +17,6 @@ use tokio::sync::oneshot;
 use super::rpc::{NodeRpc, NodeRpcKind};
 use super::transport::Transport;
 use crate::api::ReadError;
-use crate::base::limits::{SEND_BYTES, limits};
-use crate::base::{GroupId, Monotonic, NodeId};
-use crate::host::Host;
 
 limits! {
     /// The streams that a node keeps. Each may have some megabytes in memory.

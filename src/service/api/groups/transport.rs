@@ -4,6 +4,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId};
+use confman_core::host::BoxFuture;
 use futures_util::TryStreamExt;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -13,10 +17,6 @@ use super::rpc::{Frame, NodeRpc, NodeRpcKind};
 use super::streams::{ByteStream, OpenStreams};
 use crate::api::Readied;
 use crate::api::replica::write::forward;
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId};
-use crate::host::BoxFuture;
-use crate::peer::{FrameKind, PeerError, PeerTarget};
 
 limits! {
     /// While a response is late, its node must show at this interval that it is alive.

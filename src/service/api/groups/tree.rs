@@ -9,6 +9,10 @@ use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, Monotonic};
+use confman_core::model::{Entry, Namespace};
+use confman_storage::keys::{Branch, Detail, EntryIndexes, Scope, TREE_BYTES_MAX};
 use futures_util::future::{Either, select, select_all, try_join_all};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -20,10 +24,6 @@ use super::gateway::Gateway;
 use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::{ApiHandle, Filter, ReadError};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic};
-use crate::keys::{Branch, Detail, EntryIndexes, Scope, TREE_BYTES_MAX};
-use crate::model::{Entry, Namespace};
 
 limits! {
     /// How often a wait checks that it can still hear of changes.

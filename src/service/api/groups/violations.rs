@@ -4,6 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::{WATCH_BYTES, limits};
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{Content, Grants, Key, Namespace, NewChecks, Role, SchemaSet, Violation};
+use confman_plans::schema::Budget;
+use confman_storage::apply::model_view;
+use confman_storage::keys::{StateView, Steps, config};
 use serde::{Deserialize, Serialize};
 
 use super::Wanted;
@@ -12,13 +19,6 @@ use super::locator::Locator;
 use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::prepare::schemas::{compile, violations};
 use crate::api::{ApiHandle, ReadError};
-use crate::apply::model_view;
-use crate::base::GroupId;
-use crate::base::limits::{WATCH_BYTES, limits};
-use crate::host::{StoreError, Work};
-use crate::keys::{StateView, Steps, config};
-use crate::model::{Content, Grants, Key, Namespace, NewChecks, Role, SchemaSet, Violation};
-use crate::schema::Budget;
 
 limits! {
     /// A check of current entries ends when it has found so many violations.

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use confman_core::base::{GroupId, VersionVector};
+
 use crate::api::Freshness;
-use crate::base::{GroupId, VersionVector};
 
 /// How new a read must be, in any group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -10,6 +10,10 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, Monotonic, VersionVector};
+use confman_core::model::{GroupState, Registry};
+use confman_storage::watch::{Revision, Step};
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use tokio::sync::futures::OwnedNotified;
@@ -19,10 +23,6 @@ use super::Wanted;
 use super::changes::Watches;
 use super::locator::is_watched;
 use crate::api::{Age, Filter, ReadAnswer, ReadError, Watcher};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, Monotonic, VersionVector};
-use crate::model::{GroupState, Registry};
-use crate::watch::{Revision, Step};
 
 limits! {
     /// How long a watch waits for the first changes of all groups. Otherwise the long polls of a client could always

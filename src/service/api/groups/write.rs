@@ -3,6 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, SessionToken, WallTime};
+use confman_core::model::{Applied, ApprovingKey, Credential, Denial, Op, Outcome, Qualifier, Review, Step, Write};
 use futures_util::future::join_all;
 
 use super::approvals::Approvals;
@@ -11,9 +14,6 @@ use super::locator::Locator;
 use super::resources::Resources;
 use super::{Wanted, spring};
 use crate::api::{LeaderRequest, OnFollower, WriteError};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, SessionToken, WallTime};
-use crate::model::{Applied, ApprovingKey, Credential, Denial, Op, Outcome, Qualifier, Review, Step, Write};
 
 limits! {
     /// A session that is further ahead of this node's clock and of all log times is from another cluster.

@@ -8,6 +8,16 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::raft::{ChangeRequest, Changed, Steps};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogIndex, Monotonic, NodeId};
+use confman_core::config::{RequestConfig, Unencrypted};
+use confman_core::host::{BoxFuture, Host, Traces};
+use confman_core::metrics::{Durations, WeakChecks};
+use confman_core::model::{Applied, Write};
+use confman_core::wire::Warning;
+use confman_storage::keys::ReferrerIndex;
+use confman_storage::watch::Hub;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
@@ -28,16 +38,6 @@ use super::write::log_time::LogTime;
 use super::write::trace::Tracer;
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
 use crate::api::State;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogIndex, Monotonic, NodeId};
-use crate::config::{RequestConfig, Unencrypted};
-use crate::host::{BoxFuture, Host, Traces};
-use crate::keys::ReferrerIndex;
-use crate::metrics::{Durations, WeakChecks};
-use crate::model::{Applied, Write};
-use crate::raft::{ChangeRequest, Changed, Steps};
-use crate::watch::Hub;
-use crate::wire::Warning;
 
 limits! {
     /// The reads of polls that can use a thread at the same time. The other threads remain for people and the leader.
@@ -376,10 +376,11 @@ fn answer(reply: Reply, result: Result<Done, WriteError>) {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::RequestId;
+    use confman_core::model::{Content, Key, Namespace, Op, ValueType};
+
     use super::*;
     use crate::api::testing::World;
-    use crate::base::RequestId;
-    use crate::model::{Content, Key, Namespace, Op, ValueType};
 
     #[test]
     fn a_redirect_does_not_count_as_a_write() {

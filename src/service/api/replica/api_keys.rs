@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::raft::RaftRole;
+use confman_core::base::limits::limits;
+use confman_core::model::{ApiKeyState, SecretHash};
+use confman_storage::keys::ApiKeys;
+
 use super::actor::ApiHandle;
 use super::read::{ReadAnswer, ReadError};
-use crate::base::limits::limits;
-use crate::keys::ApiKeys;
-use crate::model::{ApiKeyState, SecretHash};
-use crate::raft::RaftRole;
 
 limits! {
     /// How often the leader looks for an API key that has expired: keys outlive their time by about this much.
@@ -58,10 +59,11 @@ impl ApiHandle {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::{RequestId, WallTime};
+    use confman_core::model::{ApiKeyName, Grants, NewApiKey, Op, Role};
+
     use super::*;
     use crate::api::testing::{LOG_TIME, World};
-    use crate::base::{RequestId, WallTime};
-    use crate::model::{ApiKeyName, Grants, NewApiKey, Op, Role};
 
     #[test]
     fn a_key_expires_on_an_idle_cluster() {

@@ -5,22 +5,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
+use confman_consensus::raft::{
+    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
+};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTime};
+use confman_core::config::RaftConfig;
+use confman_core::host::BoxFuture;
+use confman_core::model::{Applied, Command, Requester};
+use confman_storage::apply::{ApplyHandle, ApplyStatus};
+use confman_storage::audit::AuditHandle;
+use confman_storage::keys::StateView;
 use futures_util::stream::BoxStream;
 use tokio::sync::watch;
 
 use super::read::ReadError;
-use crate::apply::{ApplyHandle, ApplyStatus};
-use crate::audit::AuditHandle;
-use crate::base::limits::limits;
-use crate::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTime};
-use crate::config::RaftConfig;
-use crate::host::BoxFuture;
-use crate::keys::StateView;
-use crate::model::{Applied, Command, Requester};
-use crate::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
-use crate::raft::{
-    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
-};
 
 limits! {
     /// A longer request needs several packets. It must not delay heartbeats on a link that is thin, or drops full packets.

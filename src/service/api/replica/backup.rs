@@ -2,6 +2,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, WallTime};
+use confman_core::host::BoxFuture;
 use futures_util::stream::BoxStream;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use tokio::sync::OwnedSemaphorePermit;
@@ -9,9 +12,6 @@ use tokio::sync::OwnedSemaphorePermit;
 use super::actor::{ApiHandle, Shared};
 use super::read::ReadError;
 use crate::api::OpenedBackup;
-use crate::base::limits::limits;
-use crate::base::{LogId, WallTime};
-use crate::host::BoxFuture;
 
 limits! {
     /// How many backups one node serves at once. Each may use as much disk space as a snapshot until its client has

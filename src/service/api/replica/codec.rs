@@ -1,12 +1,13 @@
 //! The errors that nodes send as the text of another error.
 
+use confman_consensus::raft::Forceable;
+use confman_core::base::LogId;
+use confman_core::model::codec::{Sentinel, with_sentinels};
+use confman_core::model::{Key, Namespace};
+
 use super::read::ReadError;
 use super::write::WriteError;
 use super::write::forward::ForwardReply;
-use crate::base::LogId;
-use crate::model::codec::{Sentinel, with_sentinels};
-use crate::model::{Key, Namespace};
-use crate::raft::Forceable;
 
 with_sentinels!(ReadError, WriteError, ForwardReply);
 

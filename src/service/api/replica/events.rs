@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use confman_core::base::RequestId;
+use confman_core::base::limits::limits;
+use confman_core::model::{Action, ClusterEvent, Key, Op, Write};
+
 use super::actor::ApiHandle;
 use crate::api::{LeaderRequest, OnFollower};
-use crate::base::RequestId;
-use crate::base::limits::limits;
-use crate::model::{Action, ClusterEvent, Key, Op, Write};
 
 limits! {
     /// How long a request waits for its audit event. Operators must be able to work while the cluster cannot write.
@@ -33,7 +34,7 @@ impl ApiHandle {
             Some(Ok(Err(why))) => why,
             Some(Err(_)) | None => "the cluster has not written it yet".to_owned(),
         };
-        crate::warn!(
+        tracing::warn!(
             action = Action::from(event.action).as_str(),
             actor,
             request_id = request_id.as_str(),

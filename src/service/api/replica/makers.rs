@@ -1,10 +1,11 @@
 //! Reads who has made an API key or the grants of a token. Call these on the replica of group 0.
 
+use confman_core::base::Level;
+use confman_core::model::{Origin, SecretHash};
+use confman_storage::apply::model_view;
+
 use super::actor::ApiHandle;
 use super::read::ReadError;
-use crate::apply::model_view;
-use crate::base::Level;
-use crate::model::{Origin, SecretHash};
 use crate::oidc::Session;
 
 impl ApiHandle {

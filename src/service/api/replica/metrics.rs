@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use confman_consensus::raft::{RaftRole, RaftStatus, Standing};
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::metrics::Report;
+use confman_core::model::{Grants, QuotaState, Role};
+
 use super::actor::ApiHandle;
 use super::cluster::AlarmKind;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::metrics::Report;
-use crate::model::{Grants, QuotaState, Role};
-use crate::raft::{RaftRole, RaftStatus, Standing};
 
 limits! {
     /// How long a scrape waits for the stores.
@@ -114,7 +115,7 @@ impl ApiHandle {
     }
 
     fn report_node(&self, report: &mut Report<'_>, status: &RaftStatus, ready: bool, watchers: usize) -> fmt::Result {
-        let optimised = if crate::base::IS_OPTIMISED { "true" } else { "false" };
+        let optimised = if confman_core::base::IS_OPTIMISED { "true" } else { "false" };
         let build = [("version", &*self.shared.identity.version), ("optimised", optimised)];
         report.gauges("confman_build_info", "The version and the build of this node, as labels.", [(build, 1.0)])?;
         report.gauge("confman_ready", "1 if clients can use this node, like /health/ready.", flag(ready))?;

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::RequestId;
+use confman_core::base::limits::limits;
+use confman_core::model::{ClusterGrant, Grants, Op, PrincipalName, TOKEN_GRANTS_MAX, Write};
+use confman_storage::keys::NamedGrant;
+
 use super::actor::ApiHandle;
 use crate::api::{LeaderRequest, OnFollower};
-use crate::base::RequestId;
-use crate::base::limits::limits;
-use crate::keys::NamedGrant;
-use crate::model::{ClusterGrant, Grants, Op, PrincipalName, TOKEN_GRANTS_MAX, Write};
 use crate::oidc::Session;
 
 limits! {

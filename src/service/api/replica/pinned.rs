@@ -1,13 +1,14 @@
 //! The pinned bytes of forwarded writes, status reports and cursors.
 
+use confman_core::base::TraceContext;
+use confman_core::base::pins::Pins;
+use confman_core::model::{Key, LabelFilter, Namespace, ValueType};
+
 use super::cluster::NodeReport;
 use super::cluster::health::Health;
 use super::read::cursor::{Cursor, Query};
 use super::read::past::Moment;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
-use crate::base::TraceContext;
-use crate::base::pins::Pins;
-use crate::model::{Key, LabelFilter, Namespace, ValueType};
 
 #[test]
 fn forwarded_writes_and_status() {
@@ -19,7 +20,7 @@ fn forwarded_writes_and_status() {
             observed.fact("sent as", &hex::encode(forward::encode(&body)));
         });
         pins.check::<(NodeReport, Health)>("Status");
-        pins.check::<crate::metrics::Trouble>("Trouble");
+        pins.check::<confman_core::metrics::Trouble>("Trouble");
     });
 }
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use crate::apply::model_view;
-use crate::base::LogId;
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{ChangeRequest, Erasure, OpenChange, Resource, View};
+use confman_core::base::LogId;
+use confman_core::host::StoreError;
+use confman_core::model::{ChangeRequest, Erasure, OpenChange, Resource, View};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 
 /// The decoded change requests that are rolling out, by their ids.
 #[derive(Default)]

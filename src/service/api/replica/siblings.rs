@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::BoxFuture;
+use confman_storage::watch::{Ended, Filter, Since};
+
 use crate::api::ApiHandle;
-use crate::base::{GroupId, LogIndex};
-use crate::host::BoxFuture;
-use crate::watch::{Ended, Filter, Since};
 
 /// The groups that were split from group 0.
 pub(in crate::api) trait Siblings: Send + Sync {

@@ -8,13 +8,13 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerTarget};
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId, sha256};
+use confman_core::host::Rng;
 use rand::RngExt;
 
 use super::actor::ApiHandle;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId, sha256};
-use crate::host::Rng;
-use crate::peer::{FrameKind, PeerTarget};
 
 limits! {
     /// How long a ticket is valid.

@@ -5,14 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, MutexGuard};
 
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::StoreError;
+use confman_core::model::{ChangeRequest, ChangeState, Key, Namespace, OpenChange, Record, Resource, TxnOp, View};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiHandle, ReadError};
-use crate::apply::model_view;
-use crate::base::{LogId, LogIndex};
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{ChangeRequest, ChangeState, Key, Namespace, OpenChange, Record, Resource, TxnOp, View};
 
 /// The write of one entry. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]

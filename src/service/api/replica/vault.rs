@@ -5,14 +5,14 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogIndex, Monotonic, sha256};
+use confman_core::host::{Host, Rng, StoreError, Work};
+use confman_core::model::{Content, Entry, Key, Keyring, Namespace, Resource};
+use confman_storage::keys::{StateView, resources};
 use rand::RngExt;
 
 use crate::api::{ReadError, State};
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogIndex, Monotonic, sha256};
-use crate::host::{Host, Rng, StoreError, Work};
-use crate::keys::{StateView, resources};
-use crate::model::{Content, Entry, Key, Keyring, Namespace, Resource};
 use crate::secrets::{DataKeys, MasterKeys};
 
 limits! {
@@ -129,7 +129,7 @@ impl Vault {
         let keys = match DataKeys::unwrap(&keyring, &inner.masters) {
             Some(keys) => Keys::Open(Arc::new(keys)),
             None => {
-                crate::warn!(
+                tracing::warn!(
                     master_key = keyring.master_key,
                     "this node lacks the master key of the cluster, and can neither read nor write secrets: add the key \
                      to the file of secrets.keyFile, and send SIGHUP"
@@ -161,7 +161,7 @@ impl Vault {
         let is_new = inner.logged.insert(read);
         drop(inner);
         if is_new {
-            crate::info!(principal, %namespace, %key, %revision, "secret read");
+            tracing::info!(principal, %namespace, %key, %revision, "secret read");
         }
     }
 }
@@ -174,11 +174,12 @@ fn keyring_row(view: &StateView) -> Result<Option<Bytes>, StoreError> {
 mod tests {
     use std::pin::pin;
 
+    use confman_core::base::RequestId;
+    use confman_core::host::fake;
+    use confman_core::model::{Op, ValueType, Write};
+
     use super::*;
     use crate::api::testing::FakeState;
-    use crate::base::RequestId;
-    use crate::host::fake;
-    use crate::model::{Op, ValueType, Write};
     use crate::secrets::MasterKey;
 
     #[tokio::test(start_paused = true)]

@@ -2,6 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::WallTime;
+use confman_core::model::{
+    CanaryRecord, CanaryRecords, InstanceId, Key, Namespace, RolloutAttempt, RolloutPlan, Stage, StageId,
+};
+use confman_core::wire::InstanceStatus;
 use serde::{Deserialize, Serialize};
 
 use super::collected::{CollectedReports, Processes};
@@ -9,11 +14,6 @@ use super::offer::Followed;
 use super::report::InstanceKey;
 use super::status::Targets;
 use super::turnover::is_between_workers;
-use crate::base::WallTime;
-use crate::model::{
-    CanaryRecord, CanaryRecords, InstanceId, Key, Namespace, RolloutAttempt, RolloutPlan, Stage, StageId,
-};
-use crate::wire::InstanceStatus;
 
 /// A change request without its values. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]

@@ -4,6 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_consensus::peer::PeerError;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, NodeId};
+use confman_core::host::Host;
+use confman_core::model::Namespace;
 use futures_util::{StreamExt, stream};
 use serde::de::DeserializeOwned;
 
@@ -25,11 +30,6 @@ use crate::api::groups::streams::Piece;
 use crate::api::groups::transport::Transport;
 use crate::api::replica::write::forward;
 use crate::api::{Age, ReadError, Readiness, Wanted};
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, NodeId};
-use crate::host::Host;
-use crate::model::Namespace;
-use crate::peer::PeerError;
 
 limits! {
     /// How long a node may take to send the first bytes of its reports, besides a few round trips, and then the rest.
@@ -229,7 +229,7 @@ impl Rollouts {
         let table = self.table.clone();
         let now = self.host().clock.now();
         let encode = move || forward::encode(&table.reports().last_polls(namespaces, now));
-        let polls = self.host().offload(crate::host::Work::Compute, encode).await;
+        let polls = self.host().offload(confman_core::host::Work::Compute, encode).await;
         self.transport.streams.begin(self.host(), stream::iter([Ok(polls)]).boxed()).await
     }
 

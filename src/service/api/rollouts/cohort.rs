@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::model::{Endings, Fate, Namespace};
+
 use super::canaries::{Canary, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::health::{Examined, Examiner, Silence};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::InstanceKey;
 use super::turnover::Turnover;
-use crate::base::LogId;
-use crate::model::{Endings, Fate, Namespace};
 
 #[derive(Default)]
 pub(super) struct Cohort<'a> {

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use confman_core::base::{LogId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::course::Course;
 use super::history::{History, Requests};
 use super::report::{Details, End, InstanceKey, ProcessKey, Rejected, Report};
-use crate::base::{LogId, NodeId};
 
 /// The reports that one node has for a query. It is sent between nodes.
 #[derive(Serialize, Deserialize)]

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::LogId;
+use confman_core::model::Namespace;
 use serde::{Deserialize, Serialize};
 
 use super::collected::CollectedReports;
 use super::failing::{Condition, assess};
 use super::status::Targets;
-use crate::base::LogId;
-use crate::model::Namespace;
 
 /// The policies that require stages in a namespace. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::wire::Death;
 use serde::{Deserialize, Serialize};
 
 use super::history::Requests;
 use super::report::Report;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::wire::Death;
 
 limits! {
     /// A process fails its requests if so many in a row have failed, and hardly any between them has succeeded.

@@ -4,15 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, sha256};
+use confman_core::model::{Key, Namespace};
+use confman_core::wire::{Entry, InstanceValues};
 
 use super::memo::Weighted;
 use super::offer::{Followed, Layer, Offer};
 use crate::api::groups::references::{self, BrokenReference, Resolved};
 use crate::api::{Disclosure, Hidden, ReadError};
-use crate::base::limits::limits;
-use crate::base::{LogId, sha256};
-use crate::model::{Key, Namespace};
-use crate::wire::{Entry, InstanceValues};
 
 limits! {
     /// Estimates of the memory of [`Digests`] with their key, and of each item besides its key.

@@ -5,6 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic};
+use confman_core::model::{
+    Applied, ChangeState, Denial, Objection, Op, OpenChange, Outcome, Record, RolloutStep, StageId,
+};
+
 use super::canaries::{Eligibility, RolloutView};
 use super::collected::CollectedReports;
 use super::report::Report;
@@ -13,9 +19,6 @@ use super::store::ReportQuery;
 use super::timing::{Disruptions, Timing};
 use super::{Rollouts, objection, serve};
 use crate::api::{ApiHandle, OVERDUE_AFTER, Obstacle, WriteError};
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic};
-use crate::model::{Applied, ChangeState, Denial, Objection, Op, OpenChange, Outcome, Record, RolloutStep, StageId};
 
 limits! {
     /// Collecting reports costs the nodes time for each instance, so a round with many is followed by a pause.
@@ -171,11 +174,11 @@ impl<L: Leader> Driver<'_, L> {
         let result = self.leader.propose(op).await;
         match result.as_ref().map(|applied| &applied.outcome) {
             Ok(Outcome::Reviewed { change, .. }) if change.change.state == ChangeState::Draft => {
-                crate::warn!(change = rollout.id, notice = change.change.notice, "a rollout was aborted");
+                tracing::warn!(change = rollout.id, notice = change.change.notice, "a rollout was aborted");
                 self.rollouts.table().aborted.fetch_add(1, Ordering::Relaxed);
             }
             Ok(_) => {}
-            Err(error) => crate::debug!(%error, "cannot continue a rollout yet"),
+            Err(error) => tracing::debug!(%error, "cannot continue a rollout yet"),
         }
         result
     }

@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use confman_core::base::{NodeId, WallTime};
+use confman_core::model::{InstanceId, Namespace};
+use confman_core::wire::InstanceStatus;
 use serde::{Deserialize, Serialize};
 
 use super::collected::{CollectedReports, Processes};
 use super::report::{End, InstanceKey, Report};
 use super::status::Targets;
 use super::symptom::{self, Evidence};
-use crate::base::{NodeId, WallTime};
-use crate::model::{InstanceId, Namespace};
-use crate::wire::InstanceStatus;
 
 /// The namespaces in which a node has the report of a failure.
 #[derive(Default)]

@@ -4,16 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, NodeId};
+use confman_core::host::Work;
+use confman_core::model::{Fate, Namespace, Qualifier, StageId};
 use futures_util::future::{join_all, try_join};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 
-use super::Rollouts;
 use super::canaries::{Candidate, Eligibility, RolloutView};
 use super::collected::{CollectedReports, NodeReports, ReportsWithCourses};
 use super::counts::{self, FleetCounts, Guard};
 use super::failing::{self, Failure, Suspects};
-use super::objection;
 use super::offer::Followed;
 use super::pages::{self, InstancePage, Listing};
 use super::pick::LabelFilter;
@@ -23,12 +25,9 @@ use super::restarts::{self, Restarts};
 use super::status::{CanaryTarget, Target, Targets};
 use super::store::ReportQuery;
 use super::turnover::is_between_workers;
+use super::{Rollouts, objection};
 use crate::api::replica::write::forward;
 use crate::api::{ReadError, Wanted};
-use crate::base::limits::limits;
-use crate::base::{LogId, NodeId};
-use crate::host::Work;
-use crate::model::{Fate, Namespace, Qualifier, StageId};
 
 limits! {
     /// A node that responds at all usually does so within this time.

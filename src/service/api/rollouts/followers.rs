@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::model::{Grants, Namespace};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +13,6 @@ use super::report::ProcessKey;
 use crate::api::ReadError;
 use crate::api::groups::rpc::{NodeRpc, NodeRpcKind};
 use crate::api::groups::streams::Piece;
-use crate::model::{Grants, Namespace};
 
 /// The last poll of a process on one node. It is sent between nodes.
 #[derive(Serialize, Deserialize)]
@@ -45,7 +45,7 @@ impl NodeRpc for GetFollowers {
 }
 
 impl Rollouts {
-    /// Asks all members. Requires [`Level::FOLLOWERS`](crate::base::Level::FOLLOWERS).
+    /// Asks all members. Requires [`Level::FOLLOWERS`](confman_core::base::Level::FOLLOWERS).
     pub(in crate::api) async fn followers(&self, namespaces: BTreeSet<Namespace>) -> Followers {
         let request = GetFollowers { namespaces };
         let ask = |node| self.fetch_pieces::<Vec<LastPoll>>(node, request.clone());

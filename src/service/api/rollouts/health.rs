@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, WallTime};
+use confman_core::model::{CanaryRecord, Endings, Fate, Retirement, RolloutAttempt};
+
 use super::canaries::Canary;
 use super::collected::Processes;
 use super::report::{End, Report};
 use super::store::KEPT_FOR;
 use super::turnover::{Ending, SECONDS_PER_DAY, Turnover};
-use crate::base::limits::limits;
-use crate::base::{LogId, WallTime};
-use crate::model::{CanaryRecord, Endings, Fate, Retirement, RolloutAttempt};
 
 /// A canary has failed after this many unusual endings. Each one before that is a setback.
 const ENDINGS_MAX: Endings = Endings { vanished: 2, restarted: 3 };

@@ -3,11 +3,11 @@
 use std::ops::{Add, AddAssign};
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
 use serde::{Deserialize, Serialize};
 
 use super::report::Report;
-use crate::base::LogId;
-use crate::base::limits::limits;
 
 limits! {
     /// The weight of old requests in the past of a process halves at this interval, down to about this many requests.

@@ -2,9 +2,10 @@
 //!
 //! Among many namespaces, some job always ends. But a value can also make the instances of a service exit cleanly.
 
+use confman_core::base::limits::limits;
+
 use super::cohort::Cohorts;
 use super::health::{Examined, Examiner};
-use crate::base::limits::limits;
 
 limits! {
     /// A stage can do without this share of its canaries, whatever it tolerates.

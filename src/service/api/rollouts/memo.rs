@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
 use serde::Serialize;
 use tokio::sync::OnceCell;
-
-use crate::base::Monotonic;
-use crate::base::limits::limits;
 
 limits! {
     /// Beyond this size, all older results are dropped.

@@ -90,6 +90,10 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock};
 
+use confman_core::base::Monotonic;
+use confman_core::config::RolloutWaits;
+use confman_core::metrics;
+
 pub(crate) use self::cluster::Rollouts;
 #[cfg(test)]
 pub(super) use self::collected::ReportsWithCourses;
@@ -117,9 +121,6 @@ pub(super) use self::serve::affected_by;
 use self::store::ReportStore;
 pub(super) use self::symptom::Evidence;
 use self::waits::Waits;
-use crate::base::Monotonic;
-use crate::config::RolloutWaits;
-use crate::metrics;
 
 /// What a node keeps in memory about instances and rollouts.
 #[derive(Default)]

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::limits::limits;
+use confman_core::model::{Namespace, Objection};
+
 use super::canaries::{Candidate, RolloutView};
-use crate::base::limits::limits;
-use crate::model::{Namespace, Objection};
 
 limits! {
     /// The number of principals that an objection lists.

@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::ENTRY_JSON_BYTES;
+use confman_core::base::{LogId, WallTime, sha256};
+use confman_core::model::{Entry, InstanceId, Key, Namespace, TxnOp};
 use serde::{Deserialize, Serialize};
 
 use super::memo::Weighted;
-use crate::base::limits::ENTRY_JSON_BYTES;
-use crate::base::{LogId, WallTime, sha256};
-use crate::model::{Entry, InstanceId, Key, Namespace, TxnOp};
 
 /// The selection of entries that a process follows.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::WallTime;
+use confman_core::base::limits::limits;
+use confman_core::model::Fate;
+use confman_core::wire::{Instance, InstanceStatus, Outcomes, Rejection, ReportingInstances};
+
 use super::canaries::{Canary, Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::failing::failing_requests;
@@ -11,10 +16,6 @@ use super::report::{End, InstanceKey};
 use super::restarts::first_keys;
 use super::status::{Targets, Verdict};
 use super::succession::has_made_way;
-use crate::base::WallTime;
-use crate::base::limits::limits;
-use crate::model::Fate;
-use crate::wire::{Instance, InstanceStatus, Outcomes, Rejection, ReportingInstances};
 
 limits! {
     /// More processes with one name are probably not the workers of one host.

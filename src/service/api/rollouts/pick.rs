@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::sha256;
+use confman_core::model::{CANARIES_MAX, Canaries, Fate, Namespace, Stage, StageId};
+use confman_core::wire::InstanceStatus;
+
 use super::canaries::{Candidate, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::refill::{JOB_MAX, SETTLED_AFTER};
 use super::report::{End, InstanceKey};
 use super::wave::Wave;
-use crate::base::limits::limits;
-use crate::base::sha256;
-use crate::model::{CANARIES_MAX, Canaries, Fate, Namespace, Stage, StageId};
-use crate::wire::InstanceStatus;
 
 limits! {
     /// Clients poll every five seconds. An instance that has missed a poll may be dead, and is picked last.

@@ -5,6 +5,9 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::COMPUTE_HERE_BYTES;
+use confman_core::base::{GroupId, LogId, Monotonic, sha256};
+use confman_core::model::{Grants, InstanceId};
 
 use super::Rollouts;
 use super::delivery::{Body, Delivery, Digests, PollError, Unreadable};
@@ -12,9 +15,6 @@ use super::offer::{Audience, Followed, Offer, Position};
 use super::report::{InstanceKey, ProcessKey, Report};
 use super::succession::FIRST_POLL_MAX;
 use crate::api::{Age, Disclosure, ReadError, Wanted};
-use crate::base::limits::COMPUTE_HERE_BYTES;
-use crate::base::{GroupId, LogId, Monotonic, sha256};
-use crate::model::{Grants, InstanceId};
 
 /// What a process waits for.
 pub struct Poll {

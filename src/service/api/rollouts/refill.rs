@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::model::{Fate, Retirement, Stage};
+use confman_core::wire::InstanceStatus;
+
 use super::canaries::Candidate;
 use super::cohort::Cohort;
 use super::collected::Processes;
@@ -10,9 +14,6 @@ use super::health::{Examined, Examiner};
 use super::losses::Loss;
 use super::report::{InstanceKey, Report};
 use super::succession::{Places, Succession, has_made_way};
-use crate::base::limits::limits;
-use crate::model::{Fate, Retirement, Stage};
-use crate::wire::InstanceStatus;
 
 limits! {
     /// A new instance is picked after this time. By then it has a past, and a short job has ended.

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::model::{InstanceId, Namespace};
 use serde::{Deserialize, Serialize};
 
 use super::course::Course;
 use super::history::{History, Requests};
 use super::offer::Followed;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::model::{InstanceId, Namespace};
 
 limits! {
     /// An older report does not show that its instance runs.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::{CanaryRecords, Namespace};
 use serde::{Deserialize, Serialize};
 
 use super::canaries::{Binding, RolloutView};
@@ -11,7 +12,6 @@ use super::store::ReportQuery;
 use crate::api::ReadError;
 use crate::api::groups::rpc::{Encoded, NodeRpc, NodeRpcKind, Rpc, RpcKind, Served, Serving};
 use crate::api::groups::streams::Piece;
-use crate::model::{CanaryRecords, Namespace};
 
 /// Requests the current stamp of a namespace.
 #[derive(Clone, Serialize, Deserialize)]

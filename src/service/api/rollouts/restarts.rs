@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::Namespace;
+use confman_core::wire::instance::RESTART_KEYS_MAX;
+
 use super::collected::CollectedReports;
-use crate::model::Namespace;
-use crate::wire::instance::RESTART_KEYS_MAX;
 
 /// The instances that need a restart, in the namespaces where they name the same keys.
 #[derive(Default)]

@@ -2,20 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::limits::{PAGE_ITEMS_MAX, limits};
+use confman_core::base::{Level, LogId, WallTime};
+use confman_core::model::{
+    CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Policies, RequiredPlan, Resource, RolloutPlan,
+    TxnOp, View,
+};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
 use super::canaries::{Binding, OnlyNamespace, RolloutView};
 use super::offer::{CanaryStamp, Effects, Followed, Layer, Offer, Overlay, Position, Proposal, Replacements, Stamp};
 use crate::api::groups::references::refer_to;
 use crate::api::replica::read::effective::{lineage, page};
 use crate::api::replica::rolling::RollingChanges;
 use crate::api::{ApiHandle, ReadError, Selection};
-use crate::apply::model_view;
-use crate::base::limits::{PAGE_ITEMS_MAX, limits};
-use crate::base::{Level, LogId, WallTime};
-use crate::keys::StateView;
-use crate::model::{
-    CanaryMark, ChangeRequest, ContentFilter, Entry, Key, Namespace, Policies, RequiredPlan, Resource, RolloutPlan,
-    TxnOp, View,
-};
 
 limits! {
     /// A client reads a larger selection as a list, page by page.

@@ -3,6 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, WallTime};
+use confman_core::model::{
+    CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt, StageId,
+};
+
 use super::canaries::{Binding, Candidate, RolloutView};
 use super::cohort::{self, Cohorts};
 use super::collected::CollectedReports;
@@ -18,9 +24,6 @@ use super::traffic::Traffic;
 use super::wave::{Turn, UNTIMED_WAVE, Wave};
 use super::windows::{Finding, Sample};
 use super::witness::Witness;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, WallTime};
-use crate::model::{CANARIES_MAX, Canaries, CanaryRecord, CanaryRecords, Fate, Namespace, RolloutAttempt, StageId};
 
 limits! {
     /// Records that change no values, times or pasts are written together, at most at this interval.

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::model::InstanceId;
+use confman_core::wire::InstanceStatus;
+
 use super::collected::{CollectedReports, Processes};
 use super::offer::{Audience, Followed};
 use super::report::{End, Rejected, Report};
-use crate::model::InstanceId;
-use crate::wire::InstanceStatus;
 
 /// What the processes of each selection should run.
 #[derive(Default)]

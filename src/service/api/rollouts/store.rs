@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic};
+use confman_core::model::{Grants, InstanceId, Namespace};
+use confman_core::wire::InstanceStatus;
 use serde::{Deserialize, Serialize};
 
 use super::course::Course;
 use super::followers::LastPoll;
 use super::history::History;
 use super::report::{End, FRESH_FOR, InstanceKey, ProcessKey, Report};
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic};
-use crate::model::{Grants, InstanceId, Namespace};
-use crate::wire::InstanceStatus;
 
 limits! {
     pub(super) KEPT_FOR: Duration = Duration::from_secs(10 * 60);

@@ -5,14 +5,15 @@
 
 use std::time::Duration;
 
+use confman_core::base::WallTime;
+use confman_core::base::limits::limits;
+use confman_core::model::{CanaryRecord, Endings, Fate, Retirement};
+
 use super::canaries::Candidate;
 use super::health::{Examined, Health};
 use super::refill::{JOB_MAX, Refill, SETTLED_AFTER};
 use super::report::{InstanceKey, Report};
 use super::turnover::Turnover;
-use crate::base::WallTime;
-use crate::base::limits::limits;
-use crate::model::{CanaryRecord, Endings, Fate, Retirement};
 
 limits! {
     /// A node holds a first poll for at most this long.

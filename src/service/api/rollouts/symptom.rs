@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, WallTime};
+use confman_core::wire::Death;
 use serde::{Deserialize, Serialize};
 
 use super::collected::Processes;
@@ -11,9 +14,6 @@ use super::failing::{Assessed, FailureKind};
 use super::offer::Followed;
 use super::report::Report;
 use super::store::KEPT_FOR;
-use crate::base::limits::limits;
-use crate::base::{LogId, WallTime};
-use crate::wire::Death;
 
 limits! {
     /// Values that a process has run for this long are not suspected.

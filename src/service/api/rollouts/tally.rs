@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::model::Fate;
+
 use super::canaries::RolloutView;
 use super::cohort::{Cohort, Cohorts};
 use super::health::Health;
 use super::report::InstanceKey;
 use super::windows::Sample;
-use crate::model::Fate;
 
 #[derive(Default)]
 pub(super) struct Tally {

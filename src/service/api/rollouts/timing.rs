@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId, WallTime};
+use confman_core::config::RolloutWaits;
+use confman_core::model::Progress;
+
 use super::collected::CollectedReports;
 use super::pick::PUNCTUAL_WITHIN;
-use crate::base::limits::limits;
-use crate::base::{Monotonic, NodeId, WallTime};
-use crate::config::RolloutWaits;
-use crate::model::Progress;
 
 limits! {
     /// A shorter extension of a deadline is not worth a log entry.

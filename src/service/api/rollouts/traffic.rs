@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, Monotonic};
+use confman_core::model::InstanceId;
+
 use super::cohort::Cohort;
 use super::collected::Processes;
 use super::health::Examiner;
@@ -10,9 +14,6 @@ use super::history::Requests;
 use super::report::Report;
 use super::store::KEPT_FOR;
 use super::windows::{self, Finding, Windows};
-use crate::base::limits::limits;
-use crate::base::{LogId, Monotonic};
-use crate::model::InstanceId;
 
 limits! {
     /// All requests of a process that is this young belong to the open window.

@@ -4,12 +4,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::model::Endings;
+
 use super::collected::Processes;
 use super::report::Report;
 use super::store::KEPT_FOR;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::model::Endings;
 
 limits! {
     /// Two processes that seem to overlap by less may have run one after the other: nodes respond at different moments.

@@ -5,13 +5,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::model::Namespace;
 use tokio::sync::watch;
 
 use super::Rollouts;
 use super::offer::{Position, Stamp};
 use crate::api::ReadError;
-use crate::base::limits::limits;
-use crate::model::Namespace;
 
 limits! {
     /// The pause between two reads of a stamp, for each started group of this many waits. So their work has a bound

@@ -6,13 +6,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::sha256;
+use confman_core::model::{Fate, Namespace, StageId};
+use confman_core::wire::InstanceStatus;
+
 use super::canaries::{Candidate, RolloutView};
 use super::collected::CollectedReports;
 use super::pick::LabelFilter;
-use crate::base::limits::limits;
-use crate::base::sha256;
-use crate::model::{Fate, Namespace, StageId};
-use crate::wire::InstanceStatus;
 
 limits! {
     /// A stage begins with at least this many namespaces. Fewer would say little about the others.

@@ -7,10 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
+use confman_core::model::{InstanceId, PastFailures};
+
 use super::history::Requests;
-use crate::base::Monotonic;
-use crate::base::limits::limits;
-use crate::model::{InstanceId, PastFailures};
 
 limits! {
     /// The canaries are judged by this many windows.

@@ -4,10 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::model::{InstanceId, Namespace};
+
 use super::cohort::Cohorts;
 use super::health::{Examined, Examiner, Health};
 use super::succession::has_made_way;
-use crate::model::{InstanceId, Namespace};
 
 /// What a leader has seen of the restarts of one attempt. Its successor learns it again from the reports and records.
 #[derive(Default)]

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::base::WallTime;
-use crate::model::{ApiKeyName, Credential, Grants, Role, SecretHash};
+use confman_core::base::WallTime;
+use confman_core::model::{ApiKeyName, Credential, Grants, Role, SecretHash};
+
 use crate::oidc::Session;
 
 /// Who sent a request, and what they may do.

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use confman_core::base::limits::limits;
+use confman_core::model::{Entry, Key, Namespace};
+use confman_storage::keys::heir_bytes;
+
 use crate::api::groups::lists::fitting;
 use crate::api::groups::locator::Locator;
 use crate::api::groups::read::EntryReads;
 use crate::api::groups::{EntryPage, EntryQuery, Wanted};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{DiffAnswer, Difference, Moment, PageRequest, ReadError};
-use crate::base::limits::limits;
-use crate::keys::heir_bytes;
-use crate::model::{Entry, Key, Namespace};
 
 limits! {
     /// A page ends after so many pages of entries, even if it has room.

@@ -8,6 +8,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::{LogId, Monotonic, VersionVector};
+use confman_core::model::{Entry, Namespace};
+use confman_core::wire::{self, WatchAction, WatchEvent};
+use confman_storage::watch::{Event, Revision};
 
 use crate::api::groups::Wanted;
 use crate::api::groups::changes::Watches;
@@ -18,10 +22,6 @@ use crate::api::groups::read::LineageQuery;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::read::effective::{Inherited, InheritedQuery};
 use crate::api::{Age, Audience, Difference, Filter, GroupWatcher, Hidden, ReadAnswer, ReadError, Reader};
-use crate::base::{LogId, Monotonic, VersionVector};
-use crate::model::{Entry, Namespace};
-use crate::watch::{Event, Revision};
-use crate::wire::{self, WatchAction, WatchEvent};
 
 /// See the module.
 pub struct Feed {

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+
 use super::services::Services;
-use crate::base::limits::limits;
 
 limits! {
     /// How often the node looks for groups that have stalled.
@@ -30,10 +31,10 @@ impl Services {
             let stalled =
                 BTreeSet::from_iter(self.groups.registry().ids().filter(|group| self.contacts.is_stalled(*group)));
             for group in stalled.difference(&known) {
-                crate::warn!(stale_group = group.0, "this node gets no changes: its data is stale");
+                tracing::warn!(stale_group = group.0, "this node gets no changes: its data is stale");
             }
             for group in known.difference(&stalled) {
-                crate::info!(stale_group = group.0, "this node gets changes again");
+                tracing::info!(stale_group = group.0, "this node gets changes again");
             }
             if !stalled.is_subset(&known) {
                 self.groups.split_or_stall().notify_waiters();
@@ -41,7 +42,7 @@ impl Services {
             known = stalled;
             let warnings = self.main().own_warnings();
             for warning in warnings.iter().filter(|warning| !logged.contains(&warning.kind)) {
-                crate::warn!("{}", warning.detail);
+                tracing::warn!("{}", warning.detail);
             }
             logged = warnings.into_iter().map(|warning| warning.kind).collect();
         }

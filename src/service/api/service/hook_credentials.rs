@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use confman_core::base::RequestId;
+use confman_core::model::{Hook, HookSecret, HookUrl, Key, Namespace, Op, Record, SigningSecret};
+
 use super::secrets::Secrets;
 use crate::api::groups::locator::Locator;
 use crate::api::{Keys, SubmitError, Vault, WriteError};
-use crate::base::RequestId;
-use crate::model::{Hook, HookSecret, HookUrl, Key, Namespace, Op, Record, SigningSecret};
 use crate::secrets::DataKeys;
 
 /// A hook with its credentials as plain text.

@@ -5,6 +5,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::host::{Receivers, StoreError, Work};
+use confman_core::metrics::{Metrics, Subject, Trouble};
+use confman_core::model::{AuditEvent, Entry, EventFilter, Hook, Inheritance, Namespace, Role};
+use confman_storage::apply::model_view;
+use confman_storage::audit::AuditValue;
+use confman_storage::keys::StateView;
 use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
@@ -16,14 +24,6 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::read::EntryReads;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::{ApiHandle, AuditRecord, Moment, ReadError, Reader, ResourceFilter};
-use crate::apply::model_view;
-use crate::audit::AuditValue;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId, LogIndex};
-use crate::host::{Receivers, StoreError, Work};
-use crate::keys::StateView;
-use crate::metrics::{Metrics, Subject, Trouble};
-use crate::model::{AuditEvent, Entry, EventFilter, Hook, Inheritance, Namespace, Role};
 
 limits! {
     /// With the pauses between them, so many failures of one message take some minutes.
@@ -223,7 +223,7 @@ impl Hooks {
         metrics
     }
 
-    /// See [`View::restored`](crate::model::View::restored), of group 0.
+    /// See [`View::restored`](confman_core::model::View::restored), of group 0.
     pub fn restored(&self) -> Option<LogIndex> {
         self.groups.main().shared.backend.state.view().summary().restored
     }

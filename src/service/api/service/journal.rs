@@ -5,16 +5,16 @@ use std::env::consts::{ARCH, OS};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use confman_core::base::WallTime;
+use confman_core::base::limits::limits;
+use confman_core::host::Direction;
+use confman_core::model::{CanaryMark, ChangeRequest, Erasure, Hook, Inheritance, Keyring, Policy, Resource};
+use confman_core::wire::debug::{DebugEvent, DebugReplica, DebugReport, DebugWarning};
+use confman_storage::keys::{Space, StateView, resources};
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
 use crate::api::{ApiHandle, ReadError};
-use crate::base::WallTime;
-use crate::base::limits::limits;
-use crate::host::Direction;
-use crate::keys::{Space, StateView, resources};
-use crate::model::{CanaryMark, ChangeRequest, Erasure, Hook, Inheritance, Keyring, Policy, Resource};
-use crate::wire::debug::{DebugEvent, DebugReplica, DebugReport, DebugWarning};
 
 limits! {
     /// For each kind and group, so that a storm of elections does not displace the restarts.

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::host::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use super::hooks::{EffectiveHookLag, HookLag};
@@ -36,8 +38,6 @@ use crate::api::rollouts::requests::{
     FindAffected, GetBoundRollout, GetCheckedRollout, GetOffer, GetPosition, GetReportsWithCourses, GetSuspects,
 };
 use crate::api::{EntryQuery, ResourceQuery};
-use crate::base::GroupId;
-use crate::host::BoxFuture;
 
 /// Declares an enum of requests. It compiles only if each variant has the tag with which its type is sent.
 macro_rules! requests {
@@ -68,7 +68,7 @@ impl<const TAG: usize> Retired<TAG> {
 }
 
 requests! {
-    /// The body of a [`FrameKind::Group`](crate::peer::FrameKind).
+    /// The body of a [`FrameKind::Group`](confman_consensus::peer::FrameKind).
     enum GroupRequest {
         Ask(Ask<Box<Question>>),
         More(NextPiece),
@@ -259,13 +259,14 @@ mod tests {
 
 #[cfg(test)]
 mod pinned {
+    use confman_core::base::pins::Pins;
+
     use super::*;
     use crate::api::ReadError;
     use crate::api::groups::relay::Relays;
     use crate::api::rollouts::ReportsWithCourses;
     use crate::api::service::hooks::Hooks;
     use crate::api::service::search::Search;
-    use crate::base::pins::Pins;
 
     #[test]
     fn requests_to_nodes() {

@@ -2,6 +2,10 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{GroupId, VersionVector};
+use confman_core::host::Work;
+use confman_core::model::{Grants, Key, Namespace};
+use confman_storage::keys::MatchPage;
 use futures_util::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
@@ -12,10 +16,6 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving, Versioned};
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::{Match, PageRequest, ReadError};
-use crate::base::{GroupId, VersionVector};
-use crate::host::Work;
-use crate::keys::MatchPage;
-use crate::model::{Grants, Key, Namespace};
 
 /// A page of the matches in one group. It is sent between nodes.
 #[derive(Clone, Serialize, Deserialize)]

@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId, RequestId};
+use confman_core::model::{Denial, Grants, Key, Keyring, Namespace, Op, Role, Write};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use serde::{Deserialize, Serialize};
@@ -14,9 +17,6 @@ use crate::api::groups::rpc::{NodeRpc, NodeRpcKind};
 use crate::api::groups::transport::Transport;
 use crate::api::groups::write::Writes;
 use crate::api::{Found, Keys, LeaderRequest, OnFollower, ReadError, ResourceQuery, SubmitError, Wanted, WriteError};
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId, RequestId};
-use crate::model::{Denial, Grants, Key, Keyring, Namespace, Op, Role, Write};
 use crate::secrets::{DataKeys, MasterKey};
 
 limits! {

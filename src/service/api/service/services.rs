@@ -2,6 +2,11 @@
 
 use std::sync::{Arc, Weak};
 
+use confman_core::base::{GroupId, LogIndex};
+use confman_core::host::BoxFuture;
+use confman_core::metrics::Metrics;
+use confman_storage::watch::{Ended, Filter, Since};
+
 use super::compare::Comparisons;
 use super::feed::Feeds;
 use super::hook_credentials::HookCredentials;
@@ -34,10 +39,6 @@ use crate::api::groups::write::Writes;
 use crate::api::replica::siblings::Siblings;
 use crate::api::rollouts::Rollouts;
 use crate::api::{ApiHandle, OpenState, Readiness};
-use crate::base::{GroupId, LogIndex};
-use crate::host::BoxFuture;
-use crate::metrics::Metrics;
-use crate::watch::{Ended, Filter, Since};
 
 /// The features of a node. Each one has its own state, and holds the others that it uses.
 pub struct Services {

@@ -3,6 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::{Level, LogId, SessionToken};
+use confman_core::model::{
+    Applied, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants, Hindsight,
+    IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, Step, Write,
+};
+
 use super::repairs::Repairs;
 use super::secrets::Secrets;
 use crate::api::groups::erasure::erase;
@@ -10,11 +16,6 @@ use crate::api::groups::locator::Locator;
 use crate::api::groups::write::Writes;
 use crate::api::rollouts::Rollouts;
 use crate::api::{LeaderRequest, Vault, WriteError};
-use crate::base::{Level, LogId, SessionToken};
-use crate::model::{
-    Applied, Checked, Clearance, Condition, Credential, Denial, Findings, Fingerprint, Grants, Hindsight,
-    IdempotencyKey, Key, Missing, Namespace, Once, Op, Qualifier, Step, Write,
-};
 use crate::secrets::DataKeys;
 
 /// A write that the grants of its client allow.
@@ -47,13 +48,13 @@ pub struct Intent {
     /// The entries that must become secrets (true), or must not be (false). The others remain what they are, or become
     /// what they override.
     pub secrecy: BTreeMap<(Namespace, Key), bool>,
-    /// The entries whose values have [no type](crate::model::Untyped).
+    /// The entries whose values have [no type](confman_core::model::Untyped).
     pub untyped: BTreeSet<(Namespace, Key)>,
 }
 
 impl Intent {
     /// Records what a request says about one value.
-    pub fn add(&mut self, namespace: &Namespace, key: &Key, new: &crate::wire::NewValue) {
+    pub fn add(&mut self, namespace: &Namespace, key: &Key, new: &confman_core::wire::NewValue) {
         let name = || (namespace.clone(), key.clone());
         self.secrecy.extend(new.secret.map(|is_secret| (name(), is_secret)));
         self.untyped.extend(new.named_type().is_none().then(name));

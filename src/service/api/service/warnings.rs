@@ -4,6 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogIndex};
+use confman_core::host::StoreError;
+use confman_core::model::{
+    Applied, ChangeRequest, ChangeState, Entry, Grants, HeirRules, Inheritance, Key, Namespace, Op, Outcome, Policies,
+    Policy, Role, Rule, View, Violation, depth_first, key_matches,
+};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use crate::api::groups::gateway::Gateway;
@@ -12,15 +21,6 @@ use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::replica::prepare::schemas::Subject;
 use crate::api::replica::unconfirmed::EntryWrite;
 use crate::api::{ApiHandle, ReadError, Wanted};
-use crate::apply::model_view;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogIndex};
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{
-    Applied, ChangeRequest, ChangeState, Entry, Grants, HeirRules, Inheritance, Key, Namespace, Op, Outcome, Policies,
-    Policy, Role, Rule, View, Violation, depth_first, key_matches,
-};
 
 limits! {
     /// How long the response to a write waits for its warnings.

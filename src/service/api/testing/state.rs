@@ -3,17 +3,17 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 
 use bytes::Bytes;
+use confman_core::base::{GroupId, Level, LogId, LogIndex, RequestId, Term, WallTime};
+use confman_core::host::fake::FakeStores;
+use confman_core::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
+use confman_core::model::{Applied, Command, CursorKey, Key, Namespace, Op, Write};
+use confman_storage::apply::{self, ApplyEntry, ApplyPayload, ApplyStatus};
+use confman_storage::keys::meta::Summary;
+use confman_storage::keys::{ApiKeys, StateView, audit, config};
 use futures_util::FutureExt;
 
 use super::LOG_TIME;
 use crate::api::State;
-use crate::apply::{self, ApplyEntry, ApplyPayload, ApplyStatus};
-use crate::base::{GroupId, Level, LogId, LogIndex, RequestId, Term, WallTime};
-use crate::host::fake::FakeStores;
-use crate::host::{Batch, BoxFuture, Direction, KeyRange, Row, Store, StoreError, StoreView, Stores};
-use crate::keys::meta::Summary;
-use crate::keys::{ApiKeys, StateView, audit, config};
-use crate::model::{Applied, Command, CursorKey, Key, Namespace, Op, Write};
 
 /// The in-memory state of a node, applied in term 5. Tests can make it damaged or unreadable.
 #[derive(Clone)]

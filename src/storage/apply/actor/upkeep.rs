@@ -3,11 +3,12 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use confman_core::base::RaisedTroubles;
+use confman_core::base::limits::limits;
+use confman_core::host::{Host, Store, StoreError, Work};
+
 use super::{ApplyHandle, Msg};
 use crate::apply::published::lock;
-use crate::base::RaisedTroubles;
-use crate::base::limits::limits;
-use crate::host::{Host, Store, StoreError, Work};
 use crate::keys::everything;
 
 limits! {
@@ -84,10 +85,11 @@ impl ApplyHandle {
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::GroupId;
+    use confman_core::host::fake;
+
     use super::*;
     use crate::apply::ApplySettings;
-    use crate::base::GroupId;
-    use crate::host::fake;
 
     /// A compaction waits for the end of old views, and an idle actor would keep its published one for ever.
     #[tokio::test(start_paused = true)]

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-
-use super::{Overlay, ROWS_COUNTED_AT_ONCE};
-use crate::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
-use crate::host::{Direction, KeyRange, StoreError};
-use crate::keys::{SecretSearch, api_keys, changes, config, dedup, history, meta, namespaces, quotas, resources};
-use crate::model::{
+use confman_core::base::{GroupId, Level, LogId, LogIndex, SteadyTime, Term, WallTime};
+use confman_core::host::{Direction, KeyRange, StoreError};
+use confman_core::model::{
     ApiKeyName, ApiKeyState, ChainHash, ChangeState, Counted, CursorKey, IdempotencyKey, Inheritance, Key, KeyState,
     Namespace, NamespaceRecord, QuotaState, Receipt, ReceiptPlace, Record, Registry, Resource, Usage, View,
 };
+
+use super::{Overlay, ROWS_COUNTED_AT_ONCE};
+use crate::keys::{SecretSearch, api_keys, changes, config, dedup, history, meta, namespaces, quotas, resources};
 
 impl View for Overlay<'_> {
     type Error = StoreError;

@@ -1,12 +1,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use confman_core::base::LogIndex;
+use confman_core::model::{Content, ContentFilter, Entry, Grants, NamespaceState, Revisions, Role};
 use proptest::prelude::*;
 
 use super::install::Rows;
 use super::*;
-use crate::base::LogIndex;
-use crate::model::{Content, ContentFilter, Entry, Grants, NamespaceState, Revisions, Role};
 
 /// In milliseconds.
 const HOUR: u64 = 60 * 60 * 1000;
@@ -163,7 +163,7 @@ proptest! {
                 prop_assert_eq!(&everything_listed(&view, Some(LogIndex(index as u64)), limit), moment);
                 for ((namespace, key), entry) in moment {
                     let at = view.read_key_state_at(namespace, key, LogIndex(index as u64)).unwrap();
-                    let at = at.and_then(crate::model::KeyState::live);
+                    let at = at.and_then(confman_core::model::KeyState::live);
                     prop_assert_eq!(at.as_ref(), Some(entry));
                 }
                 let term = entries[index].id.term;

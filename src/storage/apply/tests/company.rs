@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::Level;
+use confman_core::host::fake::{CountingView, Reads};
+use confman_core::model::{self, Grant, Grants, HeirRules, Outcome, Policy, ResourceKind, Role, Rule, Settings, View};
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::Level;
-use crate::host::fake::{CountingView, Reads};
-use crate::model::{self, Grant, Grants, HeirRules, Outcome, Policy, ResourceKind, Role, Rule, Settings, View};
 
 fn raise(level: Level) -> Op {
     Op::RaiseLevel { level, by: "test".to_owned() }

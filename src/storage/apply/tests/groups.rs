@@ -1,11 +1,11 @@
 use std::collections::BTreeSet;
 
+use confman_core::base::NodeId;
+use confman_core::model::{GroupMembers, GroupOp, Outcome, Slots, Take};
 use expect_test::expect;
 
 use super::*;
-use crate::base::NodeId;
 use crate::keys::meta;
-use crate::model::{GroupMembers, GroupOp, Outcome, Slots, Take};
 
 const NEW: GroupId = GroupId(1);
 
@@ -83,7 +83,7 @@ async fn a_new_group_inherits_nothing_from_late_commands_of_an_earlier_leader() 
     for late in [
         GroupOp::Sweep.into(),
         Op::Trim { floor: apply.view().applied().unwrap() },
-        Op::RaiseLevel { level: crate::base::Level::NEWEST, by: String::new() },
+        Op::RaiseLevel { level: confman_core::base::Level::NEWEST, by: String::new() },
     ] {
         next(&apply, late).await;
         let ApplyPayload::Command(command) = feed.recv().await.unwrap().remove(0).payload else { panic!("no command") };

@@ -1,8 +1,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use confman_core::host::{BoxFuture, KeyRange, StoreView};
+
 use super::*;
-use crate::host::{BoxFuture, KeyRange, StoreView};
 
 /// The rows of a snapshot, in chunks.
 pub struct Rows(VecDeque<Vec<Row>>, Option<String>);

@@ -15,17 +15,16 @@ mod usage;
 mod views;
 
 use bytes::Bytes;
-
-use super::*;
-use super::{ApplyEntry, ApplyPayload, model_view};
-use crate::base::{GroupId, LogId, RequestId, WallTime};
-use crate::host::fake::{self, FakeHost};
-use crate::host::{Direction, Row};
-use crate::keys::{ListPage, Selection, StateView, everything};
-use crate::model::{
+use confman_core::base::{GroupId, LogId, RequestId, WallTime};
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::host::{Direction, Row};
+use confman_core::model::{
     Applied, Command, Condition, Content, CursorKey, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Txn, TxnOp,
     ValueType, Write,
 };
+
+use super::{ApplyEntry, ApplyPayload, model_view, *};
+use crate::keys::{ListPage, Selection, StateView, everything};
 
 const GROUP: GroupId = GroupId(0);
 

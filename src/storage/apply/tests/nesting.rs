@@ -1,9 +1,10 @@
 //! Derived labels. Nodes divide the log into different batches, and must find the same siblings.
 
+use confman_core::base::Level;
+use confman_core::model::nesting::LABEL;
+use confman_core::model::testing::labels;
+
 use super::*;
-use crate::base::Level;
-use crate::model::nesting::LABEL;
-use crate::model::testing::labels;
 
 #[tokio::test]
 async fn a_derived_label_depends_on_the_format_level_and_not_on_batches() {

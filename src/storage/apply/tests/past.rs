@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogIndex;
+use confman_core::model::{ContentFilter, Entry, KeyState, Outcome};
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::LogIndex;
-use crate::model::{ContentFilter, Entry, KeyState, Outcome};
 
 /// The history of a key, read in pages: the index and the value of each state.
 fn history(view: &StateView, name: &str, limit: usize) -> Vec<(u64, Option<String>)> {
@@ -78,7 +78,7 @@ async fn the_size_of_history_and_difference_pages_is_limited() {
     let host = fake::host();
     let apply = applied(&host, "a=1; b=1; a=2; b=2; a=3", 99).await;
     let view = apply.view();
-    let entry = crate::base::limits::ENTRY_JSON_BYTES + "n".len() + "a".len() + "\"ann\"".len() + "\"1\"".len();
+    let entry = confman_core::base::limits::ENTRY_JSON_BYTES + "n".len() + "a".len() + "\"ann\"".len() + "\"1\"".len();
     let states = |bytes| {
         let page = view.read_history(&namespace("n"), &key("a"), None, 99, bytes).unwrap();
         (page.states.len(), page.more)

@@ -1,7 +1,7 @@
+use confman_core::base::Level;
 use rand::SeedableRng;
 
 use super::*;
-use crate::base::Level;
 use crate::keys::{audit, config, meta};
 
 #[tokio::test]
@@ -27,7 +27,7 @@ async fn after_a_power_loss_the_remaining_entries_can_be_applied() {
         let host = fake::host();
         let apply = start(&host).await;
         apply_all(&apply, &entries, 1).await;
-        let host = host.power_loss(&mut crate::host::Rng::seed_from_u64(seed));
+        let host = host.power_loss(&mut confman_core::host::Rng::seed_from_u64(seed));
         let apply = start(&host).await;
         assert_eq!(apply.status().state_hash, recomputed_hash(&apply));
         let kept = apply.status().applied.map_or(0, |applied| applied.index.0 as usize + 1);

@@ -58,13 +58,13 @@ async fn no_snapshot_is_built_from_damaged_rows() {
     let host = fake::host();
     let apply = applied(&host, "a=1; b=1", 1).await;
     let (parts, view, range) = apply.snapshot_view().unwrap();
-    assert_eq!(view.scan(&range, usize::MAX, crate::host::Direction::Forward).unwrap(), rows(&apply));
+    assert_eq!(view.scan(&range, usize::MAX, confman_core::host::Direction::Forward).unwrap(), rows(&apply));
     assert_eq!(parts.damage.get(), None);
     drop((parts, view));
 
     tamper(&host, "state-0-1", row(), Some(Bytes::from_static(b"rot")));
     let (parts, view, range) = apply.snapshot_view().unwrap();
-    assert!(view.scan(&range, usize::MAX, crate::host::Direction::Forward).is_err());
+    assert!(view.scan(&range, usize::MAX, confman_core::host::Direction::Forward).is_err());
     let what = parts.damage.get().unwrap().clone();
     apply.report_damage(parts.store, what).await;
     let alarmed = apply.status().alarm.unwrap();

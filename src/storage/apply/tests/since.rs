@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogIndex;
+use confman_core::base::limits::CHANGES_PASSED;
+use confman_core::model::Entry;
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::LogIndex;
-use crate::base::limits::CHANGES_PASSED;
-use crate::model::Entry;
 
 /// Describes each revision with its changes: `2 a: 1 -> 2, b: - -> 1`. Also returns how far the page has read.
 fn since(view: &StateView, after: u64, wanted: &str, bytes_max: usize) -> (Vec<String>, LogId) {

@@ -1,3 +1,4 @@
+use confman_core::model::{KeyState, NamespaceRecord, Outcome};
 use expect_test::{Expect, expect};
 
 use super::*;
@@ -5,7 +6,6 @@ use crate::keys::{
     Space, api_keys, audit, changes, config, dedup, history, lists, meta, namespace_changes, namespace_history,
     namespaces, quotas, space_of, terms,
 };
-use crate::model::{KeyState, NamespaceRecord, Outcome};
 
 /// Checks all rows of the store after a script, as text.
 async fn check(script: &str, expected: Expect) {
@@ -396,7 +396,7 @@ async fn results_are_returned_after_the_state_is_published() {
     assert_eq!(apply.status(), ApplyStatus::default());
     let waiting = tokio::spawn({
         let apply = apply.clone();
-        async move { apply.wait_applied(crate::base::LogIndex(2)).await }
+        async move { apply.wait_applied(confman_core::base::LogIndex(2)).await }
     });
     apply_all(&apply, &log("a=1; a=2; member second"), 2).await;
     waiting.await.unwrap().unwrap();
@@ -415,7 +415,7 @@ async fn an_entry_with_the_wrong_index_stops_the_node() {
         let batch = vec![ApplyEntry { id: LogId::new(1, wrong), payload: ApplyPayload::Blank }];
         assert_eq!(apply.apply_batch(batch).await, Err(ApplyError::Stopped), "{wrong}");
         assert!(host.fatal_reason().unwrap().contains("apply"), "{wrong}");
-        assert_eq!(apply.wait_applied(crate::base::LogIndex(5)).await, Err(Stopped));
+        assert_eq!(apply.wait_applied(confman_core::base::LogIndex(5)).await, Err(Stopped));
     }
 }
 

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogIndex;
+use confman_core::model::{Entry, KeyState, NamespaceRecord, NamespaceState, Outcome};
 use expect_test::expect;
 use proptest::prelude::*;
 
 use super::batching::{everything_listed, logs, namespaces_listed, run, untrimmed};
 use super::*;
-use crate::base::LogIndex;
 use crate::keys::{Detail, Scope, Space, changes, history, namespace_history};
-use crate::model::{Entry, KeyState, NamespaceRecord, NamespaceState, Outcome};
 
 fn rows_of(view: &StateView, space: Space) -> Vec<Row> {
     view.raw().scan(&space.range(GROUP), usize::MAX, Direction::Forward).unwrap()

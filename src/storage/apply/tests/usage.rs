@@ -1,10 +1,10 @@
 //! The usage of a new quota, from an earlier count.
 
+use confman_core::base::{Level, LogIndex};
+use confman_core::model::{Clearance, Counted, Limits, Outcome, Usage, View};
 use proptest::prelude::*;
 
 use super::*;
-use crate::base::{Level, LogIndex};
-use crate::model::{Clearance, Counted, Limits, Outcome, Usage, View};
 
 #[tokio::test]
 async fn a_new_quota_uses_the_count_of_the_leader_and_the_changes_of_its_own_batch() {

@@ -1,5 +1,6 @@
+use confman_core::model::{ContentFilter, EventId, Grants, Role};
+
 use super::*;
-use crate::model::{ContentFilter, EventId, Grants, Role};
 
 fn keys(page: &ListPage) -> Vec<&str> {
     page.entries.iter().map(|entry| entry.key.as_str()).collect()
@@ -24,7 +25,7 @@ async fn a_list_respects_prefix_cursor_limit_and_size() {
     assert_eq!((keys(&page), page.next.is_some()), (vec![], false));
     let page = list("", Some("a/bb"), 1, usize::MAX);
     assert_eq!((keys(&page), page.next.is_some()), (vec!["a/d"], true));
-    let entry = crate::base::limits::ENTRY_JSON_BYTES + "n".len() + "a".len() + "\"ann\"".len() + "\"1\"".len();
+    let entry = confman_core::base::limits::ENTRY_JSON_BYTES + "n".len() + "a".len() + "\"ann\"".len() + "\"1\"".len();
     let page = list("", None, 1000, 2 * entry + 6);
     assert_eq!((keys(&page), page.next.is_some()), (vec!["a", "a/b"], true), "two fit exactly");
     let page = list("", None, 1000, 2 * entry + 5);
@@ -59,7 +60,7 @@ async fn a_list_can_be_filtered_by_type() {
             prefix: "",
             content: &ContentFilter { value_type: Some(value_type), ..ContentFilter::default() },
         };
-        let page = view.read_list(of, None, limit, usize::MAX, Some(crate::base::LogIndex(at))).unwrap();
+        let page = view.read_list(of, None, limit, usize::MAX, Some(confman_core::base::LogIndex(at))).unwrap();
         (keys(&page).join(" "), page.next.map(|key| key.to_string()))
     };
     assert_eq!(list(ValueType::Json, 9, 9), ("a".to_owned(), None));
@@ -72,9 +73,10 @@ async fn a_list_can_be_filtered_by_type() {
 /// A page does not have to read a whole namespace. Its cursor may be a key that is not listed.
 #[tokio::test]
 async fn a_page_ends_early_after_very_many_rows_that_do_not_match() {
-    use crate::host::{Batch, Stores};
+    use confman_core::host::{Batch, Stores};
+    use confman_core::model::{KeyState, Tombstone};
+
     use crate::keys::config;
-    use crate::model::{KeyState, Tombstone};
 
     let store = fake::FakeStores::new().open("s").await.unwrap();
     let (n, mut batch) = (namespace("n"), Batch::default());
@@ -134,7 +136,7 @@ async fn audit_events_are_returned_newest_first() {
     assert_eq!(ids(Some("n"), Some("1:1:1"), 3), ["1:1:0"]);
     assert_eq!(ids(Some("n/m"), None, 9), ["2:4:1", "2:4:0"]);
     assert_eq!(ids(Some("o"), None, 9), [""; 0]);
-    let after = view.audit_after(Some((crate::base::LogIndex(2), 0)), 2).unwrap();
+    let after = view.audit_after(Some((confman_core::base::LogIndex(2), 0)), 2).unwrap();
     assert_eq!(after.iter().map(|e| e.id.to_string()).collect::<Vec<_>>(), ["1:3:0", "2:4:0"]);
     assert_eq!(view.audit_after(None, 1).unwrap()[0].id.to_string(), "1:1:0");
 }
@@ -151,7 +153,7 @@ async fn the_size_of_a_page_of_namespaces_is_limited() {
     }
     apply_all(&apply, &entries, 9).await;
     let view = apply.view();
-    let one = crate::base::limits::NAMESPACE_JSON_BYTES + "a".len() + "\"bob\"".len() + 202;
+    let one = confman_core::base::limits::NAMESPACE_JSON_BYTES + "a".len() + "\"bob\"".len() + 202;
     let listed = |bytes| {
         let page = view.namespaces(("", &Grants::everywhere(Role::Reader)), None, 99, bytes, None).unwrap();
         (page.namespaces.len(), page.more)

@@ -1,8 +1,8 @@
 use bytes::Bytes;
+use confman_core::host::{File, Row};
 
 use super::format::{Encoder, SnapshotRows};
 use super::{SnapshotFile, SnapshotMeta, Snapshots};
-use crate::host::{File, Row};
 use crate::log::LogError;
 
 impl Snapshots {

@@ -1,11 +1,11 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::host::{File, Host, TaskHandle};
 use tokio::sync::{oneshot, watch};
 
 use super::stream::SnapshotStream;
-use crate::base::limits::limits;
-use crate::host::{File, Host, TaskHandle};
 
 limits! {
     /// The maximum length of one read.

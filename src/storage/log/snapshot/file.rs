@@ -3,12 +3,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::FRAME_BYTES_MAX;
+use confman_core::host::{File, Files};
 
 use super::format::SnapshotRows;
 use super::{LogError, SnapshotMeta};
-use crate::base::GroupId;
-use crate::base::limits::FRAME_BYTES_MAX;
-use crate::host::{File, Files};
 
 /// The names of files to be removed.
 #[derive(Clone, Default)]

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use confman_core::base::GroupId;
+use confman_core::base::limits::{SNAPSHOT_CHUNK_BYTES, SNAPSHOT_CHUNK_BYTES_MAX};
+use confman_core::host::{File, Row};
 
 use super::SnapshotMeta;
-use crate::base::GroupId;
-use crate::base::limits::{SNAPSHOT_CHUNK_BYTES, SNAPSHOT_CHUNK_BYTES_MAX};
-use crate::host::{File, Row};
 use crate::log::LogError;
 use crate::log::record::{get_id, put_id};
 use crate::log::segment::read_prefix;

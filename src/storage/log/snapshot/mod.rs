@@ -24,6 +24,9 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, LogId};
+use confman_core::host::{File, Files, Host, KeyRange, StoreView};
 pub use copy::SnapshotCopy;
 use file::TemporaryName;
 pub use file::{SnapshotFile, SnapshotReceiver};
@@ -31,9 +34,6 @@ pub use format::SnapshotRows;
 pub use stream::SnapshotStream;
 
 use super::LogError;
-use crate::base::limits::limits;
-use crate::base::{GroupId, LogId};
-use crate::host::{File, Files, Host, KeyRange, StoreView};
 
 /// The directory of the snapshots.
 pub const SNAPSHOT_DIR: &str = "snapshot";
@@ -274,7 +274,7 @@ impl Snapshots {
             && let Err(error) = remove(&inner.host, before.path()).await
         {
             // It is removed at the next start.
-            crate::warn!(group = %inner.group, %error, "cannot remove an old snapshot");
+            tracing::warn!(group = %inner.group, %error, "cannot remove an old snapshot");
         }
         Ok(published)
     }
@@ -283,7 +283,7 @@ impl Snapshots {
         for path in self.inner.garbage.take() {
             if let Err(error) = remove(&self.inner.host, &path).await {
                 // It is removed at the next start.
-                crate::warn!(group = %self.inner.group, %error, "cannot remove an unfinished snapshot");
+                tracing::warn!(group = %self.inner.group, %error, "cannot remove an unfinished snapshot");
             }
         }
     }
@@ -329,7 +329,7 @@ async fn remove(host: &Host, path: &str) -> Result<(), LogError> {
 
 async fn set_aside(host: &Host, path: &str, reason: &str) -> Result<(), LogError> {
     let bad = format!("{path}.bad");
-    crate::error!(file = path, renamed = bad, reason, "a snapshot cannot be used and is set aside");
+    tracing::error!(file = path, renamed = bad, reason, "a snapshot cannot be used and is set aside");
     host.files.rename(path, &bad).await.map_err(LogError::io(path))?;
     host.files.sync_dir(SNAPSHOT_DIR).await.map_err(LogError::io(SNAPSHOT_DIR))
 }

@@ -2,12 +2,12 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use confman_core::base::GroupId;
+use confman_core::base::limits::limits;
+use confman_core::host::{Host, KeyRange, Row, StoreView, Work};
 
 use super::SnapshotMeta;
 use super::format::Encoder;
-use crate::base::GroupId;
-use crate::base::limits::limits;
-use crate::host::{Host, KeyRange, Row, StoreView, Work};
 
 /// The number of rows of one scan follows the previous scan, for the views that cannot count bytes.
 const SCAN_ROWS: std::ops::RangeInclusive<usize> = 8..=2048;

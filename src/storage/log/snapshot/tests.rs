@@ -1,8 +1,8 @@
+use confman_core::host::fake::{self, FakeHost};
+use confman_core::host::{Batch, Direction, Rng, Row, Stores};
 use rand::{RngExt, SeedableRng};
 
 use super::*;
-use crate::host::fake::{self, FakeHost};
-use crate::host::{Batch, Direction, Rng, Row, Stores};
 
 const GROUP: GroupId = GroupId(4);
 

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::host::BoxFuture;
 use futures_util::FutureExt;
 use proptest::test_runner::Config as ProptestConfig;
 use rand::RngExt;
 
 use super::*;
-use crate::host::BoxFuture;
 
 #[derive(Clone, Debug)]
 enum Step {

@@ -1,6 +1,6 @@
 //! The readers of `confman import`. A short input is repeated to a long file, which shows work that grows faster than it.
 
-use confman_cli::cli::probe_file;
+use confman_cli::probe_file;
 use confman_core::base::Encoding;
 
 use super::memory::{bounded, in_proportion};

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::num::NonZeroU32;
 
+use confman_client::{Client, ClientConfig, Consistency};
+use confman_core::host::ClientHost;
+use confman_core::wire::{CreateApiKeyRequest, DraftRequest, NamespaceSettings, SetPolicyRequest, TxnRequest};
+use confman_real::TlsOptions;
 use serde::Deserialize;
 use tokio::runtime::{Builder, Runtime};
 
 use super::folder::Cluster;
-use crate::cli::Failure;
-use crate::client::{Client, ClientConfig, Consistency};
-use crate::host::ClientHost;
-use crate::real::{self, TlsOptions};
-use crate::wire::{CreateApiKeyRequest, DraftRequest, NamespaceSettings, SetPolicyRequest, TxnRequest};
+use crate::Failure;
 
 const COMPANY: &str = include_str!("company.json");
 
@@ -60,8 +60,8 @@ async fn run(cluster: &Cluster) -> Result<&'static str, Box<dyn Error>> {
     let company: Company = serde_json::from_str(COMPANY)?;
     let config = ClientConfig::new(cluster.nodes.iter().map(|node| &node.url))?;
     let host = match cluster.authority.clone() {
-        None => real::client_host()?,
-        authority => real::client_host_with_tls(&TlsOptions { authority, ..TlsOptions::default() })?,
+        None => confman_real::client_host()?,
+        authority => confman_real::client_host_with_tls(&TlsOptions { authority, ..TlsOptions::default() })?,
     };
     let config = config.with_key(&cluster.admin_key);
     let admin = Client::new(config.clone().with_consistency(Consistency::Linearizable), host.clone());

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::syntax::json::end_of_string;
+use confman_core::syntax::tree::{Kind, Node};
+use confman_core::syntax::write::NAME_BYTES_MAX;
+
 use super::scalars::{self, LINE_BYTES_MAX, Part, new_line};
 use crate::formats::dialect::{self, Dialect};
 use crate::formats::json;
-use crate::syntax::json::end_of_string;
-use crate::syntax::tree::{Kind, Node};
-use crate::syntax::write::NAME_BYTES_MAX;
 
 /// A deeper value stays a text, because its indentation could be a hundred times its size.
 const LEVEL_MAX: usize = 32;

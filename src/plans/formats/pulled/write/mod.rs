@@ -5,15 +5,16 @@ mod scalars;
 
 use std::collections::BTreeSet;
 
+use confman_core::base::limits::VALUE_BYTES_MAX;
+use confman_core::syntax::yaml::parseable_yaml;
+use confman_core::wire::{Entry, ValueType};
+
 pub use self::scalars::line;
 use self::scalars::{literal, text};
 use super::{MARKER, Settings};
-use crate::base::limits::VALUE_BYTES_MAX;
 use crate::formats::dialect::{self, Dialect};
 use crate::formats::keys::Group;
 use crate::formats::nested::{self, Style};
-use crate::syntax::yaml::parseable_yaml;
-use crate::wire::{Entry, ValueType};
 
 /// Deeper parts of a key keep their dots.
 const LEVELS_MAX: usize = 8;

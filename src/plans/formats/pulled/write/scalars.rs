@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use crate::syntax::write::quoted;
-use crate::syntax::yaml::is_text;
+use confman_core::syntax::write::quoted;
+use confman_core::syntax::yaml::is_text;
 
 /// A longer text is divided, if it has spaces, commas or semicolons.
 pub(super) const LINE_BYTES_MAX: usize = 120;

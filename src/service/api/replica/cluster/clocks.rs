@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{NodeId, WallTime};
+use confman_core::wire::Warning;
+
 use super::{Alarm, AlarmKind, MemberView};
-use crate::base::limits::limits;
-use crate::base::{NodeId, WallTime};
-use crate::wire::Warning;
 
 limits! {
     /// How far a clock may be from the others. A report may be as old as its deadline, half a second.

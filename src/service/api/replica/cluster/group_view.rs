@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::base::{GroupId, LogId, NodeId};
-use crate::model::{Phase, Take};
+use confman_core::base::{GroupId, LogId, NodeId};
+use confman_core::model::{Phase, Take};
 
 /// A group, according to the registry and to the reports of the nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,11 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use confman_consensus::raft::{Candidate, Handicap, Handicaps, RaftHandle, RaftRole};
+use confman_core::base::NodeId;
+use confman_core::base::limits::limits;
+
 use super::health::Health;
 use crate::api::ApiHandle;
-use crate::base::NodeId;
-use crate::base::limits::limits;
-use crate::raft::{Candidate, Handicap, Handicaps, RaftHandle, RaftRole};
 
 limits! {
     /// A handicap counts at its second check. By then, all nodes have tried a new keyring.

@@ -4,17 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use confman_consensus::raft::Timing;
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId};
+use confman_core::config::{RaftConfig, format_duration};
+use confman_core::metrics::{Subject, Trouble, WeakChecks};
+use confman_core::wire::Warning;
 use serde::{Deserialize, Serialize};
 
 use super::timers::{OVERDUE, named, overdue_trouble};
 use super::{MemberView, clocks};
 use crate::api::{ApiHandle, GroupView, Staleness};
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId};
-use crate::config::{RaftConfig, format_duration};
-use crate::metrics::{Subject, Trouble, WeakChecks};
-use crate::raft::Timing;
-use crate::wire::Warning;
 
 limits! {
     /// A link counts as full for this long after a long transfer. Other frames can then be this late.

@@ -15,6 +15,11 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerTarget};
+use confman_consensus::raft::{Member, RaftRole, RaftStatus, Staleness, Standing};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, LogIndex, NodeId, Term, WallTime};
+use confman_core::config::{HistoryConfig, Unencrypted};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -23,11 +28,6 @@ use self::no_report::NoReport;
 use self::upgrade::{Reads, Upgrade};
 use super::actor::ApiHandle;
 use super::write::forward;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, LogIndex, NodeId, Term, WallTime};
-use crate::config::{HistoryConfig, Unencrypted};
-use crate::peer::{FrameKind, PeerTarget};
-use crate::raft::{Member, RaftRole, RaftStatus, Staleness, Standing};
 
 limits! {
     /// How often the leader compares the states of all members.
@@ -353,7 +353,7 @@ impl ApiHandle {
             let nodes = off.as_ref().map_or_else(Vec::new, |alarm| alarm.nodes.clone());
             // Log it once, not at every comparison.
             if let Some(alarm) = off.filter(|alarm| alarm.nodes != told) {
-                crate::warn!(node = self.shared.identity.node.0, "{}", alarm.detail);
+                tracing::warn!(node = self.shared.identity.node.0, "{}", alarm.detail);
             }
             told = nodes;
         }
@@ -401,7 +401,7 @@ impl ApiHandle {
         let mut sticky = self.shared.sticky_alarms.lock().expect("no holder of this lock can panic");
         for (pair, alarm) in state_mismatches(members) {
             sticky.entry(pair).or_insert_with(|| {
-                crate::error!(node = self.shared.identity.node.0, group = pair.0.0, "{}", alarm.detail);
+                tracing::error!(node = self.shared.identity.node.0, group = pair.0.0, "{}", alarm.detail);
                 alarm
             });
         }

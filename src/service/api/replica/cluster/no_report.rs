@@ -1,7 +1,7 @@
 //! Why a member has sent no report.
 
-use crate::peer::{PeerError, RefusalCode};
-use crate::wire::diagnosis::CallFailure;
+use confman_consensus::peer::{PeerError, RefusalCode};
+use confman_core::wire::diagnosis::CallFailure;
 
 /// Words in the errors of the operating system, its resolver and the TLS library. The most specific come first.
 const LINK_FAILURES: &[(&[&str], CallFailure)] = &[
@@ -57,8 +57,9 @@ fn link_failure(error: &str) -> CallFailure {
 
 #[cfg(test)]
 mod tests {
+    use confman_consensus::peer::Refusal;
+
     use super::*;
-    use crate::peer::Refusal;
 
     #[test]
     fn neither_an_address_nor_the_text_of_a_refusal_changes_the_kind() {

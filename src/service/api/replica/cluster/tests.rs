@@ -1,8 +1,9 @@
 //! Reports, and the alarms that compare them.
 
+use confman_consensus::peer::PeerError;
+
 use super::*;
 use crate::api::testing::{World, member};
-use crate::peer::PeerError;
 
 fn report(applied: Option<LogId>, state_hash: u128, key_set: u64) -> NodeReport {
     let group = GroupReport {

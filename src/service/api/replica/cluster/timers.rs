@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::MutexGuard;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::metrics::Trouble;
+use confman_core::model::{Applied, Denial, Outcome};
+
 use crate::api::{ApiHandle, WriteError};
-use crate::base::limits::limits;
-use crate::metrics::Trouble;
-use crate::model::{Applied, Denial, Outcome};
 
 limits! {
     /// A timer or a rollout that waits for longer than this raises a warning.

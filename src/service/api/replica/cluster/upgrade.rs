@@ -6,12 +6,12 @@
 
 use std::time::Duration;
 
+use confman_core::base::{Level, NodeId};
+use confman_core::model::Op;
 use serde::{Deserialize, Serialize};
 
 use super::{MemberView, NodeReport};
 use crate::api::replica::actor::ApiHandle;
-use crate::base::{Level, NodeId};
-use crate::model::Op;
 
 /// The first version that reads each level. Older versions name it when they refuse the data.
 const FIRST_VERSIONS: [&str; Level::NEWEST.0 as usize] =
@@ -185,7 +185,12 @@ mod tests {
         let mut report = World::new().node(id).api.report();
         report.version = format!("0.{newest}.0");
         report.reads = Reads { newest: Level(newest), running_ms };
-        MemberView { node: NodeId(id), member: crate::raft::Member::default(), voter: true, report: Ok(report) }
+        MemberView {
+            node: NodeId(id),
+            member: confman_consensus::raft::Member::default(),
+            voter: true,
+            report: Ok(report),
+        }
     }
 
     #[test]

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use crate::apply::model_view;
-use crate::base::Monotonic;
-use crate::host::{Host, Work};
-use crate::keys::StateView;
-use crate::model::{Counted, Namespace, View};
+use confman_core::base::Monotonic;
+use confman_core::host::{Host, Work};
+use confman_core::model::{Counted, Namespace, View};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 
 /// Counts the entries below a new quota, so that other writes need not wait while apply does. Without a result, apply
 /// counts them: for that, the write keeps half of its time.

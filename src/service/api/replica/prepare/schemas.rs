@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use super::sealing::Unsealed;
-use crate::api::ReadError;
-use crate::api::replica::vault::{Keys, Vault};
-use crate::apply::model_view;
-use crate::base::LogId;
-use crate::base::limits::limits;
-use crate::host::{Host, StoreError, Work};
-use crate::keys::StateView;
-use crate::model::{
+use confman_core::base::LogId;
+use confman_core::base::limits::limits;
+use confman_core::host::{Host, StoreError, Work};
+use confman_core::model::{
     Checked, Content, Denial, Key, Namespace, NewChecks, NewValues, Policies, Policy, Resource, SchemaPolicies,
     SchemaSet, View, Violation, Write,
 };
-use crate::schema::{Budget, Schemas};
+use confman_plans::schema::{Budget, Schemas};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
+use super::sealing::Unsealed;
+use crate::api::ReadError;
+use crate::api::replica::vault::{Keys, Vault};
 
 limits! {
     /// The number of compiled schemas that are kept, and an upper estimate of their memory.

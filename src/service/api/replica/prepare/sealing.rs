@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::limits::BODY_BYTES_MAX;
+use confman_core::host::{Host, StoreError};
+use confman_core::model::{Denial, Key, Namespace, NewValues, Op, SealedValues, Write, secret_overrides};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
 use crate::api::replica::vault::{Keys, Vault};
 use crate::api::{ReadError, WriteError};
-use crate::apply::model_view;
-use crate::base::limits::BODY_BYTES_MAX;
-use crate::host::{Host, StoreError};
-use crate::keys::StateView;
-use crate::model::{Denial, Key, Namespace, NewValues, Op, SealedValues, Write, secret_overrides};
 use crate::secrets::{DataKeys, SECRET_BYTES_MAX};
 
 /// Why a write is not proposed.

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use confman_core::base::Level;
+use confman_core::host::Host;
+use confman_core::model::{Content, Denial, Findings, Key, Misfit, Namespace, Untyped, ValueType, Write, kept_types};
+use confman_core::wire;
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
 use super::schemas::read_for;
 use super::sealing::Unsealed;
 use crate::api::ReadError;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::apply::model_view;
-use crate::base::Level;
-use crate::host::Host;
-use crate::keys::StateView;
-use crate::model::{Content, Denial, Findings, Key, Misfit, Namespace, Untyped, ValueType, Write, kept_types};
-use crate::wire;
 
 /// The write, with the types that its untyped values must keep in this view, or with the first value that does not fit.
 pub(in crate::api) async fn keep_types(

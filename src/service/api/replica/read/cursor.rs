@@ -6,15 +6,15 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use confman_core::base::{LogId, LogIndex, WallTime};
+use confman_core::model::{EventId, Key, LabelFilter, Namespace, ValueType};
+use confman_storage::keys::StateView;
 use hmac::{Hmac, KeyInit, Mac};
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
 use super::ReadError;
 use super::past::Moment;
-use crate::base::{LogId, LogIndex, WallTime};
-use crate::keys::StateView;
-use crate::model::{EventId, Key, LabelFilter, Namespace, ValueType};
 
 const FORMAT: u8 = 1;
 const MAC_BYTES: usize = 16;

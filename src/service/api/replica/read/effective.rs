@@ -1,13 +1,13 @@
 //! Reads of a namespace with what it inherits.
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, LogIndex, Monotonic};
+use confman_core::model::{Entry, Key, Namespace};
+use confman_storage::keys::{Lineage, ListPage, Selection, StateView};
 use serde::{Deserialize, Serialize};
 
 use super::past::Moment;
 use crate::api::{ApiHandle, Difference, ReadAnswer, ReadError};
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex, Monotonic};
-use crate::keys::{Lineage, ListPage, Selection, StateView};
-use crate::model::{Entry, Key, Namespace};
 
 limits! {
     /// The maximum size of what one revision changes for an effective watch. Beyond it, the watch must start again.

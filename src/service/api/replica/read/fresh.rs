@@ -5,15 +5,16 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
+use confman_consensus::raft::{Age, ReadIndexError};
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, Level, LogId, Monotonic};
+use confman_storage::keys::StateView;
+
 use super::ReadError;
 use super::cursor::Cursor;
 use super::past::Moment;
 use crate::api::WriteError;
 use crate::api::replica::actor::ApiHandle;
-use crate::base::limits::limits;
-use crate::base::{GroupId, Level, LogId, Monotonic};
-use crate::keys::StateView;
-use crate::raft::{Age, ReadIndexError};
 
 limits! {
     /// How long this node waits for a version before it asks the leader whether the version exists. A follower rarely

@@ -1,14 +1,15 @@
 //! Lists of entries. Long ones are read in parts, each from the newest view but at the revision of the first part. So a
 //! slow client needs memory for one part, and keeps no view of the store open.
 
+use confman_core::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
+use confman_core::base::{LogId, Monotonic};
+use confman_core::model::{ContentFilter, Entry, Key, Namespace};
+use confman_storage::keys::{Selection, StateView};
+
 use super::cursor::{Cursor, Position, Query};
 use super::past::{Moment, kept};
 use super::{PageRequest, ReadAnswer, ReadError, effective, list_changed};
 use crate::api::replica::actor::ApiHandle;
-use crate::base::limits::{PAGE_ITEMS_BYTES, PAGE_ITEMS_MAX, RESPONSE_PART_BYTES};
-use crate::base::{LogId, Monotonic};
-use crate::keys::{Selection, StateView};
-use crate::model::{ContentFilter, Entry, Key, Namespace};
 
 /// The requested entries, and the requested page of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

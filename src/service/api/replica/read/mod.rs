@@ -9,14 +9,15 @@ pub(in crate::api) mod watch;
 
 use std::sync::Arc;
 
+use confman_consensus::raft::Standing;
+use confman_core::base::{GroupId, LogId, WallTime};
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{Entry, Grants, Key, Namespace, NamespaceState, QuotaState};
+use confman_storage::audit::{AuditError, AuditRecord, Verification};
+use confman_storage::keys::StateView;
+
 use self::cursor::{Cursor, Position, Query};
 use super::actor::ApiHandle;
-use crate::audit::{AuditError, AuditRecord, Verification};
-use crate::base::{GroupId, LogId, WallTime};
-use crate::host::{StoreError, Work};
-use crate::keys::StateView;
-use crate::model::{Entry, Grants, Key, Namespace, NamespaceState, QuotaState};
-use crate::raft::Standing;
 
 /// The result of a read, and the last revision that this node had applied.
 #[derive(Clone, Debug, PartialEq, Eq)]

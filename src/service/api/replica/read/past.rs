@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::PAGE_ITEMS_BYTES;
+use confman_core::base::{LogId, LogIndex, Monotonic, WallTime};
+use confman_core::host::StoreError;
+use confman_core::model::{Entry, Key, KeyState, Namespace};
+use confman_storage::keys::{Difference, StateView};
 use serde::{Deserialize, Serialize};
 
 use super::cursor::{Cursor, Position, Query};
 use super::effective::lineage;
 use super::{PageRequest, ReadAnswer, ReadError};
 use crate::api::replica::actor::ApiHandle;
-use crate::base::limits::PAGE_ITEMS_BYTES;
-use crate::base::{LogId, LogIndex, Monotonic, WallTime};
-use crate::host::StoreError;
-use crate::keys::{Difference, StateView};
-use crate::model::{Entry, Key, KeyState, Namespace};
 
 /// A moment in the past.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{GroupId, Level, LogId, LogIndex};
+use confman_core::host::{BoxFuture, StoreError};
+use confman_core::model::{Key, KeyState, Namespace};
+use confman_core::wire::{WatchAction, WatchEvent};
+use confman_storage::keys::{KeyChange, StateView};
+use confman_storage::watch::{Ended, Filter, Since, Source, Watcher};
+
 use super::past::kept;
 use super::{ReadAnswer, ReadError};
 use crate::api::replica::actor::{ApiHandle, WeakApi};
 use crate::api::replica::backend::State;
-use crate::base::{GroupId, Level, LogId, LogIndex};
-use crate::host::{BoxFuture, StoreError};
-use crate::keys::{KeyChange, StateView};
-use crate::model::{Key, KeyState, Namespace};
-use crate::watch::{Ended, Filter, Since, Source, Watcher};
-use crate::wire::{WatchAction, WatchEvent};
 
 impl ApiHandle {
     /// Watches changes after `from`, once this node has applied that revision. `from` defaults to the newest revision.

@@ -4,8 +4,8 @@
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::base::Monotonic;
-use crate::base::limits::limits;
+use confman_core::base::Monotonic;
+use confman_core::base::limits::limits;
 
 limits! {
     /// The size of the values of a bulk write.

@@ -4,12 +4,12 @@
 //! receives another format replies with [`ForwardReply::Refused`].
 
 use bytes::Bytes;
+use confman_consensus::raft::Forceable;
+use confman_core::base::{NodeId, RequestId, TraceContext};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::{Done, Operation};
-use crate::base::{NodeId, RequestId, TraceContext};
-use crate::raft::Forceable;
 
 /// The format of both messages.
 const FORMAT: u8 = 4;
@@ -97,12 +97,12 @@ pub(in crate::api) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Str
 mod tests {
     use std::sync::Arc;
 
+    use confman_consensus::raft::{ChangeRequest, Changed, MemberChange};
+    use confman_core::base::LogId;
+    use confman_core::model::{Applied, Condition, Content, Key, Namespace, Op, Outcome, Revisions, ValueType, Write};
     use expect_test::expect;
 
     use super::*;
-    use crate::base::LogId;
-    use crate::model::{Applied, Condition, Content, Key, Namespace, Op, Outcome, Revisions, ValueType, Write};
-    use crate::raft::{ChangeRequest, Changed, MemberChange};
 
     /// The previous and the next release must use the same encoding.
     #[test]

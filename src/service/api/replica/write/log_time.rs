@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{RequestId, WallTime};
+use confman_core::model::Op;
 use rand::RngExt;
 use tokio::sync::watch;
 
 use super::{LeaderRequest, OnFollower, Operation, Routing};
-use crate::base::limits::limits;
-use crate::base::{RequestId, WallTime};
-use crate::model::Op;
 
 limits! {
     /// The minimum time between two ticks, however many reads wait.
@@ -75,7 +75,7 @@ async fn run(routing: Arc<Routing>, mut waiting: watch::Receiver<Waiting>) {
         };
         let deadline = routing.host().clock.now().after(TICK_DEADLINE.get());
         if let Err(error) = routing.send(&request, deadline).await {
-            crate::debug!(%error, "log time does not pass");
+            tracing::debug!(%error, "log time does not pass");
         }
         routing.host().sleep(TICK_EVERY.get()).await;
         // A read at a future time needs no tick before that time. A new read ends the pause.

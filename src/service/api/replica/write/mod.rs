@@ -10,6 +10,14 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use confman_consensus::peer::{FrameKind, PeerTarget};
+use confman_consensus::raft::{ChangeError, ChangeRequest, Changed, Forceable, Member, ProposeError, RaftStatus};
+use confman_core::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
+use confman_core::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
+use confman_core::host::{Host, Work};
+use confman_core::model::{self, Applied, Checked, Command, Denial, NewValues, Op, Outcome, Requester, Step, Write};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, Semaphore};
 
@@ -24,14 +32,6 @@ use super::prepare::sealing::Unsealed;
 use super::prepare::typing::keep_types;
 use super::vault::Vault;
 use crate::api::replica::cluster::upgrade::is_allowed_at_any_level;
-use crate::apply::model_view;
-use crate::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
-use crate::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
-use crate::host::{Host, Work};
-use crate::keys::StateView;
-use crate::model::{self, Applied, Checked, Command, Denial, NewValues, Op, Outcome, Requester, Step, Write};
-use crate::peer::{FrameKind, PeerTarget};
-use crate::raft::{ChangeError, ChangeRequest, Changed, Forceable, Member, ProposeError, RaftStatus};
 
 limits! {
     /// How long a request waits for a leader. An election takes less than this.
@@ -447,7 +447,7 @@ impl Routing {
         deadline: Monotonic,
     ) -> Attempt {
         let ChangeRequest { change: what, force } = change;
-        crate::info!(%request_id, actor, force, "membership: {what} was asked for");
+        tracing::info!(%request_id, actor, force, "membership: {what} was asked for");
         let requester = Requester { actor: actor.clone(), request_id: request_id.clone() };
         let changed = self.backend.consensus.change_members(requester, change.clone(), deadline);
         Attempt::Ended(match self.host.until(deadline, changed).await {
@@ -497,7 +497,7 @@ impl Routing {
         let reply = match reply {
             Some(Ok(reply)) => reply,
             Some(Err(error)) if error.is_not_executed() => {
-                crate::debug!(request_id = %request.request_id, leader = leader.0, %error, "forward not delivered");
+                tracing::debug!(request_id = %request.request_id, leader = leader.0, %error, "forward not delivered");
                 return Attempt::TryAgain;
             }
             Some(Err(_)) | None => return Attempt::Ended(Err(WriteError::OutcomeUnknown)),
@@ -505,7 +505,7 @@ impl Routing {
         let reply = match forward::decode(&reply) {
             Ok(reply) => reply,
             Err(reason) => {
-                crate::warn!(request_id = %request.request_id, leader = leader.0, reason, "invalid reply to a forward");
+                tracing::warn!(request_id = %request.request_id, leader = leader.0, reason, "invalid reply to a forward");
                 return Attempt::Ended(Err(WriteError::OutcomeUnknown));
             }
         };
@@ -527,7 +527,7 @@ impl Routing {
             }
             // The two nodes have different versions. The client can still send the request to the leader itself.
             ForwardReply::Refused(reason) => {
-                crate::warn!(request_id = %request.request_id, leader = leader.0, reason, "forward refused");
+                tracing::warn!(request_id = %request.request_id, leader = leader.0, reason, "forward refused");
                 Err(WriteError::NotLeader { leader_url: member.url.clone() })
             }
         })

@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
+use confman_core::base::{LogId, Monotonic};
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{self, Applied, Command, Denial, Fingerprint, Op, Outcome, View, Write};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
 use super::{Attempt, Done, LeaderRequest, Operation, Routing, WriteError};
 use crate::api::replica::prepare::sealing::Unsealed;
 use crate::api::replica::vault::{Keys, Vault};
-use crate::apply::model_view;
-use crate::base::{LogId, Monotonic};
-use crate::host::{StoreError, Work};
-use crate::keys::StateView;
-use crate::model::{self, Applied, Command, Denial, Fingerprint, Op, Outcome, View, Write};
 
 impl Routing {
     /// The first result of a write, from its [receipt](Routing::receipt). `None` if that is of another request.

@@ -1,12 +1,14 @@
 use std::collections::BTreeMap;
 
+use confman_consensus::peer::PeerError;
+use confman_consensus::raft::MemberChange;
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{
+    Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, ValueType,
+};
+
 use super::*;
 use crate::api::testing::{FakeNode, Scripted, World};
-use crate::base::GroupId;
-use crate::base::LogId;
-use crate::model::{Content, Fingerprint, IdempotencyKey, Key, Keyring, Namespace, Once, Op, Outcome, ValueType};
-use crate::peer::PeerError;
-use crate::raft::MemberChange;
 use crate::secrets::{DataKeys, MasterKey, MasterKeys};
 
 fn set() -> LeaderRequest<Write> {
@@ -30,8 +32,8 @@ fn set_with_key() -> LeaderRequest<Write> {
     request
 }
 
-fn forceable() -> crate::raft::Forceable {
-    crate::raft::Forceable { why: "no quorum".to_owned(), effect: "stops all writes".to_owned() }
+fn forceable() -> confman_consensus::raft::Forceable {
+    confman_consensus::raft::Forceable { why: "no quorum".to_owned(), effect: "stops all writes".to_owned() }
 }
 
 #[test]

@@ -1,15 +1,15 @@
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use confman_consensus::raft::Member;
+use confman_core::base::limits::limits;
+use confman_core::base::{LogIndex, Monotonic, NodeId, TraceContext};
+use confman_core::host::{Host, Rng, Span, SpanKind, Traces};
+use confman_core::model::Write;
 use rand::RngExt;
 
 use super::{Attempt, Done, LeaderRequest, Operation, Routing};
 use crate::api::replica::backend::Consensus;
-use crate::base::limits::limits;
-use crate::base::{LogIndex, Monotonic, NodeId, TraceContext};
-use crate::host::{Host, Rng, Span, SpanKind, Traces};
-use crate::model::Write;
-use crate::raft::Member;
 
 limits! {
     /// How long after a write its trace is exported. Slow followers respond after the client got its response.

@@ -1,9 +1,10 @@
 //! Which instances can be canaries, and the health of a canary.
 
+use confman_core::model::{CanaryRecord, Fate};
+
 use super::*;
 use crate::api::rollouts::canaries::Canary;
 use crate::api::rollouts::health::{Examiner, Health};
-use crate::model::{CanaryRecord, Fate};
 
 /// The health of a canary ten seconds after the bake.
 fn health(left_at: Option<u64>, reports: &[Report]) -> Health {

@@ -1,9 +1,10 @@
 //! Whole stages, in fleets whose processes crash, restart, come and go.
 
+use confman_core::model::Fate;
+
 use super::world::{Process, START, World};
 use super::*;
 use crate::api::rollouts::stage::Tracker;
-use crate::model::Fate;
 
 const GOODBYE: Option<End> = Some(End::Goodbye);
 

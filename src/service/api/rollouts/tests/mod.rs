@@ -15,6 +15,11 @@ mod world;
 
 use std::time::Duration;
 
+use confman_core::base::{LogId, Monotonic, WallTime};
+use confman_core::model::{
+    Canaries, InstanceId, Key, Namespace, Progress, RolloutAttempt, RolloutPlan, Stage, StageId,
+};
+
 use super::canaries::{OnlyNamespace, RolloutView};
 use super::collected::{CollectedReports, Processes};
 use super::history::{History, Requests};
@@ -22,8 +27,6 @@ use super::offer::{Effects, Followed, Layer, Offer, Overlay, Position, Stamp};
 use super::report::{Details, End, InstanceKey, Rejected, Report, Running};
 use super::status::{CanaryTarget, Target, Targets};
 use super::timing::Timing;
-use crate::base::{LogId, Monotonic, WallTime};
-use crate::model::{Canaries, InstanceId, Key, Namespace, Progress, RolloutAttempt, RolloutPlan, Stage, StageId};
 
 /// These times are in seconds after the start of the stage, like all times in these tests.
 const BAKE: u64 = 60;

@@ -1,8 +1,9 @@
 //! When the instances of a namespace cannot vouch for a change.
 
+use confman_core::model::Objection;
+
 use super::*;
 use crate::api::rollouts::objection::find;
-use crate::model::Objection;
 
 /// Each instance is its principal, and whether it checks nothing.
 fn objection(rollout: &RolloutView, instances: &[(&str, bool)]) -> Option<Objection> {

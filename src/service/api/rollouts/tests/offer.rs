@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
+use confman_core::model::{Content, Entry, TxnOp, ValueType};
+use confman_core::wire::InstanceValues;
+
 use super::*;
 use crate::api::rollouts::delivery::{Body, Digests};
 use crate::api::rollouts::offer::Proposal;
-use crate::model::{Content, Entry, TxnOp, ValueType};
-use crate::wire::InstanceValues;
 
 fn entry(path: &str, name: &str, value: &str) -> Entry {
     let content = Content::new(value, ValueType::String);

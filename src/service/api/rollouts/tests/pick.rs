@@ -1,9 +1,10 @@
 //! The choice of canaries.
 
+use confman_core::model::CANARIES_MAX;
+
 use super::*;
 use crate::api::rollouts::pick::pick;
 use crate::api::rollouts::wave::Wave;
-use crate::model::CANARIES_MAX;
 
 fn picked(rollout: &RolloutView, stage: StageId, fleet: &CollectedReports, is_patient: bool) -> Option<Vec<String>> {
     let followed = followed();

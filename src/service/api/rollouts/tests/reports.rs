@@ -1,10 +1,11 @@
 //! Which reports a node keeps, and how those of several nodes are merged.
 
+use confman_core::base::NodeId;
+
 use super::*;
 use crate::api::rollouts::collected::NodeReports;
 use crate::api::rollouts::report::ProcessKey;
 use crate::api::rollouts::store::{ReportQuery, ReportStore};
-use crate::base::NodeId;
 
 fn process(number: usize, process: usize) -> ProcessKey {
     ProcessKey { instance: instance(number), process: process.to_string() }

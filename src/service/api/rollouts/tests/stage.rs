@@ -1,10 +1,11 @@
 //! Whether a stage waits, passes or fails.
 
+use confman_core::base::NodeId;
+use confman_core::config::RolloutWaits;
+
 use super::*;
 use crate::api::rollouts::stage::{Decision, Round, Tracker};
 use crate::api::rollouts::timing::Disruptions;
-use crate::base::NodeId;
-use crate::config::RolloutWaits;
 
 /// A leader, and the rollout that it drives.
 struct Scene {

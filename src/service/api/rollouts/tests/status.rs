@@ -1,9 +1,10 @@
 //! The status of an instance, and the lists that show it.
 
+use confman_core::wire::InstanceStatus::{self, Current, Left, Outdated, Silent};
+
 use super::*;
 use crate::api::rollouts::pages::Listing;
 use crate::api::rollouts::status::by_last_response;
-use crate::wire::InstanceStatus::{self, Current, Left, Outdated, Silent};
 
 const REJECTED: InstanceStatus = InstanceStatus::Rejected;
 

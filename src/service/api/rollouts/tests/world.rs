@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::NodeId;
+use confman_core::model::Fate;
+
 use super::*;
 use crate::api::rollouts::collected::NodeReports;
 use crate::api::rollouts::report::ProcessKey;
 use crate::api::rollouts::stage::{Decision, Round, Tracker};
 use crate::api::rollouts::store::{ReportQuery, ReportStore};
-use crate::base::NodeId;
-use crate::model::Fate;
 
 /// The stage begins at this time, so the fleet has a past.
 pub const START: u64 = 100;

@@ -3,19 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::{LogId, Monotonic, VersionVector, WallTime};
+use confman_core::model::{
+    ChangeState, Entry, Grant, Grants, Key, Namespace, Policies, Policy, Protection, QuotaState, Record, Resource,
+    Role, SchemaSet, Violation,
+};
+use confman_core::wire;
+use confman_storage::keys::{Excerpt, ExcerptKeys};
+
 use super::{Client, Reader, Refusal};
 use crate::api::groups::excerpts::ExcerptQuery;
 use crate::api::{
     AuditAnswer, Backup, Detail, DiffAnswer, EntryPage, EntryQuery, EventFilter, Feed, Filter, Found, Match, Moment,
     PageRequest, ReadAnswer, RecentFilter, RecentPage, ResourcePage, ResourceQuery, Scope, Tree,
 };
-use crate::base::{LogId, Monotonic, VersionVector, WallTime};
-use crate::keys::{Excerpt, ExcerptKeys};
-use crate::model::{
-    ChangeState, Entry, Grant, Grants, Key, Namespace, Policies, Policy, Protection, QuotaState, Record, Resource,
-    Role, SchemaSet, Violation,
-};
-use crate::wire;
 
 /// Which state of a namespace to read. By default, the current entries that it stores.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,10 +1,11 @@
 //! The poll of an instance, and the lists of instances. `api/rollouts/` does the work.
 
+use confman_core::base::{GroupId, LogId};
+use confman_core::model::{Grants, Namespace};
+
 use super::{Reader, Refusal};
 use crate::api::rollouts::{InstanceKey, InstancePage, Poll, PollError, Polled, Recipient, Report, Rollouts};
 use crate::api::{Disclosure, ReadError, Wanted};
-use crate::base::{GroupId, LogId};
-use crate::model::{Grants, Namespace};
 
 impl Reader<'_> {
     fn rollouts(&self) -> &Rollouts {

@@ -22,14 +22,14 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::caller::{Caller, Credentials, Ended, Proof};
-use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Hidden, Keys, ReadError, Services, Tree, Wanted};
-use crate::audit::Recipient;
-use crate::base::GroupId;
-use crate::model::{Entry, Grants, Key, Missing, Namespace, Role};
-use crate::wire;
+use confman_core::base::GroupId;
+use confman_core::model::{Entry, Grants, Key, Missing, Namespace, Role};
+use confman_core::wire;
+use confman_storage::audit::Recipient;
 
 pub use self::anywhere::{ReadOptions, ResourceFilter};
+use super::caller::{Caller, Credentials, Ended, Proof};
+use crate::api::{ApiHandle, Audience, Disclosure, Freshness, Hidden, Keys, ReadError, Services, Tree, Wanted};
 
 /// See the module. It borrows all that it needs, so making one costs nothing.
 #[derive(Clone)]

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
+use confman_core::model::{Grants, Namespace, Role};
+
 use super::{Client, Reader, Refusal};
 use crate::api::Audience;
 use crate::api::rollouts::Followers;
-use crate::model::{Grants, Namespace, Role};
 
 /// Reads all namespaces, and no secret.
 static ANY_READER: LazyLock<Audience> =

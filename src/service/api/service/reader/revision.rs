@@ -1,10 +1,11 @@
 //! What one revision did, whichever group and namespaces it is of.
 
+use confman_core::base::LogId;
+use confman_core::model::{Action, Key, Namespace, Role};
+use confman_core::wire::{AuditEvent, PlanEvents};
+
 use super::{Reader, Refusal};
 use crate::api::service::repairs::{EarlierValue, Repairs};
-use crate::base::LogId;
-use crate::model::{Action, Key, Namespace, Role};
-use crate::wire::{AuditEvent, PlanEvents};
 
 impl Reader<'_> {
     /// The events of a revision, without values. If the client may read none, it looks like an unknown one.

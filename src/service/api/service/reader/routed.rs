@@ -1,14 +1,15 @@
 //! The reads of a request that was brought to a replica of its namespace: see [`Reader::routed_to`]. Each passes what
 //! it has read to a function, which runs on another thread if the read does.
 
+use confman_core::base::LogId;
+use confman_core::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
+
 use super::{ReadOptions, Reader, Refusal};
 use crate::api::groups::references::resolve_at;
 use crate::api::{
     ApiHandle, BrokenReference, DiffAnswer, HistoryAnswer, ListAnswer, ListRequest, Moment, PageRequest, ReadAnswer,
     ReadError, Resolved, Selection, UnreadEntries,
 };
-use crate::base::LogId;
-use crate::model::{Entry, Key, Namespace, NamespaceState, QuotaState};
 
 /// Reads the rest of a list or a file. All parts are of the revision for which the reader has confirmed the credential.
 pub struct Parts(ApiHandle);

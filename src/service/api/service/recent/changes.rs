@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::base::WallTime;
+use confman_core::host::StoreError;
+use confman_core::model::{
+    ChangeRequest, ChangeState, Content, FailedChange, Grants, KeyState, Namespace, OpenChange, Record, Resource,
+    TxnOp, View,
+};
+use confman_core::wire::RecentProblem;
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::scope::Scope;
 use crate::api::OVERDUE_AFTER;
-use crate::apply::model_view;
-use crate::base::WallTime;
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{
-    ChangeRequest, ChangeState, Content, FailedChange, Grants, KeyState, Namespace, OpenChange, Record, Resource,
-    TxnOp, View,
-};
-use crate::wire::RecentProblem;
 
 /// It is sent between nodes.
 #[derive(Serialize, Deserialize)]

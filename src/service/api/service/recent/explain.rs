@@ -3,6 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::base::LogId;
+use confman_core::host::StoreError;
+use confman_core::model::{Grants, Key, Namespace, Role};
 use serde::{Deserialize, Serialize};
 
 use super::reached::{OwnWrites, Reached};
@@ -13,9 +16,6 @@ use super::values::Excerpts;
 use super::walk::{States, Visit};
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::rollouts::Evidence;
-use crate::base::LogId;
-use crate::host::StoreError;
-use crate::model::{Grants, Key, Namespace, Role};
 
 /// Requests what the history says about some failures.
 #[derive(Clone, Serialize, Deserialize)]

@@ -27,6 +27,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{GroupId, NodeId, VersionVector, WallTime};
+use confman_core::model::{Grant, Grants, Namespace, Role};
+use confman_core::wire::{Pagination, RecentList, RecentProblem};
 use futures_util::future::{try_join, try_join_all};
 use serde::de::DeserializeOwned;
 
@@ -43,10 +47,6 @@ use crate::api::groups::rpc::Rpc;
 use crate::api::replica::read::cursor::{Cursor, Position, Query};
 use crate::api::rollouts::{Rollouts, Suspects};
 use crate::api::{PageRequest, ReadError, Wanted};
-use crate::base::limits::limits;
-use crate::base::{GroupId, NodeId, VersionVector, WallTime};
-use crate::model::{Grant, Grants, Namespace, Role};
-use crate::wire::{Pagination, RecentList, RecentProblem};
 
 limits! {
     /// How long a page waits for a further group. It is enough to ask a second node after a silent one.

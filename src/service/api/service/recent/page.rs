@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use confman_core::base::{LogId, WallTime};
+use confman_core::host::StoreError;
+use confman_core::model::Grants;
+use confman_core::wire::RecentRevision;
 use serde::{Deserialize, Serialize};
 
 use super::changes::{self, ChangeProblem};
@@ -11,10 +15,6 @@ use super::scope::Scope;
 use super::walk::{Place, States, Walk};
 use crate::api::groups::lists::fitting;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::base::{LogId, WallTime};
-use crate::host::StoreError;
-use crate::model::Grants;
-use crate::wire::RecentRevision;
 
 /// Selects the rows of the namespaces that a group has now, also those from before its split.
 #[derive(Clone, Serialize, Deserialize)]

@@ -1,10 +1,11 @@
 //! Words the problems of instances.
 
+use confman_core::base::LogId;
+use confman_core::wire::{EntryName, RecentProblem, RecentRevert};
+
 use super::explain::{Advice, Explanation};
 use super::row::Row;
 use crate::api::rollouts::{Failure, FailureKind, Restarts};
-use crate::base::LogId;
-use crate::wire::{EntryName, RecentProblem, RecentRevert};
 
 /// `all` are the failures that the explanation was asked for.
 pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {

@@ -4,12 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::limits::limits;
+use confman_core::host::StoreError;
+use confman_core::model::{AuditEvent, KeyState, Namespace};
+
 use super::scope::{Scope, writes_entry};
 use super::walk::{Place, States, Visit, Walk};
 use crate::api::rollouts::Followed;
-use crate::base::limits::limits;
-use crate::host::StoreError;
-use crate::model::{AuditEvent, KeyState, Namespace};
 
 limits! {
     REVISIONS_AT_ONCE: usize = 8;

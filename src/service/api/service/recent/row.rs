@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, WallTime};
+use confman_core::host::StoreError;
+use confman_core::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, View};
+use confman_core::wire::{RecentDiff, RecentRevision};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::scope::writes_entry;
 use super::values::{Excerpts, Written, excerpt, reverted_by};
 use super::walk::{Place, Visit};
-use crate::apply::model_view;
-use crate::base::limits::limits;
-use crate::base::{LogId, WallTime};
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{AuditEvent, ChangeRequest, Grants, Key, KeyState, Namespace, Resource, View};
-use crate::wire::{RecentDiff, RecentRevision};
 
 limits! {
     DIFFS_MAX: usize = 5;

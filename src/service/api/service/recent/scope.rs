@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::slice::from_ref;
 
-use crate::base::LogIndex;
-use crate::host::{Direction, StoreError};
-use crate::keys::{HeirsByAncestor, ParentsByNamespace, Space, StateView};
-use crate::model::{Action, AuditEvent, Grants, Namespace, Role};
+use confman_core::base::LogIndex;
+use confman_core::host::{Direction, StoreError};
+use confman_core::model::{Action, AuditEvent, Grants, Namespace, Role};
+use confman_storage::keys::{HeirsByAncestor, ParentsByNamespace, Space, StateView};
 
 /// Some namespaces of a group, and what they inherit.
 pub(super) struct Scope<'a> {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::host::StoreError;
+use confman_core::model::{AuditEvent, Digest};
+
 use super::reached::Reached;
 use super::row::are_of_one_import;
 use super::walk::{Place, Visit};
 use crate::api::rollouts::Evidence;
-use crate::base::limits::limits;
-use crate::host::StoreError;
-use crate::model::{AuditEvent, Digest};
 
 limits! {
     /// How many revisions are read for one failure, and how many writes are shown.

@@ -1,12 +1,11 @@
 //! The values of one entry before and after a revision, as applications saw them.
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::StoreError;
+use confman_core::model::{AuditEvent, Content, Entry, Key, KeyState, Namespace};
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
-
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex};
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{AuditEvent, Content, Entry, Key, KeyState, Namespace};
 
 limits! {
     /// The length of an excerpt, and of its part before the first difference.

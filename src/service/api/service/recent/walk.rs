@@ -7,16 +7,16 @@
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::time::Duration;
 
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, LogIndex, WallTime};
+use confman_core::host::{StoreError, Work};
+use confman_core::model::{AuditEvent, EventId, Namespace};
+use confman_storage::keys::{AuditedRevisions, StateView};
 use serde::{Deserialize, Serialize};
 
 use super::scope::{Scope, writes_entry};
 use crate::api::ReadError;
 use crate::api::groups::rpc::Serving;
-use crate::base::limits::limits;
-use crate::base::{LogId, LogIndex, WallTime};
-use crate::host::{StoreError, Work};
-use crate::keys::{AuditedRevisions, StateView};
-use crate::model::{AuditEvent, EventId, Namespace};
 
 limits! {
     /// A walk of this many namespaces uses the index at once.
@@ -193,12 +193,13 @@ fn index_of(log: &StateView, place: Option<Place>) -> Result<LogIndex, StoreErro
 
 #[cfg(test)]
 mod tests {
+    use confman_core::base::{GroupId, RequestId};
+    use confman_core::host::fake::CountingView;
+    use confman_core::model::{ClusterAction, ClusterEvent, Content, Grant, Grants, Key, Op, Role, Txn, TxnOp};
+
     use super::*;
     use crate::api::State;
     use crate::api::testing::FakeState;
-    use crate::base::{GroupId, RequestId};
-    use crate::host::fake::CountingView;
-    use crate::model::{ClusterAction, ClusterEvent, Content, Grant, Grants, Key, Op, Role, Txn, TxnOp};
 
     /// Writes one entry to each of these namespaces.
     fn write(state: &FakeState, namespaces: std::ops::Range<usize>) {

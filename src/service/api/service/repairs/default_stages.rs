@@ -5,6 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::Level;
+use confman_core::model::{
+    Content, Hindsight, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
+    with_descendants,
+};
+use confman_storage::apply::model_view;
 use serde::{Deserialize, Serialize};
 
 use super::Repairs;
@@ -14,12 +20,6 @@ use crate::api::replica::unconfirmed::EntryWrite;
 use crate::api::rollouts::{Followed, affected_by};
 use crate::api::service::recent::States;
 use crate::api::{ReadError, Wanted};
-use crate::apply::model_view;
-use crate::base::Level;
-use crate::model::{
-    Content, Hindsight, Namespace, Op, Policies, Policy, Qualifier, RolloutPlan, Step, TxnOp, Verdict, Write,
-    with_descendants,
-};
 
 /// Requests the default stages of the namespaces that a write reaches.
 #[derive(Clone, Serialize, Deserialize)]

@@ -1,12 +1,12 @@
 //! Reads the stored form of earlier values. A secret stays encrypted, and fits only its own namespace and key.
 
+use confman_core::base::LogId;
+use confman_core::model::{CHANGE_BYTES_MAX, Content, Key, KeyState, Namespace, View};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
-use crate::apply::model_view;
-use crate::base::LogId;
-use crate::keys::StateView;
-use crate::model::{CHANGE_BYTES_MAX, Content, Key, KeyState, Namespace, View};
 
 /// Requests what some entries got at some revisions.
 #[derive(Clone, Serialize, Deserialize)]

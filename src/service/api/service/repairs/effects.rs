@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_core::base::{LogId, LogIndex};
+use confman_core::host::StoreError;
+use confman_core::model::{Entry, Flaw, Key, Namespace, RequiredPlan, RolloutPlan, with_descendants};
+use confman_storage::apply::model_view;
+use confman_storage::keys::{Lineage, ReferrerIndex, StateView};
+
 use super::history::WayBack;
 use super::request::Stages;
 use crate::api::groups::references::is_broken;
 use crate::api::rollouts::Guard;
-use crate::apply::model_view;
-use crate::base::{LogId, LogIndex};
-use crate::host::StoreError;
-use crate::keys::{Lineage, ReferrerIndex, StateView};
-use crate::model::{Entry, Flaw, Key, Namespace, RequiredPlan, RolloutPlan, with_descendants};
 
 /// What some operations do to the namespaces that they reach.
 pub(super) struct Effects {

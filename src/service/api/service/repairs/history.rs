@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::api::service::recent::States;
-use crate::apply::model_view;
-use crate::base::limits::limits;
-use crate::base::{LogId, WallTime};
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{
+use confman_core::base::limits::limits;
+use confman_core::base::{LogId, WallTime};
+use confman_core::host::StoreError;
+use confman_core::model::{
     AuditEvent, ChangeRequest, Content, Entry, Flaw, Key, KeyState, Namespace, Resource, RevertMark, TxnOp, View,
 };
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
+
+use crate::api::service::recent::States;
 
 limits! {
     /// How many states of an entry are searched for an earlier value.

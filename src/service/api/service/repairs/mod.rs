@@ -15,6 +15,9 @@ mod effects;
 mod history;
 mod request;
 
+use confman_core::base::LogId;
+use confman_core::model::{Flaw, Hindsight, Key, Namespace, Op, Verdict};
+
 pub(super) use self::default_stages::FindDefaultStages;
 pub use self::earlier::EarlierValue;
 pub(super) use self::earlier::GetEarlierValues;
@@ -22,8 +25,6 @@ pub(super) use self::request::ExamineWrite;
 use self::request::Examined;
 use crate::api::rollouts::{FleetCounts, Rollouts};
 use crate::api::{ReadError, Wanted};
-use crate::base::LogId;
-use crate::model::{Flaw, Hindsight, Key, Namespace, Op, Verdict};
 
 pub(in crate::api) struct Repairs {
     rollouts: Rollouts,

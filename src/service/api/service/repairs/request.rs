@@ -2,6 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::base::LogId;
+use confman_core::host::StoreError;
+use confman_core::model::{
+    ChangeRequest, ChangeState, Content, Flaw, Key, KeyState, Namespace, Op, Qualifier, Resource, RolloutPlan, Step,
+    TxnOp, View,
+};
+use confman_storage::apply::model_view;
+use confman_storage::keys::StateView;
 use serde::{Deserialize, Serialize};
 
 use super::default_stages::Plans;
@@ -10,14 +18,6 @@ use super::history::WayBack;
 use crate::api::groups::rpc::{Encoded, Rpc, RpcKind, Served, Serving};
 use crate::api::rollouts::Guard;
 use crate::api::service::recent::States;
-use crate::apply::model_view;
-use crate::base::LogId;
-use crate::host::StoreError;
-use crate::keys::StateView;
-use crate::model::{
-    ChangeRequest, ChangeState, Content, Flaw, Key, KeyState, Namespace, Op, Qualifier, Resource, RolloutPlan, Step,
-    TxnOp, View,
-};
 
 /// Requests what the history says about a write.
 #[derive(Clone, Serialize, Deserialize)]
