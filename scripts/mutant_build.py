@@ -35,7 +35,7 @@ class Build:
 
 def project() -> dict[str, bytes]:
     """The files that the simulator is built from."""
-    paths = ["Cargo.*", "README.md", "ARCHITECTURE.md", "clippy.toml", "src", "sim-tests", "tests/tidy"]
+    paths = ["Cargo.*", "README.md", "ARCHITECTURE.md", "src", "sim-tests", "tests/tidy"]
     names = changed_lines.git(ROOT, "ls-files", "-z", "--cached", "--others", "--exclude-standard", *paths).split("\0")
     return {name: (ROOT / name).read_bytes() for name in sorted(names) if (ROOT / name).is_file()}
 

@@ -8,6 +8,9 @@
 //! | `connection/` | the options of all client commands; which cluster a command goes to; errors of the client |
 //! | `terminal/` | arguments, input, output, a progress bar, signals |
 
+// The simulator does not run this crate.
+#![allow(clippy::disallowed_macros, clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod access;
 mod applications;
 mod backups;

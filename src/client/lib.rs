@@ -24,6 +24,8 @@
 //! | `plans/` | makes, rehearses and executes plans of many changes |
 //! | `error.rs` | errors; each says whether a write may have been executed |
 
+#![cfg_attr(test, allow(clippy::disallowed_macros, clippy::disallowed_methods, clippy::disallowed_types))]
+
 mod api_keys;
 mod cache;
 mod call;

@@ -5,6 +5,9 @@
 //! Blocking work runs on its own threads (`pool.rs`): each file has an ordered queue,
 //! and `workers.rs` has the threads for the store and for long computations. Sockets and timers belong to tokio.
 
+// The simulator does not run this crate.
+#![allow(clippy::disallowed_macros, clippy::disallowed_methods, clippy::disallowed_types)]
+
 #[cfg(feature = "node")]
 mod bearer;
 #[cfg(feature = "node")]

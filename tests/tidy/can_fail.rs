@@ -1,6 +1,5 @@
 //! Tests that each rule finds a violation in an example.
 
-use super::bans::{BANS, Where};
 use super::files::{EXCUSES, FILE_LINES_HARD, FILE_LINES_SOFT, MACHINE_PATHS};
 use super::*;
 
@@ -107,63 +106,35 @@ fn a_read_without_a_reader_is_found() {
 
 #[test]
 fn each_ban_bites() {
-    for (scope, patterns, _) in BANS {
-        for pattern in *patterns {
-            let code = format!("fn f() {{\n    let x = {pattern};\n}}");
-            let within = if *pattern == "#[ignore" { format!("\n{pattern}]") } else { code };
-            assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &within), [2], "{pattern}");
-            let in_cli = found_in(check_bans, "src/cli/mod.rs", &within);
-            assert_eq!(in_cli.is_empty(), *scope == Where::Simulated, "{pattern}");
-            let in_simulator = found_in(check_bans, "sim-tests/src/lib.rs", &within);
-            assert_eq!(in_simulator.is_empty(), *scope != Where::Code, "{pattern}");
-            let tests = format!("#[cfg(test)]\nmod tests {{\n    fn f() {{ {pattern}] }}\n}}");
-            let in_tests = found_in(check_bans, "src/storage/apply/actor.rs", &tests);
-            assert_eq!(in_tests.is_empty(), *scope == Where::Simulated, "{pattern}");
-            let comment = format!("/// Not {pattern}.\nfn f() {{}} // nor {pattern}");
-            let in_comment = found_in(check_bans, "src/storage/apply/actor.rs", &comment);
-            assert_eq!(in_comment.is_empty(), *scope != Where::ProductText, "{pattern}");
-        }
-    }
-}
-
-#[test]
-fn bans_see_through_groups_and_do_not_mistake_names() {
-    let found = |text| found_in(check_bans, "src/storage/apply/actor.rs", text);
-    assert_eq!(found("use std::{\n    sync::Arc,\n    fs,\n};"), [3]);
-    assert_eq!(found("use tokio::{sync::mpsc, time::sleep};"), [1]);
-    assert_eq!(found("use std::net::{IpAddr, TcpStream};"), [1]);
-    assert_eq!(found("use std::{net::{IpAddr, TcpStream as Stream}, io};"), [1]);
-    assert_eq!(found("use std::{fs as disk, io};\nuse std::{io, fs::{self, File}};"), [1, 2]);
-    assert_eq!(found("use std::{net::IpAddr, io};"), [0; 0]);
-    assert_eq!(found("use std::net::{IpAddr, SocketAddr};\nfn f(ip: std::net::Ipv6Addr) {}"), [0; 0]);
-    assert_eq!(found("use std::collections::{BTreeMap, HashMap};"), [1]);
-    assert_eq!(found("struct MyHashMapLike;\nfn my_thread_rng() {}\nlet s = std::fsync;"), [0; 0]);
-    assert_eq!(found("futures_util::select!(a, b)"), [1]);
+    let text = "// Not for madsim.\n#[ignore]\nfn f() {}";
+    assert_eq!(found_in(check_bans, "src/cli/lib.rs", text), [1, 2]);
+    assert_eq!(found_in(check_bans, "sim-tests/src/lib.rs", text), [2]);
 }
 
 #[test]
 fn test_code_ends_where_its_block_ends_and_follows_its_modules() {
-    let ban = "fn f() { std::fs::read(); }";
-    let text = format!("#[cfg(test)]\nmod tests {{\n    {ban}\n}}\n\n{ban}\n#[cfg(test)]\nuse std::fs;\n{ban}");
-    assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &text), [6, 9]);
-    let not_for_tests = format!("#[cfg(not(test))]\n{ban}");
-    assert_eq!(found_in(check_bans, "src/storage/apply/actor.rs", &not_for_tests), [2]);
+    let constant = "const BYTES: usize = 1;";
+    let text =
+        format!("#[cfg(test)]\nmod tests {{\n{constant}\n}}\n\n{constant}\n#[cfg(test)]\nuse std::fs;\n{constant}");
+    assert_eq!(found_in(limits::check, "src/storage/apply/actor.rs", &text), [6, 9]);
+    let not_for_tests = format!("#[cfg(not(test))]\n{constant}");
+    assert_eq!(found_in(limits::check, "src/storage/apply/actor.rs", &not_for_tests), [2]);
     let files = [
         (
             "src/storage/apply/mod.rs",
             "#[cfg(test)]\nmod tests;\n#[cfg(test)]\n#[path = \"odd.rs\"]\nmod other;\nmod real_one;",
         ),
-        ("src/storage/apply/tests/deep.rs", ban),
-        ("src/storage/apply/tests.rs", ban),
-        ("src/storage/apply/odd.rs", ban),
-        ("src/storage/apply/real_one.rs", ban),
-        ("src/storage/apply/real_one/tests.rs", ban),
+        ("src/storage/apply/tests/deep.rs", constant),
+        ("src/storage/apply/tests.rs", constant),
+        ("src/storage/apply/odd.rs", constant),
+        ("src/storage/apply/real_one.rs", constant),
+        ("src/storage/apply/real_one/tests.rs", constant),
         ("src/storage/log/mod.rs", "#[cfg(test)]\npub(crate) mod fake;"),
-        ("src/storage/log/fake/files.rs", ban),
-        ("src/storage/log/faker.rs", ban),
+        ("src/storage/log/fake/files.rs", constant),
+        ("src/storage/log/faker.rs", constant),
     ];
     let sources = read(files.map(|(path, text)| (path.to_owned(), text.to_owned())).into());
-    let found: Vec<_> = check_bans(&sources).into_iter().map(|finding| finding.file).collect();
+    let found: Vec<_> = limits::check(&sources).into_iter().map(|finding| finding.file).collect();
     assert_eq!(
         found,
         ["src/storage/apply/real_one.rs", "src/storage/apply/real_one/tests.rs", "src/storage/log/faker.rs"]

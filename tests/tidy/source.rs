@@ -52,10 +52,6 @@ impl Source {
         self.inside()?.split(['/', '.']).next()
     }
 
-    pub fn is_simulated(&self) -> bool {
-        !matches!(self.module(), None | Some("real" | "cli"))
-    }
-
     pub fn finding(&self, line: usize, what: String) -> Finding {
         Finding { file: self.path.clone(), line: line + 1, what }
     }
