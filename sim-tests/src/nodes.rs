@@ -15,7 +15,8 @@ use confman_core::metrics::Metrics;
 use confman_core::model::{ChangeRequest, ClosedChange, Command, Resource};
 use confman_server::http::Entrance;
 use confman_server::node::{Node, Startup};
-use confman_service::api::{Freshness, Locator};
+use confman_service::replica::Freshness;
+use confman_service::routing::Locator;
 use confman_service::secrets::{MasterKey, MasterKeys};
 use confman_storage::keys::{Space, StateView, changes, namespace_changes, resources};
 use openraft::EntryPayload;
@@ -150,7 +151,7 @@ impl SimNode for RealNode {
             outside: raft.standing != Standing::Member,
             level: self.node.apply.view().level(),
             reads: self.config.storage.newest,
-            ready: matches!(self.node.services().main().ready(), confman_service::api::Readiness::Ready { .. }),
+            ready: matches!(self.node.services().main().ready(), confman_service::replica::Readiness::Ready { .. }),
             has_secrets: self.node.apply.view().cursor_key().is_some(),
             log_time: apply.log_time.max(self.node.peers.heard().get()),
         }

@@ -19,6 +19,7 @@ fn an_import_upward_is_found_however_it_is_written() {
         [4]
     );
     assert_eq!(found("src/storage/log/wal.rs", "use crate::{log, raft::{Raft}, base};"), [1]);
+    assert_eq!(found("src/service/replica/actor.rs", "use crate::routing::Wanted;"), [1]);
     assert_eq!(found("src/core/model/mod.rs", "use crate::host::Host;"), [1]);
     assert_eq!(found("src/core/base/ids.rs", "use crate::model::Key;"), [1]);
     assert_eq!(found("src/server/http/a.rs", "use confman_storage::keys::Scope;"), [1]);
@@ -73,8 +74,7 @@ fn a_read_without_a_reader_is_found() {
     let found = |path: &str, text: &str| {
         let api = "pub struct Services {\n    pub reads: Arc<Reads>,\n}\n\
              impl Reads {\n    pub async fn entries() {}\n    pub(crate) fn novel() {}\n    pub fn level() {}\n}";
-        let files =
-            [("src/service/api/groups/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
+        let files = [("src/service/routing/read.rs", api), (path, text)].map(|(path, text)| (path.into(), text.into()));
         Vec::from_iter(reads::check(&read(files.into())).into_iter().map(|finding| finding.line))
     };
     for bad in [

@@ -4,30 +4,58 @@ use std::collections::BTreeMap;
 
 use crate::source::{Finding, SINGLE_MODULES, Source, after_each, is_word, once_each};
 
-/// The imports of the modules that share a crate, from the top layer down. Each may also import `base` and itself.
+/// The imports of the modules that share a crate, from the top layer down. Each may also import itself, `base` and
+/// `testing`.
 pub const IMPORTS: &[(&str, &[&str])] = &[
     ("inspect", &["node", "raft", "apply", "audit", "log", "keys", "model", "host"]),
     (
         "node",
         &[
-            "api", "raft", "apply", "audit", "watch", "peer", "config", "host", "log", "keys", "http", "wire", "model",
-            "metrics", "oidc", "hooks", "secrets",
+            "features", "rollouts", "routing", "replica", "raft", "apply", "audit", "watch", "peer", "config", "host",
+            "log", "keys", "http", "wire", "model", "metrics", "oidc", "secrets",
         ],
     ),
     (
         "http",
         &[
-            "api", "wire", "model", "host", "config", "metrics", "oidc", "hooks", "schema", "secrets", "plan",
-            "formats", "syntax",
+            "features", "rollouts", "routing", "replica", "wire", "model", "host", "config", "metrics", "oidc",
+            "schema", "secrets", "plan", "formats", "syntax",
         ],
     ),
-    ("hooks", &["api", "wire", "model", "host"]),
     ("oidc", &["model", "host", "config", "metrics"]),
     (
-        "api",
+        "features",
+        &[
+            "rollouts", "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host",
+            "config", "wire", "metrics", "schema", "secrets", "oidc",
+        ],
+    ),
+    (
+        "rollouts",
+        &[
+            "routing", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire",
+            "metrics", "schema", "secrets", "oidc",
+        ],
+    ),
+    (
+        "routing",
+        &[
+            "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire", "metrics",
+            "schema", "secrets", "oidc",
+        ],
+    ),
+    (
+        "replica",
         &[
             "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config", "wire", "metrics", "schema",
             "secrets", "oidc",
+        ],
+    ),
+    (
+        "testing",
+        &[
+            "features", "replica", "raft", "audit", "watch", "apply", "keys", "model", "peer", "host", "config",
+            "wire", "metrics", "schema", "secrets", "oidc",
         ],
     ),
     ("plan", &["formats", "schema", "wire", "model"]),
@@ -67,7 +95,7 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
             continue;
         };
         let mut check = |at: usize, imported: &str| {
-            let fine = imported == module || imported == "base" || allowed.contains(&imported);
+            let fine = [module, "base", "testing"].contains(&imported) || allowed.contains(&imported);
             if !fine {
                 let what = format!(
                     "`{module}` may not import `{imported}`: it may import {}. Move the code down, or hand it in as a \

@@ -10,7 +10,6 @@ mod can_fail;
 mod exemptions;
 mod files;
 mod imports;
-mod layers;
 mod limits;
 mod project;
 mod reads;
@@ -84,11 +83,6 @@ fn assert_none(findings: Vec<Finding>) {
 #[test]
 fn imports_point_downward() {
     assert_none(check_imports(sources()));
-}
-
-#[test]
-fn the_layers_of_the_api_import_downward() {
-    assert_none(layers::check(sources()));
 }
 
 #[test]

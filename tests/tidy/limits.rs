@@ -3,16 +3,19 @@
 use crate::source::{Finding, Source};
 
 /// The modules of a node that the simulator runs. The numbers of `model` are part of the stored format.
-pub const MODULES: &[&str] = &["api", "apply", "audit", "http", "keys", "log", "node", "peer", "raft", "watch"];
+pub const MODULES: &[&str] = &[
+    "apply", "audit", "features", "http", "keys", "log", "node", "peer", "raft", "replica", "rollouts", "routing",
+    "watch",
+];
 
 /// Files whose numbers all describe a format.
-const FORMATS: &[&str] = &["api/replica/read/cursor.rs", "log/record.rs", "log/snapshot/format.rs", "peer/frame.rs"];
+const FORMATS: &[&str] = &["replica/read/cursor.rs", "log/record.rs", "log/snapshot/format.rs", "peer/frame.rs"];
 
 /// Other numbers that describe a format, a protocol, a unit, or the size of a value in memory.
 const FIXED: &[(&str, &[&str])] = &[
-    ("api/groups/tree.rs", &["EPOCH_SHIFT"]),
-    ("api/groups/write.rs", &["TIME_STEP"]),
-    ("api/replica/tickets.rs", &["TICKET_CHARS_MAX"]),
+    ("routing/tree.rs", &["EPOCH_SHIFT"]),
+    ("routing/write.rs", &["TIME_STEP"]),
+    ("replica/tickets.rs", &["TICKET_CHARS_MAX"]),
     ("apply/pointer.rs", &["FORMAT", "BYTES_MAX"]),
     ("http/response/cache.rs", &["SLOT_BYTES"]),
     ("http/rest/file.rs", &["FILE_BYTES_MAX"]),

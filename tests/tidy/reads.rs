@@ -99,7 +99,7 @@ fn types_of_handles(sources: &[Source]) -> BTreeSet<&str> {
 
 fn methods_of_handles<'a>(sources: &'a [Source], types: &BTreeSet<&str>) -> BTreeSet<&'a str> {
     let mut methods = BTreeSet::new();
-    for source in sources.iter().filter(|source| source.module() == Some("api")) {
+    for source in sources.iter().filter(|source| source.path.starts_with("src/service/")) {
         let mut is_of_handle = false;
         for code in source.lines.iter().map(|line| line.code.as_str()) {
             if code.starts_with("impl") {

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_consensus::raft::RaftRole;
 use confman_core::base::{GroupId, LogId, NodeId};
 use confman_core::model::{Namespace, Registry};
-use confman_service::api::{GroupReport, RaftRole};
+use confman_service::replica::GroupReport;
 
 use crate::cluster::Cluster;
 

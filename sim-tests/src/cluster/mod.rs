@@ -18,7 +18,7 @@ use confman_core::config::{
 use confman_core::host::{BoxFuture, Host, Receivers, Row, Span, Transport};
 use confman_core::model::Command;
 use confman_server::http::Entrance;
-use confman_service::api::Locator;
+use confman_service::routing::Locator;
 use confman_service::secrets::MasterKeys;
 use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;

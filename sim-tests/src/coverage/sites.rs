@@ -9,8 +9,11 @@ use std::sync::Mutex;
 pub type Site = String;
 
 /// The folders with code whose decisions depend on faults.
-const FOLDERS: [&str; 9] = [
-    "service/api",
+const FOLDERS: [&str; 12] = [
+    "service/features",
+    "service/replica",
+    "service/rollouts",
+    "service/routing",
     "storage/apply",
     "storage/audit",
     "storage/keys",

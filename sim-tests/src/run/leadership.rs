@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use confman_consensus::raft::{ChangeRequest, MemberChange};
 use confman_core::base::{GroupId, NodeId, RequestId};
-use confman_service::api::{LeaderRequest, OnFollower};
+use confman_service::replica::{LeaderRequest, OnFollower};
 use serde_json::json;
 
 use super::Course;

@@ -1,7 +1,8 @@
 use std::collections::BTreeMap;
 
+use confman_consensus::raft::RaftRole;
 use confman_core::base::GroupId;
-use confman_service::api::{GroupReport, RaftRole};
+use confman_service::replica::GroupReport;
 
 use crate::host::net::Place;
 use crate::nodes::role_name;

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use confman_consensus::raft::RaftRole;
 use confman_core::base::{GroupId, LogId, WallTime};
-use confman_service::api::{GroupReport, Locator, RaftRole, Readiness};
+use confman_service::replica::{GroupReport, Readiness};
+use confman_service::routing::Locator;
 
 use super::notice::Notices;
 use crate::cluster::Cluster;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use confman_service::api::RaftRole;
+use confman_consensus::raft::RaftRole;
 use madsim::task::JoinHandle;
 
 use super::Course;

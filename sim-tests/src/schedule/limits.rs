@@ -164,26 +164,29 @@ pub(super) fn check(limits: &BTreeMap<String, usize>) -> Result<(), String> {
 }
 
 /// A limit keeps its name when its module moves, so that saved schedules still run.
+/// The first row that a module begins with counts.
 const MOVED: &[(&str, &str)] = &[
-    ("api::bulk", "api::replica::write::bulk"),
-    ("api::cluster", "api::replica::cluster"),
-    ("api::groups::compare", "api::service::compare"),
-    ("api::groups::hooks", "api::service::hooks"),
-    ("api::log_time", "api::replica::write::log_time"),
-    ("api::schemas", "api::replica::prepare::schemas"),
+    ("api::bulk", "replica::write::bulk"),
+    ("api::cluster", "replica::cluster"),
+    ("api::groups::compare", "features::compare"),
+    ("api::groups::hooks", "features::hooks"),
+    ("api::groups", "routing"),
+    ("api::log_time", "replica::write::log_time"),
+    ("api::rollouts", "rollouts"),
+    ("api::schemas", "replica::prepare::schemas"),
+    ("api::service", "features"),
     ("http::cache", "http::response::cache"),
 ];
 
-/// The module of a limit, and its name there. `None` for the shared limits.
-fn place(limit: &str) -> Option<(&str, &str)> {
-    let (module, name) = limit.rsplit_once("::")?;
-    Some((MOVED.iter().find(|(old, _)| *old == module).map_or(module, |(_, new)| new), name))
+/// The path of a limit in its crate. A shared limit has only a name.
+fn path_of(limit: &str) -> String {
+    let moved = MOVED.iter().find_map(|(old, new)| Some(format!("{new}{}", limit.strip_prefix(old)?)));
+    moved.unwrap_or_else(|| limit.to_owned())
 }
 
 /// Sets the limits for all nodes in this process.
 pub fn set(limits: &BTreeMap<String, usize>) {
-    let full_name = |name: &String| place(name).map_or(name.clone(), |(module, name)| format!("{module}::{name}"));
-    confman_core::base::limits::replace(limits.iter().map(|(name, low)| (full_name(name), *low)).collect());
+    confman_core::base::limits::replace(limits.iter().map(|(name, low)| (path_of(name), *low)).collect());
 }
 
 #[cfg(test)]
@@ -198,7 +201,8 @@ mod tests {
     #[test]
     fn the_limits_of_modules_exist() {
         for (path, _) in LOW_OF_MODULES.iter().chain(LOW_OF_FEATURES).chain(NEVER_DRAWN) {
-            let Some((module, name)) = place(path) else { continue };
+            let in_crate = path_of(path);
+            let Some((module, name)) = in_crate.rsplit_once("::") else { continue };
             let crates = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../src")).unwrap();
             let stems = crates.map(|folder| folder.unwrap().path().join(module.replace("::", "/")));
             let mut files = stems.flat_map(|stem| [stem.with_extension("rs"), stem.join("mod.rs")]);

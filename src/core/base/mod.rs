@@ -13,6 +13,7 @@ pub mod low_limits;
 mod packed;
 mod pauses;
 #[cfg(any(test, feature = "testing"))]
+#[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "only tests use it")]
 pub mod pins;
 mod session;
 mod sha256;

@@ -6,6 +6,7 @@
 
 pub mod contract;
 #[cfg(any(test, feature = "testing"))]
+#[allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "only tests use it")]
 pub mod fake;
 
 mod cache;

@@ -7,7 +7,7 @@ use confman_core::base::GroupId;
 use confman_core::host::BoxFuture;
 use confman_core::model::Role;
 use confman_core::wire::Slug;
-use confman_service::api::Freshness;
+use confman_service::replica::Freshness;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde_json::Value;
 

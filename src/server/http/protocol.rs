@@ -11,7 +11,8 @@ use confman_core::config::ProtocolsConfig;
 use confman_core::host::{AnyVisitor, BoxFuture};
 use confman_core::model::{Entry, Role};
 use confman_core::wire::Slug;
-use confman_service::api::{Caller, Hidden, Reader, Refusal};
+use confman_service::features::{Caller, Reader, Refusal};
+use confman_service::routing::Hidden;
 
 use super::request::auth::X_API_KEY;
 use super::request::query::form_decode;

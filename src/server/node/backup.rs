@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use confman_consensus::raft::GroupStorage;
 use confman_core::host::{Host, Work};
-use confman_service::api::{OpenBackup, OpenBackupAt, ReadError};
+use confman_service::replica::{OpenBackup, OpenBackupAt, ReadError};
 use confman_storage::apply::{ApplyError, ApplyHandle, SnapshotView};
 use confman_storage::log::{SnapshotMeta, Snapshots};
 use futures_util::stream::BoxStream;

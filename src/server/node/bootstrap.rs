@@ -8,7 +8,7 @@ use confman_core::base::{Level, NodeId, RequestId, StorageId, WallTime};
 use confman_core::config::MemberConfig;
 use confman_core::host::Host;
 use confman_core::model::{Command, CursorKey, Op};
-use confman_service::api::{ApiHandle, raise_level};
+use confman_service::replica::{ApiHandle, raise_level};
 use confman_storage::apply::ApplyHandle;
 use confman_storage::log::Wal;
 use rand::RngExt;

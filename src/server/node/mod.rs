@@ -19,9 +19,8 @@
 //! | `bootstrap` | forms new clusters |
 //! | `checks` | reports slow disks and stores, and bad links |
 //! | `groups` | runs the replicas of the other Raft groups, and drives splits and moves |
-//! | `duties` | starts what the leader of any group does by itself: the next five |
+//! | `duties` | starts what the leader of any group does by itself: the next four, hooks and rollouts |
 //! | `timers` | publishes and reverts change requests at their times |
-//! | `deliveries` | sends audit events to hooks |
 //! | `shredder` | removes erased values from the files |
 //! | `upgrade` | enables the formats of a new version |
 //! | `retention` | decides how much history is kept |
@@ -30,7 +29,6 @@ mod addresses;
 mod backup;
 mod bootstrap;
 mod checks;
-mod deliveries;
 mod duties;
 pub mod event_file;
 mod groups;
@@ -65,8 +63,8 @@ use confman_core::base::{GroupId, Level, StorageId};
 use confman_core::config::NodeConfig;
 use confman_core::host::{BoxFuture, Host, Spawn, TaskHandle};
 pub use confman_core::metrics::{Metrics, Trouble};
-pub use confman_service::api::Journal;
-use confman_service::api::Services;
+pub use confman_service::features::Journal;
+use confman_service::features::Services;
 use confman_service::oidc::IdentityProvider;
 pub use confman_service::secrets::MasterKeys;
 use confman_storage::apply::{ApplyError, ApplyHandle};

@@ -7,16 +7,17 @@ use confman_consensus::raft::{self, GroupStorage, RaftHandle, RaftServer, RaftSe
 use confman_core::base::LogId;
 use confman_core::config::NodeConfig;
 use confman_core::host::{Host, Traces};
-use confman_service::api::{self, ApiHandle, Journal, Services};
+use confman_service::features::duties::Duties;
+use confman_service::features::{Journal, Services};
+use confman_service::replica::ApiHandle;
 use confman_storage::apply::DiskSpace;
 use confman_storage::audit::AuditHandle;
 use openraft::AsyncRuntime;
 
-use super::duties::Duties;
 use super::groups::Context;
 use super::reclaimer::{Reclaimer, Turns};
 use super::shredder::Shredder;
-use super::{StartError, backup};
+use super::{StartError, backup, duties};
 
 /// A running replica.
 pub(super) struct Replica {
@@ -68,8 +69,14 @@ impl Replica {
         let (raft, server) = started.await.map_err(StartError::Raft)?;
         let audit = AuditHandle::start(host, group, storage.apply.views());
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        let who = api::Identity { cluster: cluster.clone(), node, group, version, unencrypted: config.unencrypted() };
-        let backend = api::Backend {
+        let who = confman_service::replica::Identity {
+            cluster: cluster.clone(),
+            node,
+            group,
+            version,
+            unencrypted: config.unencrypted(),
+        };
+        let backend = confman_service::replica::Backend {
             consensus: Arc::new(raft.clone()),
             status: raft.subscribe(),
             state: Arc::new(storage.apply.clone()),
@@ -117,7 +124,7 @@ impl Replica {
         };
         host.spawn("shredder", shredder.run());
         host.spawn("journal", journal.clone().follow(api.clone()));
-        duties.start(config);
+        duties::start(duties, config);
         Ok(Replica { api, services, raft, server, audit, storage, reclaiming })
     }
 }

@@ -6,7 +6,7 @@ use confman_core::base::limits::limits;
 use confman_core::base::{LogId, LogIndex, Monotonic, NodeId, RequestId, WallTime};
 use confman_core::host::{Host, Rng, StoreError, Work};
 use confman_core::model::{Command, Op};
-use confman_service::api::{ApiHandle, HistoryLimits};
+use confman_service::replica::{ApiHandle, HistoryLimits};
 use confman_storage::apply::ApplyHandle;
 use futures_util::future::join_all;
 use rand::RngExt;

@@ -5,7 +5,7 @@ use confman_consensus::peer::{FrameKind, PeerService};
 use confman_consensus::raft::{self, Member, RaftServer};
 use confman_core::base::{GroupId, NodeId};
 use confman_core::host::BoxFuture;
-use confman_service::api::Services;
+use confman_service::features::Services;
 use confman_storage::log::Wal;
 
 use super::addresses::AddressBook;

@@ -6,12 +6,12 @@ use confman_core::base::limits::limits;
 use confman_core::base::{LogId, Pauses, Trouble};
 use confman_core::host::{DiskWork, Work};
 use confman_core::model::Op;
+use confman_service::features::duties::Duties;
 use confman_storage::apply::DiskSpace;
 use confman_storage::keys::StateView;
 use confman_storage::log::Wal;
 use tokio::sync::MutexGuard;
 
-use super::duties::Duties;
 use super::reclaimer::Turns;
 use super::small_file;
 

@@ -6,7 +6,7 @@ use confman_core::base::LogIndex;
 use confman_core::config::{IssuerConfig, NodeConfig};
 use confman_core::host::{Host, Receivers, Traces, Transport};
 use confman_core::metrics::Metrics;
-use confman_service::api::Journal;
+use confman_service::features::Journal;
 use confman_service::secrets::MasterKeys;
 use confman_storage::apply::ApplyHandle;
 

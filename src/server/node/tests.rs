@@ -10,7 +10,7 @@ use confman_core::host::fake::{self, FakeHost};
 use confman_core::model::{
     Condition, Content, Entry, Fingerprint, IdempotencyKey, Key, Namespace, Once, Op, Outcome, ValueType, Write,
 };
-use confman_service::api::{LeaderRequest, OnFollower, Readiness};
+use confman_service::replica::{LeaderRequest, OnFollower, Readiness};
 use openraft_rt_tokio::TokioRuntime;
 
 use super::{Node, StartError, Startup, finish_and_transfer};

@@ -7,9 +7,8 @@ use confman_core::base::{LogIndex, Monotonic, WallTime};
 use confman_core::model::{
     Applied, ClosedChange, Denial, FailedChange, Op, OpenChange, Outcome, Record, ResourceId, Review, Step, Timer,
 };
-use confman_service::api::{OVERDUE_AFTER, Obstacle};
-
-use super::duties::{CHECK_INTERVAL, Duties};
+use confman_service::features::duties::{CHECK_INTERVAL, Duties};
+use confman_service::replica::{OVERDUE_AFTER, Obstacle};
 
 limits! {
     FAILED_REPORTED_MAX: usize = 100;

@@ -7,10 +7,9 @@ use confman_core::base::limits::limits;
 use confman_core::base::{Level, RequestId, WallTime};
 use confman_core::host::Host;
 use confman_core::model::Command;
-use confman_service::api::{ApiHandle, Readiness, outdated_advice, raise_level};
+use confman_service::features::duties::Duties;
+use confman_service::replica::{ApiHandle, Readiness, outdated_advice, raise_level};
 use rand::RngExt;
-
-use super::duties::Duties;
 
 limits! {
     /// How often the leader checks whether an upgrade can be finished.

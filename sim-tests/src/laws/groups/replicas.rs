@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_consensus::raft::RaftRole;
 use confman_core::base::{GroupId, LogId};
 use confman_core::model::Registry;
-use confman_service::api::{GroupReport, RaftRole};
+use confman_service::replica::GroupReport;
 
 use super::{ABSTAINS, BORN_ONCE, ONE_GROUP, UNNOTICED};
 use crate::laws::{Laws, leaders, progress, state};

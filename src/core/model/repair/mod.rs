@@ -1,6 +1,6 @@
 //! Repairs: the writes that need no stages, although a policy requires them.
 //!
-//! The node of a request judges it from the history and the reports (`api/service/repairs/`), and the command carries that
+//! The node of a request judges it from the history and the reports (`features/repairs/`), and the command carries that
 //! verdict. Apply checks that the verdict is still current, and marks the writes that no repair may take back.
 
 mod level5;

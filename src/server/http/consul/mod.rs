@@ -10,7 +10,7 @@ use axum::http::{HeaderName, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use confman_core::model::Entry;
 use confman_core::wire::Slug;
-use confman_service::api::Readiness;
+use confman_service::replica::Readiness;
 use serde_json::json;
 
 pub(super) use self::spring_watch::SpringWatches;

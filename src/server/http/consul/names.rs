@@ -5,7 +5,7 @@ use std::sync::Arc;
 use confman_core::model::{Grants, Namespace, Role};
 use confman_plans::formats::consul_names::{ROOT, beginnings, root};
 pub(super) use confman_plans::formats::consul_names::{entry_of, name_of};
-use confman_service::api::Scope;
+use confman_service::replica::Scope;
 
 /// All readable entries whose names begin with `prefix`, and perhaps a few others. `None` if the grants allow none.
 pub(super) fn below(prefix: &str, grants: &Arc<Grants>) -> Option<Scope> {

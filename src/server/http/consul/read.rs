@@ -14,7 +14,9 @@ use confman_core::base::{JsonValue, Monotonic};
 use confman_core::host::AnyVisitor;
 use confman_core::model::{Entry, Namespace};
 use confman_core::wire::Slug;
-use confman_service::api::{Age, Detail, Reader, Readiness, Scope, Staleness, TREE_BYTES_MAX, Tree};
+use confman_service::features::Reader;
+use confman_service::replica::{Age, Detail, Readiness, Scope, Staleness, TREE_BYTES_MAX};
+use confman_service::routing::Tree;
 use futures_util::future::{Either, select};
 use serde::Serialize;
 

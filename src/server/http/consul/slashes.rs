@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use confman_service::api::{Detail, Reader, Scope};
+use confman_service::features::Reader;
+use confman_service::replica::{Detail, Scope};
 
 use super::read::{named, scope_of};
 use crate::http::HttpState;

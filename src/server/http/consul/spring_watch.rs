@@ -13,7 +13,9 @@ use std::time::Duration;
 use confman_core::base::Monotonic;
 use confman_core::base::limits::limits;
 use confman_core::model::Namespace;
-use confman_service::api::{Detail, Reader, Scope, Tree};
+use confman_service::features::Reader;
+use confman_service::replica::{Detail, Scope};
+use confman_service::routing::Tree;
 
 use super::names;
 use crate::http::HttpState;

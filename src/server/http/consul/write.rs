@@ -8,7 +8,8 @@ use axum::response::Response;
 use confman_core::base::limits::TXN_OPS_MAX;
 use confman_core::model::{Compare, Content, Entry, Key, Namespace, Op, Outcome, Role, Txn, TxnOp};
 use confman_core::wire::{NewValue, Slug, ValueType};
-use confman_service::api::{Caller, Detail, OnFollower, Reader, Scope, Submission};
+use confman_service::features::{Caller, Reader, Submission};
+use confman_service::replica::{Detail, OnFollower, Scope};
 
 use super::read::{Named, below, named};
 use super::{FLAGS, name_in, names, number, slashes};

@@ -16,7 +16,7 @@ use std::sync::LazyLock;
 use axum::body::{Body, Bytes};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-use confman_service::api::Caller;
+use confman_service::features::Caller;
 use serde_json::{Map, Value, json};
 
 use self::problems::problems_of;

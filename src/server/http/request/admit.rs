@@ -10,7 +10,8 @@ use axum::response::{IntoResponse, Response};
 use confman_core::base::{GroupId, NodeId};
 use confman_core::host::{AnyVisitor, CertificateExpiry};
 use confman_core::model::{InvalidName, Key, Namespace, Role};
-use confman_service::api::{Audience, Caller, Client, Credentials, Reader, Wanted};
+use confman_service::features::{Caller, Client, Credentials, Reader};
+use confman_service::routing::{Audience, Wanted};
 
 use super::consistency::{self, Consistency};
 use super::query::Query;

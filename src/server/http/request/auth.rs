@@ -11,8 +11,9 @@ use confman_core::config::{self, ApiKey, certificate_digest};
 use confman_core::host::CertificateNames;
 use confman_core::model::{ApiKeyState, Grant, Grants, Missing, Namespace, Role, SecretHash};
 use confman_core::wire::Slug;
-use confman_service::api::{Caller, Credentials, Ended, Freshness, Proof, ReadError};
+use confman_service::features::{Caller, Credentials, Ended, Proof};
 use confman_service::oidc::{self, TokenError};
+use confman_service::replica::{Freshness, ReadError};
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 

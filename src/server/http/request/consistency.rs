@@ -4,7 +4,8 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use confman_core::base::{SessionToken, VersionVector};
 use confman_core::config::parse_duration;
 use confman_core::wire::Slug;
-use confman_service::api::{Freshness, Wanted};
+use confman_service::replica::Freshness;
+use confman_service::routing::Wanted;
 
 use super::query::{HOP, Query};
 use super::session;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_core::base::WallTime;
 use confman_core::base::limits::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
-use confman_service::api::PageRequest;
+use confman_service::replica::PageRequest;
 use serde_json::json;
 
 use super::path::decode;

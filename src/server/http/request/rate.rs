@@ -7,7 +7,7 @@ use std::time::Duration;
 use confman_core::base::Monotonic;
 use confman_core::base::limits::limits;
 use confman_core::wire::Slug;
-use confman_service::api::Caller;
+use confman_service::features::Caller;
 
 use crate::http::response::problem::Problem;
 
@@ -63,7 +63,7 @@ impl Rates {
 #[cfg(test)]
 mod tests {
     use confman_core::model::{ApiKeyName, Grants, Role};
-    use confman_service::api::Proof;
+    use confman_service::features::Proof;
 
     use super::*;
 

@@ -6,7 +6,8 @@ use confman_core::base::GroupId;
 use confman_core::base::limits::limits;
 use confman_core::model::Namespace;
 use confman_core::wire::Slug;
-use confman_service::api::{Age, Freshness, Wanted};
+use confman_service::replica::{Age, Freshness};
+use confman_service::routing::Wanted;
 
 use super::admit::Call;
 use super::query::Query;

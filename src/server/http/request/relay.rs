@@ -10,7 +10,8 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use confman_core::base::{GroupId, RequestId};
 use confman_core::wire;
-use confman_service::api::{ApiHandle, Audience, ReadError};
+use confman_service::replica::{ApiHandle, ReadError};
+use confman_service::routing::Audience;
 use serde::{Deserialize, Serialize};
 use tower::Service;
 

@@ -10,8 +10,9 @@ use confman_core::base::limits::limits;
 use confman_core::config::IssuerConfig;
 use confman_core::model::{Findings, Role};
 use confman_core::wire::Slug;
-use confman_service::api::{Caller, Credentials, Proof, ReadError};
+use confman_service::features::{Caller, Credentials, Proof};
 use confman_service::oidc::{Person, Session};
+use confman_service::replica::ReadError;
 
 use super::auth::cannot_ask;
 use crate::http::HttpState;

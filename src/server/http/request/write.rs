@@ -8,10 +8,10 @@ use confman_core::base::{GroupId, Level};
 use confman_core::config::FollowerWrites;
 use confman_core::model::{Applied, IdempotencyKey, Namespace, Op, Outcome};
 use confman_core::wire::Slug;
-pub(crate) use confman_service::api::Intent;
-use confman_service::api::{
-    Caller, Credentials, LeaderRequest, OnFollower, Submission, SubmitError, Wanted, WriteError, WriteSummary,
-};
+pub(crate) use confman_service::features::Intent;
+use confman_service::features::{Caller, Credentials, Submission, SubmitError, WriteSummary};
+use confman_service::replica::{LeaderRequest, OnFollower, WriteError};
+use confman_service::routing::Wanted;
 
 use super::query::{HOP, Query};
 use super::{auth, conditional, session};

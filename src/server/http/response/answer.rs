@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Uri, he
 use axum::response::{IntoResponse, Response};
 use confman_core::base::{RequestId, TraceContext};
 use confman_core::wire::{self, Slug};
-use confman_service::api::Disclosed;
+use confman_service::features::Disclosed;
 
 use super::problem::Problem;
 use super::slow::{self, Answered, Progress};

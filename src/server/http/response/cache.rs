@@ -15,7 +15,7 @@ use bytes::Bytes;
 use confman_core::base::Monotonic;
 use confman_core::base::limits::limits;
 use confman_core::host::Host;
-use confman_service::api::Reader;
+use confman_service::features::Reader;
 use serde::Serialize;
 use tokio::sync::{OnceCell, SetOnce};
 

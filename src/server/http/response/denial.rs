@@ -2,7 +2,7 @@
 
 use confman_core::model::{CHANGE_BYTES_MAX, Denial, Flaw, Missing, Namespace, Objection, Role, Shortcut, Violation};
 use confman_core::wire::{self, Slug};
-use confman_service::api::Caller;
+use confman_service::features::Caller;
 use serde_json::{Value, json};
 
 use super::problem::Problem;

@@ -6,7 +6,8 @@ use axum::response::Response;
 use confman_core::base::LogId;
 use confman_core::base::limits::RESPONSE_PART_BYTES;
 use confman_core::host::PartBytes;
-use confman_service::api::{ListAnswer, ReadError, Reader, UnreadEntries};
+use confman_service::features::Reader;
+use confman_service::replica::{ListAnswer, ReadError, UnreadEntries};
 use futures_util::{StreamExt, stream};
 
 use super::shape;

@@ -6,7 +6,8 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use confman_core::base::{LogId, with_short_quotes};
 use confman_core::wire::Slug;
-use confman_service::api::{ReadError, Refusal, WriteError};
+use confman_service::features::Refusal;
+use confman_service::replica::{ReadError, WriteError};
 use serde_json::{Map, Value};
 
 use super::shape;

@@ -3,7 +3,7 @@
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
 use confman_core::wire::Slug;
-use confman_service::api::Age;
+use confman_service::replica::Age;
 
 use super::problem::Problem;
 use crate::http::endpoint::Header;

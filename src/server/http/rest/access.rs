@@ -5,8 +5,8 @@ use axum::response::Response;
 use confman_core::config::IssuerConfig;
 use confman_core::model::{Grants, Namespace, Role};
 use confman_core::wire::{AccessList, GrantSource, NamespaceAccess};
-use confman_service::api::{ApiKeys, NamedGrant};
 use confman_service::oidc::FileGrant;
+use confman_service::replica::{ApiKeys, NamedGrant};
 
 use super::grant_forms::{role, roles, secrets};
 use super::grants::why_inactive;

@@ -6,7 +6,8 @@ use confman_core::base::GroupId;
 use confman_core::host::Work;
 use confman_core::model::{Namespace, Role};
 use confman_core::wire::{AuditBreak, AuditList, AuditVerification, GroupChain, Slug};
-use confman_service::api::{EventFilter, Recipient, Verification};
+use confman_service::replica::{Recipient, Verification};
+use confman_service::routing::EventFilter;
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};

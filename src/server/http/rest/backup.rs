@@ -7,7 +7,8 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::Response;
 use confman_core::model::{ClusterAction, ClusterEvent};
 use confman_core::wire::Slug;
-use confman_service::api::{Backup, ReadError, Refusal};
+use confman_service::features::Refusal;
+use confman_service::replica::{Backup, ReadError};
 use futures_util::stream;
 use schemars::Schema;
 

@@ -8,7 +8,7 @@ use confman_core::model::{
     ChangeState, ChangeView, Compare, Content, EarlierOp, Edits, Entry, Key, Namespace, Role, RolloutSummary, TxnOp,
 };
 use confman_core::wire::{self, InheritedValue, MissingApprovals};
-use confman_service::api::Recipient;
+use confman_service::replica::Recipient;
 
 use super::rollouts::{shown_plan, shown_progress};
 

@@ -14,7 +14,9 @@ use confman_core::wire::{
     self, CommentRequest, DigestRequest, DraftRequest, EditRequest, EntryName, PublishRequest, RejectRequest,
     ResourceList, Slug, TxnRequest,
 };
-use confman_service::api::{Found, Keys, Recipient, ResourceFilter, plain_over_secret};
+use confman_service::features::{ResourceFilter, plain_over_secret};
+use confman_service::replica::{Keys, Recipient};
+use confman_service::routing::Found;
 use serde_json::json;
 
 use super::change_details::details;

@@ -8,7 +8,8 @@ use confman_core::host::Work;
 use confman_core::model::{Key, Namespace};
 use confman_core::wire::{ChangeRequest, PlanNote, TxnOp};
 use confman_plans::plan::{self, Secrets};
-use confman_service::api::{Excerpt, ExcerptKeys, ReadError, Reader};
+use confman_service::features::Reader;
+use confman_service::replica::{Excerpt, ExcerptKeys, ReadError};
 
 use super::reach::{self, Extent};
 use crate::http::HttpState;

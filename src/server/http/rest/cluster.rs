@@ -7,7 +7,7 @@ use confman_core::config::Unencrypted;
 use confman_core::model::Role;
 use confman_core::wire::diagnosis::diagnose;
 use confman_core::wire::{self, Slug};
-use confman_service::api::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
+use confman_service::replica::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
 
 use super::groups;
 use crate::http::HttpState;

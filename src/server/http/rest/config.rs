@@ -7,7 +7,8 @@ use confman_core::base::LogId;
 use confman_core::base::limits::VALUE_BYTES_MAX;
 use confman_core::model::{self, Content, Key, Namespace, Op, Outcome, Role};
 use confman_core::wire::{self, CheckValue, FullEntry, NewValue, Slug};
-use confman_service::api::{Moment, ReadOptions, Reader};
+use confman_service::features::{ReadOptions, Reader};
+use confman_service::replica::Moment;
 
 use super::references::{self, RESOLVE};
 use super::secrets::REVEAL;

@@ -4,7 +4,8 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use confman_core::base::LogId;
-use confman_service::api::{ReadAnswer, Reader, Selection};
+use confman_service::features::Reader;
+use confman_service::replica::{ReadAnswer, Selection};
 use serde::Serialize;
 
 use super::file::content_type;

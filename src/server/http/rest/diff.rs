@@ -5,7 +5,9 @@ use axum::response::Response;
 use confman_core::base::GroupId;
 use confman_core::model::{Namespace, Role};
 use confman_core::wire::{DiffChange, DiffItem, DiffList, Pagination, Slug};
-use confman_service::api::{DiffAnswer, Difference, Disclosure, Hidden, Moment, ReadError, ReadOptions};
+use confman_service::features::ReadOptions;
+use confman_service::replica::{DiffAnswer, Difference, Moment, ReadError};
+use confman_service::routing::{Disclosure, Hidden};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 

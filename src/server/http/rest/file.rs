@@ -9,7 +9,9 @@ use confman_core::model::{Content, Entry};
 use confman_core::wire::{self, EntryList, EntryView, FileFormat, FileWriter, Slug, Unsayable};
 use confman_plans::formats::layout::Layout;
 use confman_plans::formats::spelling;
-use confman_service::api::{Disclosure, ListAnswer, Moment, ReadAnswer, ReadError, Reader, Selection};
+use confman_service::features::Reader;
+use confman_service::replica::{ListAnswer, Moment, ReadAnswer, ReadError, Selection};
+use confman_service::routing::Disclosure;
 use schemars::json_schema;
 
 use super::current::Asked;

@@ -4,7 +4,8 @@ use axum::response::Response;
 use confman_core::base::limits::limits;
 use confman_core::model::{ApiKeyName, ClaimValue, ClusterGrant, Grants, Record, Role};
 use confman_core::wire::{self, ResourceList, SetGrantRequest, Slug};
-use confman_service::api::{Found, Keys};
+use confman_service::replica::Keys;
+use confman_service::routing::Found;
 
 use super::grant_forms::{parse_expiry, parse_grants, roles, secrets};
 use super::resources::{self, Served};

@@ -10,7 +10,7 @@ use confman_core::base::{GroupId, LogId, NodeId};
 use confman_core::model::{Applied, Grants, GroupOp, Namespace, Outcome, Phase, Role, Slots, Take};
 use confman_core::wire;
 use confman_core::wire::Slug;
-use confman_service::api::{GroupView, MemberView};
+use confman_service::replica::{GroupView, MemberView};
 
 use super::members::known_members;
 use crate::http::HttpState;

@@ -14,9 +14,10 @@ use confman_core::model::{
 use confman_core::wire::{
     self, HookResponse, ResourceList, RotateHookRequest, SetHookRequest, SkipMessageRequest, Slug,
 };
-use confman_service::api::{Found, Keys};
-use confman_service::hooks;
-use confman_service::hooks::Message;
+use confman_service::features::hooks;
+use confman_service::features::hooks::Message;
+use confman_service::replica::Keys;
+use confman_service::routing::Found;
 
 use super::resources::{self, Served};
 use crate::http::HttpState;

@@ -5,7 +5,7 @@ use axum::response::Response;
 use confman_core::base::limits::PAGE_ITEMS_MAX;
 use confman_core::model::Role;
 use confman_core::wire::{self, NamesRequest, SignIn};
-use confman_service::api::Proof;
+use confman_service::features::Proof;
 
 use super::access;
 use super::grant_forms::{roles, secrets};

@@ -10,9 +10,11 @@ use confman_core::config::parse_duration;
 use confman_core::model::{InstanceId, Role};
 use confman_core::wire::instance::{ERROR_CHARS_MAX, REPORT_LEVEL, RESTART_KEYS_MAX};
 use confman_core::wire::{AppliedValues, Death, InstanceList, InstanceReport, InstanceValues, Rejection, Slug};
-use confman_service::api::{
-    Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, ReadError, Refusal,
-    Rejected, Report, Requests, Running, Unreadable,
+use confman_service::features::Refusal;
+use confman_service::replica::ReadError;
+use confman_service::rollouts::{
+    Course, Details, End, Followed, History, InstanceKey, InstancePage, News, Poll, Polled, Rejected, Report, Requests,
+    Running, Unreadable,
 };
 
 use super::config::EFFECTIVE;

@@ -6,7 +6,9 @@ use confman_core::base::WallTime;
 use confman_core::base::limits::PAGE_ITEMS_MAX;
 use confman_core::model::{ChangeRequest, ChangeState, Hook, Namespace};
 use confman_core::wire::{ApiKey, KeyLeftovers};
-use confman_service::api::{Caller, EventFilter, Found, PageRequest, People, Reader, Refusal, ResourceFilter};
+use confman_service::features::{Caller, Reader, Refusal, ResourceFilter};
+use confman_service::replica::{PageRequest, People};
+use confman_service::routing::{EventFilter, Found};
 
 /// `all` has the keys that the caller may manage.
 pub(super) async fn of_key(reader: &Reader<'_>, key: &ApiKey, all: &[ApiKey]) -> Result<KeyLeftovers, Refusal> {

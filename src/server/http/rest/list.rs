@@ -11,9 +11,9 @@ use confman_core::base::{Level, LogId};
 use confman_core::model::{ContentFilter, LabelFilter, Namespace, Role, ValueType};
 use confman_core::wire::{EntryView, FullEntry, Slug};
 use confman_plans::formats::layout::Layout;
-use confman_service::api::{
-    Disclosure, Hidden, ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Reader, Resolved, Selection,
-};
+use confman_service::features::Reader;
+use confman_service::replica::{ListAnswer, ListRequest, Moment, ReadAnswer, ReadError, Selection};
+use confman_service::routing::{Disclosure, Hidden, Resolved};
 
 use super::config::EFFECTIVE;
 use super::current::Asked;

@@ -8,8 +8,9 @@ use confman_core::model::Role;
 use confman_core::wire::{
     self, AddMemberRequest, MemberChanged, PromoteMemberRequest, ReplaceMemberRequest, Slug, TransferRequest,
 };
-use confman_service::api::{
-    ChangeRequest, Changed, Credentials, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
+use confman_service::features::Credentials;
+use confman_service::replica::{
+    ChangeRequest, Changed, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
 };
 
 use crate::http::HttpState;

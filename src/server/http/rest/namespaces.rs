@@ -6,7 +6,8 @@ use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use confman_core::base::{GroupId, LogId};
 use confman_core::model::{self, Denial, Op, Outcome, PARENTS_MAX, Role, Settings};
 use confman_core::wire::{Namespace, NamespaceList, NamespaceSettings, Slug};
-use confman_service::api::{Caller, PageRequest, Reader};
+use confman_service::features::{Caller, Reader};
+use confman_service::replica::PageRequest;
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads, writes};

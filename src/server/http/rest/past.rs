@@ -5,7 +5,9 @@ use axum::response::Response;
 use confman_core::base::{GroupId, LogId, VersionVector};
 use confman_core::model::{KeyState, Op, Outcome, Role};
 use confman_core::wire::{Erasure, FullEntry, HistoryItem, HistoryList, RollbackRequest, Slug};
-use confman_service::api::{Hidden, HistoryAnswer, Moment, ReadError, ReadOptions};
+use confman_service::features::ReadOptions;
+use confman_service::replica::{HistoryAnswer, Moment, ReadError};
+use confman_service::routing::Hidden;
 
 use super::config;
 use super::secrets::REVEAL;

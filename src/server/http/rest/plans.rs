@@ -16,7 +16,9 @@ use confman_plans::formats::{self, Unreadable};
 use confman_plans::plan::{
     self, Events, File, FileOptions, Listed, Pace, Revert, Secrets, Source, Unplanned, Wish, kind,
 };
-use confman_service::api::{EntryQuery, Found, Moment, PageRequest, ReadOptions, Reader};
+use confman_service::features::{ReadOptions, Reader};
+use confman_service::replica::{Moment, PageRequest};
+use confman_service::routing::{EntryQuery, Found};
 use tokio::sync::SemaphorePermit;
 
 use super::checks;

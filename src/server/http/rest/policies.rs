@@ -10,7 +10,9 @@ use confman_core::host::Work;
 use confman_core::model::{Grants, Key, Namespace, Op, Policies, Policy, Protection, Record, Role, SchemaSet};
 use confman_core::wire::{self, PolicyCheck, ResourceList, SetPolicyRequest, Slug};
 use confman_plans::schema::Schemas;
-use confman_service::api::{Found, Keys, Reader};
+use confman_service::features::Reader;
+use confman_service::replica::Keys;
+use confman_service::routing::Found;
 
 use super::resources::{self, Served};
 use super::rollouts;

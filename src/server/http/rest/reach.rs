@@ -10,7 +10,8 @@ use confman_core::model::{Grants, Key, Namespace, Role};
 use confman_core::wire::{PlanNote, PlanOutline, Slug};
 use confman_plans::plan::kind::BLOCKS_REVERT;
 use confman_plans::plan::{self, Follower, Reach};
-use confman_service::api::{ExcerptKeys, Reader};
+use confman_service::features::Reader;
+use confman_service::replica::ExcerptKeys;
 
 use super::checks::masked;
 use super::plans::{self, Node};

@@ -5,7 +5,7 @@ use axum::response::Response;
 use confman_core::base::GroupId;
 use confman_core::model::{Namespace, Role};
 use confman_core::wire::{RecentList, Slug};
-use confman_service::api::{RecentFilter, RecentPage};
+use confman_service::features::{RecentFilter, RecentPage};
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Parameter, answer, in_query, json, reads};

@@ -2,7 +2,9 @@
 
 use confman_core::model::{Entry, Namespace};
 use confman_core::wire::Slug;
-use confman_service::api::{BrokenReference, Moment, Reader, Resolved};
+use confman_service::features::Reader;
+use confman_service::replica::Moment;
+use confman_service::routing::{BrokenReference, Resolved};
 
 use super::secrets;
 use crate::http::endpoint::{Parameter, in_query};

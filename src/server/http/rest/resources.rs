@@ -6,7 +6,9 @@ use confman_core::base::limits::VALUE_BYTES_MAX;
 use confman_core::base::{GroupId, LogId};
 use confman_core::model::{Applied, Grants, Namespace, Op, Outcome, Record, Resource};
 use confman_core::wire::{ResourceList, Slug};
-use confman_service::api::{Found, Keys, ResourceFilter};
+use confman_service::features::ResourceFilter;
+use confman_service::replica::Keys;
+use confman_service::routing::Found;
 use serde::Serialize;
 use serde_json::value::to_raw_value;
 

@@ -6,7 +6,7 @@ use confman_core::base::LogId;
 use confman_core::model::nesting::{LABEL, NO_LABEL, has_separator};
 use confman_core::model::{Content, Denial, Draft, Key, Labels, Txn, TxnOp};
 use confman_core::wire::{Restore, Slug};
-use confman_service::api::{Caller, EarlierValue, Reader};
+use confman_service::features::{Caller, EarlierValue, Reader};
 
 use crate::http::request::write::Intent;
 use crate::http::response::denial;

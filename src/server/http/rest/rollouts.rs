@@ -6,7 +6,7 @@ use confman_core::config::format_duration;
 use confman_core::model::{ChangeRequest, Op, Progress, Role, RolloutPlan, RolloutStep, Stage, StageId};
 use confman_core::wire::instance::check_labels;
 use confman_core::wire::{AbortRequest, AdvanceRequest, InstanceList, Rollout, RolloutProgress, RolloutStage, Slug};
-use confman_service::api::Found;
+use confman_service::routing::Found;
 
 use super::changes::{self, ID, duration, step};
 use super::{instances, resources};

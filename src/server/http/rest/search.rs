@@ -6,7 +6,7 @@ use confman_core::base::GroupId;
 use confman_core::base::limits::limits;
 use confman_core::model::Role;
 use confman_core::wire::{SearchItem, SearchList, Slug};
-use confman_service::api::Match;
+use confman_service::replica::Match;
 use serde_json::json;
 
 use crate::http::HttpState;

@@ -7,7 +7,8 @@ use axum::response::Response;
 use confman_core::base::{LogId, NodeId};
 use confman_core::model::{Keyring, Op, Outcome, Role};
 use confman_core::wire::{self, Slug};
-use confman_service::api::{Hidden, KeyStatus};
+use confman_service::features::KeyStatus;
+use confman_service::routing::Hidden;
 
 use crate::http::HttpState;
 use crate::http::endpoint::{Access, Endpoint, Media, Parameter, administers, answer, in_query, json, reads};

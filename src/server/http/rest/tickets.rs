@@ -9,7 +9,7 @@ use bytes::Bytes;
 use confman_core::base::WallTime;
 use confman_core::model::Role;
 use confman_core::wire::{Slug, WatchTicket};
-use confman_service::api::{Caller, Credentials, Proof};
+use confman_service::features::{Caller, Credentials, Proof};
 use confman_service::oidc::Session;
 
 use crate::http::HttpState;

@@ -16,7 +16,8 @@ use confman_core::config::parse_duration;
 use confman_core::host::AnyVisitor;
 use confman_core::model::Namespace;
 use confman_core::wire::{self, Slug};
-use confman_service::api::{Caller, Feed, Filter, Message, ReadAnswer, ReadError};
+use confman_service::features::{Caller, Feed, Message};
+use confman_service::replica::{Filter, ReadAnswer, ReadError};
 use futures_util::stream;
 use schemars::json_schema;
 

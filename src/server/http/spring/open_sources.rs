@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use confman_core::base::limits::limits;
 use confman_core::model::{Namespace, Protection, SpringSource};
-use confman_service::api::{EntryQuery, PageRequest, Reader, Refusal};
+use confman_service::features::{Reader, Refusal};
+use confman_service::replica::PageRequest;
+use confman_service::routing::EntryQuery;
 
 use super::address::{DEFAULT_PROFILE, SHARED};
 use crate::http::HttpState;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::model::Protection;
-use confman_service::api::{Reader, Refusal};
+use confman_service::features::{Reader, Refusal};
 
 use super::address::Address;
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use confman_core::base::{GroupId, LogId, VersionVector};
 use confman_core::model::{Entry, Key, Namespace};
-use confman_service::api::{EntryQuery, Locator, Moment, ReadError, Reader, Refusal};
+use confman_service::features::{Reader, Refusal};
+use confman_service::replica::{Moment, ReadError};
+use confman_service::routing::{EntryQuery, Locator};
 
 use super::Budget;
 use super::address::{Address, Label, Named, unknown_label};

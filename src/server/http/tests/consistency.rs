@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use confman_core::base::{LogId, RequestId};
 use confman_core::model::{Content, Key, Namespace, Op, ValueType};
-use confman_service::api::{Age, ReadIndexError, Staleness};
+use confman_service::replica::{Age, ReadIndexError, Staleness};
 use expect_test::expect;
 
 use super::{ADMIN, READER, Rest};

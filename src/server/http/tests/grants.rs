@@ -6,9 +6,9 @@ use confman_core::base::{LogId, RequestId};
 use confman_core::config::FollowerWrites;
 use confman_core::model::testing::grants;
 use confman_core::model::{ApiKeyName, Grants, Namespace, NewApiKey, Op, Role};
-use confman_service::api::ReadIndexError;
-use confman_service::api::testing::World;
+use confman_service::replica::ReadIndexError;
 use confman_service::secrets::{MasterKey, MasterKeys};
+use confman_service::testing::World;
 use expect_test::expect;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use confman_core::base::{LogId, NodeId};
-use confman_service::api::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
+use confman_service::replica::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};

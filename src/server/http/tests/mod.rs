@@ -31,7 +31,7 @@ use axum::body::{Body, HttpBody as _};
 use axum::http::{HeaderMap, Request, StatusCode};
 use confman_core::config::{ApiKey, FollowerWrites, Role};
 use confman_core::metrics::Metrics;
-use confman_service::api::testing::{FakeNode, World};
+use confman_service::testing::{FakeNode, World};
 use futures_util::FutureExt;
 use http_body_util::BodyExt;
 use serde_json::Value;

@@ -6,8 +6,8 @@ use confman_core::base::RequestId;
 use confman_core::base::limits::{DESCRIPTION_BYTES_MAX, OWNER_BYTES_MAX};
 use confman_core::config::FollowerWrites;
 use confman_core::model::{Namespace, Op};
-use confman_service::api::testing::{Scripted, World};
-use confman_service::api::{PeerError, ProposeError};
+use confman_service::replica::{PeerError, ProposeError};
+use confman_service::testing::{Scripted, World};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};

@@ -1,8 +1,8 @@
 //! The node and the cluster: health, readiness, `/cluster`.
 
 use confman_core::config::FollowerWrites;
-use confman_service::api::PeerError;
-use confman_service::api::testing::World;
+use confman_service::replica::PeerError;
+use confman_service::testing::World;
 use expect_test::expect;
 
 use super::{ADMIN, Rest};

@@ -1,7 +1,7 @@
 //! Reads of past states: reads at a moment, history, diffs and rollbacks.
 
 use confman_core::base::{LogId, WallTime};
-use confman_service::api::testing::LOG_TIME;
+use confman_service::testing::LOG_TIME;
 use expect_test::expect;
 use serde_json::json;
 

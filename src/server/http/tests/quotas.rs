@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_service::api::testing::World;
+use confman_service::testing::World;
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};

@@ -3,9 +3,11 @@
 use confman_core::base::{GroupId, LogId, RequestId};
 use confman_core::config::{self, ApiKey, MonitoringConfig};
 use confman_core::model::{ApiKeyName, EventFilter, Grant, Hook, HookFormat, HookSecret, HookUrl, Key, Namespace, Op};
-use confman_service::api::testing::World;
-use confman_service::api::{EntryQuery, Moment, ReadOptions, Reader, Refusal};
+use confman_service::features::{ReadOptions, Reader, Refusal};
+use confman_service::replica::Moment;
+use confman_service::routing::EntryQuery;
 use confman_service::secrets::{MasterKey, MasterKeys};
+use confman_service::testing::World;
 use expect_test::expect;
 use sha2::{Digest, Sha256};
 

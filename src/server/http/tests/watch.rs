@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::Request;
 use confman_core::base::LogId;
-use confman_service::api::{Age, Staleness};
+use confman_service::replica::{Age, Staleness};
 use expect_test::expect;
 use http_body_util::BodyExt;
 use serde_json::Value;

@@ -5,8 +5,8 @@ use std::time::Duration;
 use confman_core::base::RequestId;
 use confman_core::config::FollowerWrites;
 use confman_core::model::{Content, Key, Namespace, Op, ValueType};
-use confman_service::api::testing::{Scripted, World};
-use confman_service::api::{PeerError, ProposeError};
+use confman_service::replica::{PeerError, ProposeError};
+use confman_service::testing::{Scripted, World};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, Rest};

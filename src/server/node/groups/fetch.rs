@@ -10,7 +10,7 @@ use bytes::Bytes;
 use confman_consensus::raft::{GroupStorage, read_vote};
 use confman_core::base::{GroupId, LogId, NodeId};
 use confman_core::host::DiskWork;
-use confman_service::api::{OpenState, SentState};
+use confman_service::routing::{OpenState, SentState};
 use confman_storage::apply::DiskSpace;
 use confman_storage::log::SnapshotMeta;
 use futures_util::TryStreamExt;

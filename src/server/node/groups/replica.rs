@@ -11,7 +11,7 @@ use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, LogId, Pauses, Term, Trouble};
 use confman_core::host::DiskWork;
 use confman_core::model::GroupState;
-use confman_service::api::Readied;
+use confman_service::routing::Readied;
 use confman_storage::apply::DiskSpace;
 use confman_storage::log::{LOG_DIR, LogError};
 use futures_util::future::select;

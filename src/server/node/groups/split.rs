@@ -7,7 +7,8 @@ use confman_consensus::raft::RaftRole;
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, NodeId, Subject, Trouble};
 use confman_core::model::{GroupOp, Phase};
-use confman_service::api::{LeaderRequest, Readied};
+use confman_service::replica::LeaderRequest;
+use confman_service::routing::Readied;
 use futures_util::future::join_all;
 
 use super::Context;

@@ -25,7 +25,8 @@ use confman_core::model::{
     OpResult, Outcome, QuotaState, Requester, Usage, ValueType,
 };
 use confman_server::http::{HttpState, Options};
-use confman_service::api::{ApiHandle, Backend, Consensus, Identity, Peers, Services, State};
+use confman_service::features::Services;
+use confman_service::replica::{ApiHandle, Backend, Consensus, Identity, Peers, State};
 use confman_storage::apply::ApplyStatus;
 use confman_storage::audit::AuditHandle;
 use confman_storage::keys::meta::Summary;

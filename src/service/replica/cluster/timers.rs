@@ -1,0 +1,112 @@
+//! What a leader reports about the timers and rollouts that have failed, or that wait.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::MutexGuard;
+use std::time::Duration;
+
+use confman_core::base::limits::limits;
+use confman_core::metrics::Trouble;
+use confman_core::model::{Applied, Denial, Outcome};
+
+use crate::replica::{ApiHandle, WriteError};
+
+limits! {
+    /// A timer or a rollout that waits for longer than this raises a warning.
+    pub OVERDUE_AFTER: Duration = Duration::from_secs(5);
+    IDS_NAMED_MAX: usize = 10;
+}
+
+/// The kind of that warning.
+pub(super) const OVERDUE: &str = "change-overdue";
+
+/// Why a step that is due has not been made. Each of these can pass.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+pub enum Obstacle {
+    #[error("The node lacks the master key")]
+    MasterKey,
+    #[error("The disk of the node, or of too many voters, is full")]
+    FullDisk,
+    #[error("The upgrade of the cluster is not finished")]
+    Upgrade,
+    #[error("The values are too large to be stored as secrets")]
+    OversizedSecret,
+    #[error("The clocks of a majority, or the log time, have not reached that time")]
+    Clocks,
+    #[error("A majority of the voters does not respond in time")]
+    NoMajority,
+    #[error("The approvals cannot be checked, because a Raft group does not respond")]
+    Approvals,
+    #[error("The node is too busy, or the check of the values takes longer than a write may")]
+    Busy,
+    #[error("A backup was restored, which stops all timers: publish, reject, confirm or revert them yourself")]
+    Restore,
+}
+
+impl Obstacle {
+    /// The obstacle that a step of the leader has met. `None` if apply has decided about the step.
+    pub fn of(result: &Result<Applied, WriteError>) -> Option<Obstacle> {
+        match result.as_ref().map(|applied| &applied.outcome) {
+            Ok(Outcome::Denied(denial)) => match **denial {
+                Denial::Locked(_) => Some(Obstacle::MasterKey),
+                Denial::SecretTooLarge(_) => Some(Obstacle::OversizedSecret),
+                _ => None,
+            },
+            Ok(Outcome::None) => Some(Obstacle::Clocks),
+            Ok(_) => None,
+            Err(WriteError::StorageFull { .. }) => Some(Obstacle::FullDisk),
+            Err(WriteError::UpgradeInProgress) => Some(Obstacle::Upgrade),
+            Err(WriteError::Overloaded | WriteError::Stopping) => Some(Obstacle::Busy),
+            Err(_) => Some(Obstacle::NoMajority),
+        }
+    }
+}
+
+/// The change requests of a group that need a person, by their ids. It is empty unless the replica leads.
+#[derive(Default)]
+pub struct TimerStatus {
+    pub failed: BTreeSet<String>,
+    pub overdue_timers: BTreeMap<String, Obstacle>,
+    pub overdue_rollouts: BTreeMap<String, Obstacle>,
+}
+
+impl ApiHandle {
+    pub fn timer_status(&self) -> MutexGuard<'_, TimerStatus> {
+        self.shared.timers.lock().expect("no holder of this lock can panic")
+    }
+}
+
+/// The warning that names the overdue change requests of a node, with their obstacles.
+pub(super) fn overdue_trouble(overdue: &BTreeMap<String, Obstacle>) -> Option<Trouble> {
+    let mut by_obstacle = BTreeMap::<Obstacle, BTreeSet<String>>::new();
+    for (id, obstacle) in overdue {
+        by_obstacle.entry(*obstacle).or_default().insert(id.clone());
+    }
+    let mut detail = "has changes that still wait after their time".to_owned();
+    for (obstacle, ids) in &by_obstacle {
+        detail += &format!(". {obstacle} ({})", named(ids)?);
+    }
+    (!overdue.is_empty()).then(|| Trouble::new(OVERDUE, detail))
+}
+
+/// The first ids as text. `None` if there are none.
+pub(super) fn named(ids: &BTreeSet<String>) -> Option<String> {
+    let mut first = Vec::from_iter(ids.iter().take(IDS_NAMED_MAX.get()).map(String::as_str));
+    if first.len() < ids.len() {
+        first.push("...");
+    }
+    (!ids.is_empty()).then(|| first.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_change_is_named_with_its_own_obstacle() {
+        let full = Obstacle::of(&Err(WriteError::StorageFull { free_bytes: 0 })).unwrap();
+        let overdue = [("a", full), ("b", Obstacle::MasterKey), ("c", full)].map(|(id, it)| (id.to_owned(), it));
+        let detail = overdue_trouble(&overdue.into()).unwrap().detail;
+        assert!(detail.contains("master key (b). ") && detail.ends_with("is full (a, c)"), "{detail}");
+        assert_eq!(overdue_trouble(&BTreeMap::new()), None);
+    }
+}

@@ -1,0 +1,98 @@
+//! One-time tickets that replace an API key, for clients that cannot send the key. The node that issued a ticket
+//! remembers it, and the other nodes ask that node. So a ticket is valid on every node, but only once.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use bytes::Bytes;
+use confman_consensus::peer::{FrameKind, PeerTarget};
+use confman_core::base::limits::limits;
+use confman_core::base::{Monotonic, NodeId, sha256};
+use confman_core::host::Rng;
+use rand::RngExt;
+
+use super::actor::ApiHandle;
+
+limits! {
+    /// How long a ticket is valid.
+    GOOD_FOR: Duration = Duration::from_secs(30);
+    /// The maximum number of valid tickets per node. It is more than the node has connections for.
+    TICKETS_MAX: usize = 20_000;
+    /// How long to wait for the node that issued a ticket.
+    ASKED_FOR: Duration = Duration::from_secs(2);
+}
+/// Longer than any ticket.
+const TICKET_CHARS_MAX: usize = 64;
+
+/// Whom a ticket stands for, as `http/rest/tickets.rs` encodes it.
+type Holder = Bytes;
+
+/// The unused tickets that this node issued.
+pub(crate) struct Tickets {
+    secrets: Mutex<Rng>,
+    /// Keyed by the ticket's digest, so that the time of a lookup reveals nothing about the ticket.
+    good: Mutex<BTreeMap<[u8; 32], (Holder, Monotonic)>>,
+}
+
+impl Tickets {
+    pub fn new(secrets: Rng) -> Tickets {
+        Tickets { secrets: Mutex::new(secrets), good: Mutex::default() }
+    }
+
+    fn good(&self) -> MutexGuard<'_, BTreeMap<[u8; 32], (Holder, Monotonic)>> {
+        self.good.lock().expect("no holder of this lock can panic")
+    }
+
+    fn give(&self, node: NodeId, holder: Holder, now: Monotonic) -> Option<String> {
+        let secret: [u8; 24] = self.secrets.lock().expect("no holder of this lock can panic").random();
+        let ticket = format!("{node}.{}", URL_SAFE_NO_PAD.encode(secret));
+        let mut good = self.good();
+        if good.len() >= TICKETS_MAX.get() {
+            good.retain(|_, (_, until)| *until > now);
+        }
+        let has_room = good.len() < TICKETS_MAX.get();
+        if has_room {
+            good.insert(sha256(&[ticket.as_bytes()]), (holder, now.after(GOOD_FOR.get())));
+        }
+        has_room.then_some(ticket)
+    }
+
+    fn take(&self, ticket: &[u8], now: Monotonic) -> Option<Holder> {
+        self.good().remove(&sha256(&[ticket])).filter(|(_, until)| *until > now).map(|(holder, _)| holder)
+    }
+}
+
+impl ApiHandle {
+    /// Issues a ticket. `None` if this node has reached its maximum of valid tickets.
+    pub fn give_ticket(&self, holder: Holder) -> Option<String> {
+        self.shared.tickets.give(self.shared.identity.node, holder, self.shared.host.clock.now())
+    }
+
+    /// Uses up a ticket of any node, and returns whom it stands for. `None` if the ticket is invalid, or if its node
+    /// does not respond.
+    pub async fn take_ticket(&self, ticket: &str) -> Option<Holder> {
+        let giver = ticket.split_once('.').and_then(|(node, _)| node.parse().ok()).map(NodeId)?;
+        if ticket.len() > TICKET_CHARS_MAX {
+            return None;
+        }
+        let now = self.shared.host.clock.now();
+        if giver == self.shared.identity.node {
+            return self.shared.tickets.take(ticket.as_bytes(), now);
+        }
+        let address = self.shared.backend.status.borrow().members.get(&giver)?.peer.clone();
+        let (to, group) = (PeerTarget { node: giver, address }, self.shared.identity.group);
+        let (body, deadline) = (Bytes::copy_from_slice(ticket.as_bytes()), now.after(ASKED_FOR.get()));
+        let call = self.shared.backend.peers.call(to, group, FrameKind::Ticket, body, deadline);
+        let answer = self.shared.host.until(deadline, call).await?;
+        answer.ok().filter(|holder| !holder.is_empty())
+    }
+
+    /// Handles a ticket request from another node ([`FrameKind::Ticket`]). Returns the holder, or nothing if the ticket
+    /// is invalid.
+    pub fn handle_ticket(&self, ticket: &[u8]) -> Bytes {
+        self.shared.tickets.take(ticket, self.shared.host.clock.now()).unwrap_or_default()
+    }
+}

@@ -1,0 +1,64 @@
+//! Which instances can be canaries, and the health of a canary.
+
+use confman_core::model::{CanaryRecord, Fate};
+
+use super::*;
+use crate::rollouts::canaries::Canary;
+use crate::rollouts::health::{Examiner, Health};
+
+/// The health of a canary ten seconds after the bake.
+fn health(left_at: Option<u64>, reports: &[Report]) -> Health {
+    let canary = Canary { key: instance(0), left_at: left_at.map(wall), record: CanaryRecord::default() };
+    let attempt = rolling(1, 5).attempt.expect("it rolls");
+    Examiner::new(&attempt, wall(BAKE + 10)).examine(canary, &processes(reports)).health
+}
+
+#[test]
+fn a_canary_is_healthy_if_a_live_process_reports_a_whole_bake_of_this_stage() {
+    let rejection = rejecting(Some(first_stage().rollout), "pool");
+    for (reports, expected) in [
+        (vec![], Health::Silent),
+        (vec![aged(10, running(BAKE))], Health::Healthy),
+        (vec![aged(11, running(10 * BAKE))], Health::Unproven),
+        (vec![running(BAKE - 1)], Health::Unproven),
+        (vec![on_version("published")], Health::Unproven),
+        (vec![ended(End::Crash), running(BAKE)], Health::Retired(Fate::Crashed)),
+        (vec![ended(End::Goodbye)], Health::Away),
+        (vec![ended(End::Goodbye), running(BAKE)], Health::Healthy),
+        (vec![running(BAKE), aged(50, rejection.clone())], Health::Retired(Fate::Rejected)),
+        (vec![Report { end: Some(End::Goodbye), ..rejection }], Health::Retired(Fate::Rejected)),
+    ] {
+        assert_eq!(health(None, &reports), expected, "{reports:?}");
+    }
+}
+
+#[test]
+fn only_a_later_report_takes_back_a_recorded_goodbye() {
+    assert_eq!(health(Some(BAKE + 5), &[]), Health::Away);
+    assert_eq!(health(Some(BAKE + 5), &[aged(6, running(BAKE))]), Health::Away);
+    assert_eq!(health(Some(BAKE + 5), &[aged(5, running(BAKE))]), Health::Healthy);
+}
+
+#[test]
+fn a_candidate_reports_and_is_allowed_by_both_the_policy_and_the_plan() {
+    let collected = collected(&[running(0), on_version("old"), aged(31, running(0)), ended(End::Goodbye)]);
+    let count = |rollout: &RolloutView| rollout.candidates(&collected, &targets(&followed())).len();
+    for (of_policy, of_plan, expected) in [("", "", 2), ("app ci", "app", 2), ("app ci", "ci", 0), ("ci", "app", 0)] {
+        let mut rollout = rolling(0, 5);
+        rollout.reached.insert(shop(), of_policy.split_whitespace().map(String::from).collect());
+        rollout.plan.as_mut().unwrap().principals = of_plan.split_whitespace().map(String::from).collect();
+        assert_eq!(count(&rollout), expected, "policy {of_policy:?}, plan {of_plan:?}");
+    }
+    assert_eq!(count(&RolloutView { reached: [].into(), ..rolling(0, 5) }), 0);
+}
+
+#[test]
+fn instances_in_a_crash_loop_are_candidates_if_no_other_one_is() {
+    let crashed = Report { end: Some(End::Crash), ..on_version("published") };
+    for (other, expected) in [(crashed.clone(), 1), (running(0), 0)] {
+        let mut collected = collected(&[other]);
+        collected.instances.insert(instance(1), processes(&[aged(20, crashed.clone()), crashed.clone()]));
+        let candidates = rolling(0, 5).candidates(&collected, &targets(&followed()));
+        assert_eq!(Vec::from_iter(candidates.iter().map(|candidate| candidate.key)), [&instance(expected)]);
+    }
+}

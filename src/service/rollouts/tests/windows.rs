@@ -1,0 +1,88 @@
+//! How often the rule for failed requests is wrong, in seeded fleets with sick hosts and bursts.
+
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+
+use super::*;
+use crate::rollouts::windows::{self, Finding, Windows};
+
+const HOSTS: usize = 20;
+const STAGES: u64 = 200;
+
+/// About as many failures as independent requests would have.
+fn draw(random: &mut StdRng, count: u64, rate: f64) -> Requests {
+    let mut failed = 0;
+    let mut position = 0.0;
+    loop {
+        position += (random.random::<f64>().ln() / (1.0 - rate).ln()).ceil();
+        if position > count as f64 {
+            return Requests { ok: count - failed, failed };
+        }
+        failed += 1;
+    }
+}
+
+/// A stage of five minutes with 10 requests per second and host. Hosts fail up to 1 %, and one in twenty fails 25 %.
+/// In each window of 30 s, a host has a burst with a chance of 2 %, and so has the whole fleet.
+fn aborts(seed: u64, canaries: usize, harm: f64) -> bool {
+    let random = &mut StdRng::seed_from_u64(seed);
+    let rates = [(); HOSTS].map(|()| if random.random_bool(0.05) { 0.25 } else { random.random_range(0.0001..0.01) });
+    let pasts = rates.map(|rate| draw(random, 1200, rate));
+    let usual = windows::typical(pasts[canaries % HOSTS..].iter().copied());
+    let mut windows = Windows::default();
+    windows.judge(at(0), seconds(30), usual);
+    for window in 1.. {
+        let is_down = random.random_bool(0.02);
+        for host in 0..HOSTS {
+            let rate = rates[host] + if is_down || random.random_bool(0.02) { 0.2 } else { 0.0 };
+            if host < canaries {
+                windows.add_canary(
+                    &instance(host).id,
+                    draw(random, 300, rate + harm),
+                    windows::past(pasts[host], usual),
+                );
+            } else {
+                windows.add_other(&instance(host).id, draw(random, 300, rate));
+            }
+        }
+        match windows.judge(at(30 * window), seconds(30), usual) {
+            Finding::Harmful { .. } => return true,
+            Finding::Normal if window >= 10 => break,
+            _ if window >= 20 => return true,
+            _ => {}
+        }
+    }
+    false
+}
+
+#[test]
+fn harm_is_found_and_noise_is_not() {
+    let counts = [0.0, 0.02, 0.05, 0.25].map(|harm| {
+        [1, 10, HOSTS].map(|canaries| (0..STAGES).filter(|seed| aborts(*seed, canaries, harm)).count() as u64)
+    });
+    println!("aborts in {STAGES} stages, for 0, 2, 5 and 25 points, with 1, 10 and 20 canaries: {counts:?}");
+    let [good, _, small, large] = counts;
+    assert!(good.iter().all(|count| *count <= STAGES / 100));
+    assert!(small.iter().all(|count| *count >= STAGES * 3 / 4));
+    assert_eq!(large, [STAGES; 3]);
+}
+
+#[test]
+fn one_failure_of_a_job_excuses_no_later_failures() {
+    let usual = Requests { ok: 990, failed: 10 };
+    let mut windows = Windows::default();
+    windows.add_other(&instance(1).id, Requests { ok: 4, failed: 1 });
+    let mut findings = (0..8).map(|window| {
+        windows.add_canary(&instance(0).id, Requests { ok: 75, failed: 25 }, windows::past(usual, usual));
+        windows.judge(at(10 * window), seconds(10), usual)
+    });
+    assert!(findings.any(|finding| matches!(finding, Finding::Harmful { .. })));
+}
+
+#[test]
+fn a_canary_has_a_past_after_ten_requests_or_one_failure() {
+    let usual = Requests { ok: 990, failed: 10 };
+    for (ok, failed, expected) in [(9, 0, false), (10, 0, true), (0, 1, true)] {
+        assert_eq!(windows::past(Requests { ok, failed }, usual).is_some(), expected, "{ok} ok, {failed} failed");
+    }
+}

@@ -1,0 +1,147 @@
+//! A backup of all groups at one log time. A change has a later log time than its causes, in whichever group, so the
+//! backup never has a change without its causes.
+//!
+//! A replica can keep its state at a time only if it is asked before it applies a later change. So while clients write,
+//! the time must be a little in the future.
+
+use std::collections::BTreeSet;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use confman_core::base::{GroupId, WallTime};
+use futures_util::future::{Either, join, join_all, select};
+use futures_util::{StreamExt, stream};
+use serde::{Deserialize, Serialize};
+
+use super::Wanted;
+use super::gateway::Gateway;
+use super::locator::Locator;
+use super::rpc::{Encoded, Rpc, RpcKind, Served, Serving, SnapshotFile};
+use super::status::GroupStatus;
+use super::streams::ByteStream;
+use crate::replica::{Backup, ReadError};
+
+/// How far the time of each attempt is ahead, in milliseconds.
+const MARGINS_MS: [u64; 6] = [0, 100, 400, 400, 1600, 1600];
+
+/// Makes backups of all groups.
+pub struct Backups {
+    groups: Arc<Locator>,
+    gateway: Arc<Gateway>,
+    status: Arc<GroupStatus>,
+}
+
+impl Backups {
+    pub(crate) fn new(groups: &Arc<Locator>, gateway: &Arc<Gateway>, status: &Arc<GroupStatus>) -> Arc<Backups> {
+        Arc::new(Backups { groups: groups.clone(), gateway: gateway.clone(), status: status.clone() })
+    }
+
+    /// Starts a backup with a section for each group. Fails with [`ReadError::Overloaded`] if too many are being sent.
+    pub async fn backup(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
+        if self.groups.splits() == 0 {
+            let backup = self.groups.main().section(None).await?;
+            if self.groups.splits() == 0 {
+                return Ok(backup);
+            }
+        }
+        self.groups.main().readable()?;
+        Box::pin(self.at_one_time(wanted)).await
+    }
+
+    async fn section(&self, group: GroupId, at: Option<WallTime>, wanted: &Wanted) -> Result<ByteStream, ReadError> {
+        match at {
+            Some(time) => self.gateway.download(group, wanted, SectionAt { time }).await,
+            None => self.gateway.download(group, wanted, Section).await,
+        }
+    }
+
+    async fn at_one_time(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
+        let mut last_error = ReadError::Overloaded;
+        for margin in MARGINS_MS.map(Duration::from_millis) {
+            let (splits, mut uncut) = (self.groups.splits(), self.groups_without_cut().await);
+            if last_error != ReadError::Overloaded && self.groups.main().is_disk_full() {
+                // Log time stands still on a node that cannot store entries.
+                uncut.extend(self.groups.registry().ids());
+            }
+            let time = self.groups.heard().get().after(margin);
+            // The clocks of the leaders may be behind log time, which then hardly advances.
+            let passing = async {
+                self.groups.host().sleep(margin).await;
+                self.groups.heard().raise(time);
+            };
+            let sections = match select(pin!(self.sections(time, &uncut, wanted)), pin!(passing)).await {
+                Either::Left((sections, _)) => sections,
+                Either::Right(((), sections)) => sections.await,
+            };
+            match sections {
+                // The section of group 0 may lack the rows of the new group.
+                Ok(_) if self.groups.splits() != splits => {}
+                Err(ReadError::Compacted { .. }) => {}
+                // The group may have lost its majority a moment ago.
+                Err(error @ ReadError::GroupUnavailable(_)) if last_error == ReadError::Overloaded => {
+                    last_error = error
+                }
+                sections => return sections,
+            }
+        }
+        Err(last_error)
+    }
+
+    /// The groups that cannot reach a log time. A backup must be possible without a majority.
+    async fn groups_without_cut(&self) -> BTreeSet<GroupId> {
+        let members = self.groups.main().ask_members().await;
+        let groups = self.status.describe(&members).into_iter();
+        groups.filter(|view| view.lacks_majority()).map(|view| view.group).collect()
+    }
+
+    async fn sections(&self, time: WallTime, uncut: &BTreeSet<GroupId>, wanted: &Wanted) -> Result<Backup, ReadError> {
+        let (registry, at) = (self.groups.registry(), |group| (!uncut.contains(&group)).then_some(time));
+        let others = registry.groups.keys().map(|&group| self.section(group, at(group), wanted));
+        // All requests run to their end. A replica would keep a section that nobody has received for a long time.
+        let (main, others) = join(self.groups.main().section(at(GroupId::MAIN)), join_all(others)).await;
+        let others = others.into_iter().collect::<Result<_, _>>();
+        let mut backup = main?.followed_by(others?);
+        if !uncut.is_empty() {
+            let groups = Vec::from_iter(uncut.iter().map(GroupId::to_string)).join(", ");
+            backup.warning = Some(format!(
+                "the groups are not at one moment, so the backup may have a write without an earlier one of another \
+                 group. These groups have no majority, or a full disk: {groups}"
+            ));
+        }
+        Ok(backup)
+    }
+}
+
+/// Requests a backup of one replica, as it is now.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Section;
+
+impl Rpc for Section {
+    const KIND: RpcKind = RpcKind::Backup;
+    type Response = SnapshotFile;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::file(bytes_of(on.replica.section(None).await?)))
+    }
+}
+
+/// Requests a backup of one replica at a log time.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SectionAt {
+    time: WallTime,
+}
+
+impl Rpc for SectionAt {
+    const KIND: RpcKind = RpcKind::BackupAt;
+    type Response = SnapshotFile;
+
+    async fn serve(self, on: Serving<'_>) -> Served<Self::Response> {
+        Ok(Encoded::file(bytes_of(on.replica.section(Some(self.time)).await?)))
+    }
+}
+
+fn bytes_of(backup: Backup) -> ByteStream {
+    stream::try_unfold(backup, |mut backup| async move { Ok(backup.next().await?.map(|bytes| (bytes, backup))) })
+        .boxed()
+}

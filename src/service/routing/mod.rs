@@ -1,0 +1,58 @@
+//! All Raft groups, as one node sees them. Each node has group 0 with the registry, so it can route any request. It uses
+//! its own replica of a group if it has one, and is a gateway to the replicas on other nodes otherwise.
+//!
+//! These files reach a group:
+//!
+//! | file | content |
+//! |---|---|
+//! | `locator` | finds the group of a namespace, and its replica on this node |
+//! | `wanted` | how new a read must be in each group |
+//! | `rpc` | the traits of typed requests |
+//! | `transport`, `streams` | send a request to a node, and receive a response that is longer than a frame |
+//! | `contacts` | which node to ask, and the age of what this node shows |
+//! | `gateway` | asks a replica, on whichever node |
+//!
+//! Each other file is a feature over several groups. It has its own type, its state and its requests.
+
+pub(crate) mod approvals;
+pub(crate) mod audit;
+pub(crate) mod audit_search;
+pub(crate) mod backup;
+mod change_requests;
+pub(crate) mod changes;
+pub(crate) mod codec;
+pub(crate) mod contacts;
+pub(crate) mod disclosure;
+pub(crate) mod erasure;
+pub(crate) mod excerpts;
+pub(crate) mod gateway;
+pub(crate) mod inherited;
+pub(crate) mod lists;
+pub(crate) mod locator;
+pub(crate) mod read;
+pub(crate) mod references;
+pub(crate) mod relatives;
+pub(crate) mod relay;
+pub(crate) mod resources;
+pub(crate) mod rpc;
+mod spring;
+pub(crate) mod state;
+pub(crate) mod status;
+pub(crate) mod streams;
+pub(crate) mod transport;
+pub(crate) mod tree;
+pub(crate) mod violations;
+pub(crate) mod wanted;
+pub(crate) mod watcher;
+pub(crate) mod write;
+
+pub use self::audit_search::EventFilter;
+pub use self::disclosure::{Audience, Disclosure, Hidden};
+pub use self::locator::Locator;
+pub use self::read::{EntryPage, EntryQuery};
+pub use self::references::{BrokenReference, Resolved};
+pub use self::resources::{Found, ResourcePage, ResourceQuery};
+pub use self::state::{OpenState, Readied, SentState};
+pub use self::tree::Tree;
+pub use self::wanted::Wanted;
+pub use self::watcher::GroupWatcher;
