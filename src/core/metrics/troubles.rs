@@ -29,6 +29,7 @@ impl Metrics {
 }
 
 /// The checks of a node. It does not keep them alive, because they may refer to its holder.
+#[derive(Default)]
 pub struct WeakChecks(Weak<Mutex<Vec<Check>>>);
 
 impl WeakChecks {

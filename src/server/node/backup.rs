@@ -21,7 +21,7 @@ pub(super) fn opener(stores: &GroupStorage, reserve_bytes: u64) -> OpenBackup {
 
 pub(super) fn opener_at(host: &Host, stores: &GroupStorage, reserve_bytes: u64) -> OpenBackupAt {
     let (host, apply, snapshots) = (host.clone(), stores.apply.clone(), stores.snapshots.clone());
-    Box::new(move |time| {
+    Arc::new(move |time| {
         let (host, apply, snapshots) = (host.clone(), apply.clone(), snapshots.clone());
         Box::pin(async move {
             let (state, taken) = apply.snapshot_view_at(time).await.map_err(unreadable)?;

@@ -4,19 +4,18 @@ use confman_core::base::GroupId;
 use confman_core::config::NodeConfig;
 use confman_service::features::duties::{CHECK_INTERVAL, Duties};
 use confman_service::features::hooks::deliveries;
-use confman_service::replica::{Formats, HistoryLimits, report_handicaps};
+use confman_service::replica::{HistoryLimits, report_handicaps};
 
 use super::{retention, timers, upgrade};
 
 pub(super) fn start(duties: Duties, config: &NodeConfig) {
     let Duties { host, api, raft, apply, .. } = &duties;
-    let (finish_after, limits) = (config.upgrade.finish_after, HistoryLimits::of(&config.history));
-    api.publish_formats(Formats { newest: config.storage.newest, finish_after });
+    let finish_after = config.upgrade.finish_after;
+    let limits = HistoryLimits::of(&config.history);
     match apply.group() {
         GroupId::MAIN => host.spawn("upgrades", upgrade::finish(host.clone(), api.clone(), raft.clone(), finish_after)),
         _ => host.spawn("upgrades", upgrade::follow(duties.clone())),
     };
-    api.publish_history(limits);
     host.spawn(
         "retention",
         retention::Trimmer::new(host.clone(), limits, raft.clone(), apply.clone(), api.clone()).run(),

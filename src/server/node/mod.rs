@@ -80,7 +80,7 @@ pub use startup::Startup;
 use tokio::sync::OnceCell;
 use tracing::Instrument;
 
-use self::replica::{Replica, Surroundings};
+use self::replica::{Place, Replica, Surroundings};
 use self::restore::RestoreError;
 use self::served::Stopped;
 use crate::http::{self, HttpState, Options as HttpOptions, RestApi};
@@ -178,17 +178,16 @@ impl Node {
         let upto = stores.wal.committed().map(|committed| committed.index);
         startup.enter(startup::Stage::Replay { apply: stores.apply.clone(), upto });
         let journal = &startup.journal;
-        let surroundings =
-            Surroundings { config: &config, peers: &peers, journal, traces: startup.traces(), joining: None };
+        let surroundings = Surroundings {
+            config: &config,
+            peers: &peers,
+            journal,
+            traces: startup.traces(),
+            place: Place::First(startup),
+        };
         let Replica { api, services, raft, server, audit, reclaiming, .. } =
             Replica::start::<R>(&host, stores.clone(), surroundings).await?;
         served.resume(&host, &raft, &stores.apply);
-        if let Some(receivers) = &startup.receivers {
-            services.hooks.set_console_page(config.console_page());
-            services.hooks.set_receivers(receivers.clone());
-        }
-        services.main().vault().set_master_keys(startup.master_keys.clone());
-        services.rollouts.start(config.rollouts);
         guard.follow(&raft);
         host.spawn("peer-links", guard::end_links_of_removed(host.clone(), peers.clone(), raft.subscribe()));
         service.bind_raft(server);

@@ -3,14 +3,15 @@
 use std::sync::{Arc, Weak};
 
 use confman_core::base::{GroupId, LogIndex};
+use confman_core::config::RolloutWaits;
 use confman_core::host::BoxFuture;
 use confman_core::metrics::Metrics;
 use confman_storage::watch::{Ended, Filter, Since};
 
 use super::compare::Comparisons;
 use super::feed::Feeds;
-use super::hooks::Hooks;
 use super::hooks::credentials::HookCredentials;
+use super::hooks::{HookOptions, Hooks};
 use super::recent::Recent;
 use super::search::Search;
 use super::secrets::Secrets;
@@ -76,7 +77,7 @@ pub struct Services {
 
 impl Services {
     /// Builds the features on the replica of group 0.
-    pub fn new(main: ApiHandle) -> Arc<Services> {
+    pub fn new(main: ApiHandle, rollout_waits: RolloutWaits, hooks: HookOptions) -> Arc<Services> {
         Arc::new_cyclic(|this: &Weak<Services>| {
             main.shared.siblings.get_or_init(|| this.clone());
             let groups = Locator::new(main);
@@ -99,7 +100,7 @@ impl Services {
             let approvals = Approvals::new(&groups, &gateway);
             let writes = Writes::new(&groups, &gateway, &approvals, &resources);
             let disclosures = Disclosures::new(&groups);
-            let rollouts = Rollouts::new(&groups, &contacts, &transport, &gateway);
+            let rollouts = Rollouts::new(&groups, &contacts, &transport, &gateway, rollout_waits);
             let secrets = Secrets::new(&groups, &transport, &resources, &writes);
             let submissions = Submissions::new(&groups, &writes, &rollouts, &secrets);
             let warnings = Warnings::new(&groups, &gateway);
@@ -107,7 +108,7 @@ impl Services {
             let search = Search::new(&groups, &gateway);
             let recent = Recent::new(&groups, &gateway, &rollouts);
             let feeds = Feeds::new(&groups, &gateway, &watches, &disclosures);
-            let hooks = Hooks::new(&groups, &gateway, &entries, &audit, &inherited);
+            let hooks = Hooks::new(&groups, &gateway, &entries, &audit, &inherited, hooks);
             let hook_credentials = HookCredentials::new(&groups, &secrets);
             Services {
                 groups,
@@ -167,7 +168,6 @@ impl Services {
 
     /// Registers the metrics of this node and its Raft groups.
     pub fn register(self: &Arc<Self>, metrics: &Metrics) {
-        self.main().shared.checks.get_or_init(|| metrics.checks());
         let hooks = self.hooks.clone();
         metrics.register_check(move || hooks.troubles());
         let services = self.clone();

@@ -12,7 +12,7 @@ use confman_consensus::raft::{ChangeRequest, Changed, Steps};
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, LogIndex, Monotonic, NodeId};
 use confman_core::config::{RequestConfig, Unencrypted};
-use confman_core::host::{BoxFuture, Host, Traces};
+use confman_core::host::{BoxFuture, Host};
 use confman_core::metrics::{Durations, WeakChecks};
 use confman_core::model::{Applied, Write};
 use confman_core::wire::Warning;
@@ -22,7 +22,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::backend::Backend;
-use super::backup::{BACKUPS_MAX, OpenBackupAt};
+use super::backup::BACKUPS_MAX;
 use super::cluster::timers::TimerStatus;
 use super::cluster::upgrade::Formats;
 use super::cluster::{AlarmKind, HistoryLimits, StickyAlarms};
@@ -35,9 +35,8 @@ use super::unconfirmed::UnconfirmedIndex;
 use super::vault::Vault;
 use super::write::forward::{self, ForwardReply, ForwardRequest};
 use super::write::log_time::LogTime;
-use super::write::trace::Tracer;
+use super::write::trace::{TraceExport, Tracer};
 use super::write::{Done, LeaderRequest, OnFollower, Operation, Routing, WriteError};
-use crate::replica::State;
 
 limits! {
     /// The reads of polls that can use a thread at the same time. The other threads remain for people and the leader.
@@ -60,6 +59,17 @@ pub struct Identity {
     /// The version of this node.
     pub version: String,
     pub unencrypted: Unencrypted,
+}
+
+/// What a replica gets from the configuration and the other parts of its node.
+#[derive(Default)]
+pub struct ReplicaOptions {
+    pub history: HistoryLimits,
+    pub formats: Formats,
+    /// `None` if the node exports no traces.
+    pub traces: Option<TraceExport>,
+    /// The checks of the whole node. Only the replica of group 0 reports them.
+    pub checks: WeakChecks,
 }
 
 /// The handle of the API actor. Cheap to clone.
@@ -86,7 +96,6 @@ pub(crate) struct Shared {
     /// The time of the last complete backup, in Unix milliseconds, or 0.
     pub last_backup: AtomicU64,
     pub backups: Arc<Semaphore>,
-    pub open_backup_at: OnceLock<OpenBackupAt>,
     /// The highest share of a quota that is used, as the bits of an `f64`.
     pub quota_used: AtomicU64,
     /// The schemas of descendants that only warn.
@@ -99,23 +108,17 @@ pub(crate) struct Shared {
     /// See [`ApiHandle::look_for_poll`].
     pub poll_reads: Semaphore,
     pub timers: Mutex<TimerStatus>,
-    /// The checks of the node. Used only in group 0.
-    pub checks: OnceLock<WeakChecks>,
+    pub checks: WeakChecks,
     /// The warning about log time in the last comparison of all members.
     pub log_time_ahead: Mutex<Option<Warning>>,
     pub watches: Hub,
     pub tickets: Tickets,
     pub log_time: LogTime,
-    /// See [`ApiHandle::publish_history`].
-    pub history: Mutex<HistoryLimits>,
-    /// See [`ApiHandle::publish_formats`].
-    pub formats: Mutex<Formats>,
+    pub history: HistoryLimits,
+    pub formats: Formats,
     pub started: Monotonic,
     /// The other groups. Used only in group 0.
     pub siblings: OnceLock<Weak<dyn Siblings>>,
-    /// The state of group 0, if this is another group.
-    pub parent: OnceLock<Arc<dyn State>>,
-    pub vault: Arc<OnceLock<Arc<Vault>>>,
 }
 
 /// A handle that does not keep the actor alive.
@@ -140,16 +143,21 @@ enum Msg {
 
 impl ApiHandle {
     /// Starts the actor.
-    pub fn start(host: &Host, config: &RequestConfig, identity: Identity, backend: Backend) -> ApiHandle {
+    pub fn start(
+        host: &Host,
+        config: &RequestConfig,
+        identity: Identity,
+        backend: Backend,
+        options: ReplicaOptions,
+    ) -> ApiHandle {
+        let ReplicaOptions { history, formats, traces, checks } = options;
         let (inbox, messages) = mpsc::channel(API_INBOX_MAX.get());
         let in_flight_max = config.in_flight_max.max(1);
-        let tracer = Arc::new(Tracer::new(host));
-        let vault = Arc::new(OnceLock::new());
-        if identity.group == GroupId::MAIN {
-            vault.get_or_init(|| Arc::new(Vault::new(host.clone(), backend.state.clone())));
+        if traces.is_some() {
+            backend.consensus.follow_replication();
         }
-        let routing = Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone(), vault.clone());
-        let routing = Arc::new(routing);
+        let tracer = Arc::new(Tracer::new(host, traces));
+        let routing = Arc::new(Routing::new(host.clone(), identity.clone(), backend.clone(), tracer.clone()));
         let log_time = LogTime::start(routing.clone());
         let actor = Actor { routing, in_flight_max, in_flight: FuturesUnordered::new(), stopping: Vec::new() };
         host.spawn("api", actor.run(messages));
@@ -168,7 +176,6 @@ impl ApiHandle {
             write_times: Durations::default(),
             tracer,
             last_backup: AtomicU64::new(0),
-            open_backup_at: OnceLock::new(),
             quota_used: AtomicU64::new(0),
             advice: Arc::default(),
             referrers: Arc::default(),
@@ -176,18 +183,16 @@ impl ApiHandle {
             rolling: Arc::default(),
             poll_reads: Semaphore::new(POLL_READS_MAX.get()),
             timers: Mutex::default(),
-            checks: OnceLock::new(),
+            checks,
             log_time_ahead: Mutex::default(),
             backups: Arc::new(Semaphore::new(BACKUPS_MAX.get())),
             watches: Hub::new(host, Arc::new(changes(shared)), watch::encode_event),
             tickets: Tickets::new(host.entropy.fork("watch-ticket")),
             log_time,
-            history: Mutex::default(),
-            formats: Mutex::default(),
+            history,
+            formats,
             started: host.clock.now(),
             siblings: OnceLock::new(),
-            parent: OnceLock::new(),
-            vault,
         });
         ApiHandle { inbox, shared }
     }
@@ -230,15 +235,9 @@ impl ApiHandle {
         }
     }
 
-    /// Exports traces from now on. `sample_percent` applies to requests whose clients make no sampling decision.
-    pub fn export_traces(&self, traces: Arc<dyn Traces>, sample_percent: u64) {
-        self.shared.backend.consensus.follow_replication();
-        self.shared.tracer.start(traces, sample_percent);
-    }
-
-    /// The keys of this node. The replica of a further group has them once it was added to its node.
+    /// The keys of this node.
     pub fn vault(&self) -> &Arc<Vault> {
-        self.shared.vault.get().expect("the API actor of group 0 starts with a vault")
+        &self.shared.backend.vault
     }
 
     pub fn tracer(&self) -> &Tracer {

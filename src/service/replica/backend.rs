@@ -26,6 +26,8 @@ limits! {
     /// A longer request needs several packets. It must not delay heartbeats on a link that is thin, or drops full packets.
     URGENT_BYTES_MAX: usize = 1 << 10;
 }
+use super::backup::OpenBackupAt;
+use super::vault::Vault;
 
 /// The layers below the API, for one group.
 #[derive(Clone)]
@@ -36,7 +38,12 @@ pub struct Backend {
     pub state: Arc<dyn State>,
     pub audit: AuditHandle,
     pub open_backup: OpenBackup,
+    pub open_backup_at: OpenBackupAt,
     pub peers: Arc<dyn Peers>,
+    /// All replicas of a node share it.
+    pub vault: Arc<Vault>,
+    /// The state of group 0, if this is another group.
+    pub parent: Option<Arc<dyn State>>,
 }
 
 /// Begins a backup of the current state.

@@ -21,7 +21,7 @@ limits! {
 
 /// Begins a backup of the state at a log time, once log time has passed it. Fails with [`ReadError::Compacted`] if a
 /// later change is applied already.
-pub type OpenBackupAt = Box<dyn Fn(WallTime) -> BoxFuture<'static, Result<OpenedBackup, ReadError>> + Send + Sync>;
+pub type OpenBackupAt = Arc<dyn Fn(WallTime) -> BoxFuture<'static, Result<OpenedBackup, ReadError>> + Send + Sync>;
 
 /// A backup that is being sent. It contains the state at one revision, regardless of later writes.
 pub struct Backup {
@@ -52,27 +52,21 @@ impl Backup {
 }
 
 impl ApiHandle {
-    /// Makes backups of several groups possible.
-    pub fn set_backup_at(&self, open: OpenBackupAt) {
-        self.shared.open_backup_at.get_or_init(|| open);
-    }
-
     pub(crate) fn is_disk_full(&self) -> bool {
         self.shared.backend.status.borrow().storage_full
     }
 
     /// Starts a backup of this replica alone: at a log time, or as it is now.
     pub(crate) async fn section(&self, at: Option<WallTime>) -> Result<Backup, ReadError> {
-        let Shared { host, backend, backups, open_backup_at, log_time, .. } = &*self.shared;
+        let Shared { host, backend, backups, log_time, .. } = &*self.shared;
         let permit = backups.clone().try_acquire_owned().map_err(|_| ReadError::Overloaded)?;
         self.readable()?;
         let (revision, bytes) = match at {
             None => (backend.open_backup)().await?,
             Some(time) => {
-                let open = open_backup_at.get().ok_or(ReadError::NotCaughtUp { leader_known: true })?;
                 let _waiter = log_time.wait(time);
                 let unavailable = ReadError::GroupUnavailable(self.identity().group);
-                host.until(self.read_deadline(), open(time)).await.unwrap_or(Err(unavailable))?
+                host.until(self.read_deadline(), (backend.open_backup_at)(time)).await.unwrap_or(Err(unavailable))?
             }
         };
         Ok(Backup { revision, warning: None, bytes, shared: self.shared.clone(), _permit: permit })

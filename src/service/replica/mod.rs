@@ -43,7 +43,7 @@ pub use confman_storage::keys::{
 };
 pub use confman_storage::watch::Filter;
 
-pub use self::actor::{ApiHandle, Identity};
+pub use self::actor::{ApiHandle, Identity, ReplicaOptions};
 pub use self::backend::{Backend, Consensus, OpenBackup, OpenedBackup, Peers, State};
 pub use self::backup::{Backup, OpenBackupAt};
 pub use self::cluster::group_view::GroupView;
@@ -58,4 +58,5 @@ pub use self::read::list::{ListAnswer, ListRequest, UnreadEntries};
 pub use self::read::past::{DiffAnswer, HistoryAnswer, Moment};
 pub use self::read::{AuditAnswer, PageRequest, ReadAnswer, ReadError};
 pub use self::vault::{Keys, Vault};
+pub use self::write::trace::TraceExport;
 pub use self::write::{LeaderRequest, OnFollower, WriteError};

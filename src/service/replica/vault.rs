@@ -63,14 +63,16 @@ impl Keys {
 }
 
 impl Vault {
-    pub(crate) fn new(host: Host, state: Arc<dyn State>) -> Vault {
-        Vault { host, state, inner: Mutex::default() }
+    /// `state` is that of group 0.
+    pub fn new(host: Host, state: Arc<dyn State>, masters: MasterKeys) -> Vault {
+        Vault { host, state, inner: Mutex::new(Inner { masters, ..Inner::default() }) }
     }
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock().expect("no holder of this lock can panic")
     }
 
+    /// Replaces the master keys, after their file has changed.
     pub fn set_master_keys(&self, masters: MasterKeys) {
         let mut inner = self.lock();
         inner.masters = masters;
@@ -186,8 +188,7 @@ mod tests {
     async fn a_secret_from_a_node_that_is_ahead_waits_for_its_keyring() {
         let (fake, state, master) = (fake::host(), FakeState::new(), MasterKey::new([1; 32]));
         let apply = |write: Write| state.apply(write, "confman".to_owned(), RequestId::default());
-        let vault = Vault::new(fake.host.clone(), Arc::new(state.clone()));
-        vault.set_master_keys(MasterKeys::parse(&master.line()).unwrap());
+        let vault = Vault::new(fake.host.clone(), Arc::new(state.clone()), MasterKeys::parse(&master.line()).unwrap());
         let first = vault.with_rng(DataKeys::new);
         let rotated = vault.with_rng(|rng| first.rotated(rng));
         let (namespace, key) = (Namespace::parse("n").unwrap(), Key::parse("k").unwrap());

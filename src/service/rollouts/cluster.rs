@@ -7,7 +7,8 @@ use std::time::Duration;
 use confman_consensus::peer::PeerError;
 use confman_consensus::raft::Age;
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, Level, LogId, NodeId};
+use confman_core::base::{GroupId, Level, LogId, Monotonic, NodeId};
+use confman_core::config::RolloutWaits;
 use confman_core::host::Host;
 use confman_core::model::Namespace;
 use futures_util::{StreamExt, stream};
@@ -47,6 +48,9 @@ pub struct Rollouts {
     transport: Arc<Transport>,
     gateway: Arc<Gateway>,
     table: Arc<RolloutTable>,
+    /// When this node began to take reports.
+    pub(super) started: Monotonic,
+    pub(super) waits: RolloutWaits,
 }
 
 impl Rollouts {
@@ -55,6 +59,7 @@ impl Rollouts {
         contacts: &Arc<Contacts>,
         transport: &Arc<Transport>,
         gateway: &Arc<Gateway>,
+        waits: RolloutWaits,
     ) -> Rollouts {
         Rollouts {
             groups: groups.clone(),
@@ -62,6 +67,8 @@ impl Rollouts {
             transport: transport.clone(),
             gateway: gateway.clone(),
             table: Arc::default(),
+            started: groups.host().clock.now(),
+            waits,
         }
     }
 

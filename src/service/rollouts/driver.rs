@@ -104,7 +104,7 @@ impl<L: Leader> Driver<'_, L> {
         // A wrong clock on the leader alone must pass and abort nothing.
         let agreed = self.leader.replica().ask_voters().await.time;
         let now = host.clock.now();
-        let waits = self.rollouts.table().start.get().map(|start| start.waits).unwrap_or_default();
+        let waits = self.rollouts.waits;
         let namespaces = rolling.iter().flat_map(RolloutView::namespaces).collect();
         let collected = self.rollouts.collect(ReportQuery::all(namespaces)).await;
         let timing = self.disruptions.observe(&collected, waits, now, agreed);

@@ -215,7 +215,7 @@ impl Rollouts {
         let now = self.host().clock.now();
         let encode = move || {
             let table = rollouts.table();
-            let uptime = table.start.get().map_or(Duration::ZERO, |start| now.since(start.at));
+            let uptime = now.since(rollouts.started);
             let reports = NodeReports { uptime, reports: table.reports().select(&query, now) };
             forward::encode(&ReportsWithCourses::from(reports))
         };

@@ -88,10 +88,9 @@ mod witness;
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, OnceLock};
+use std::sync::{Mutex, MutexGuard};
 
 use confman_core::base::Monotonic;
-use confman_core::config::RolloutWaits;
 use confman_core::metrics;
 
 pub(crate) use self::cluster::Rollouts;
@@ -135,21 +134,7 @@ pub(super) struct RolloutTable {
     encoding: tokio::sync::Mutex<()>,
     /// The digests of the tags that clients may have. They stay until their space is needed.
     digests: Memo<Digests>,
-    start: OnceLock<Start>,
     aborted: AtomicU64,
-}
-
-/// When a node began to take reports, and with which settings.
-struct Start {
-    at: Monotonic,
-    waits: RolloutWaits,
-}
-
-impl Rollouts {
-    /// Records that the node takes reports from now on. Only the first call has an effect.
-    pub fn start(&self, waits: RolloutWaits) {
-        self.table().start.get_or_init(|| Start { at: self.host().clock.now(), waits });
-    }
 }
 
 impl RolloutTable {

@@ -120,8 +120,6 @@ impl Locator {
     }
 
     pub(crate) fn add_replica(&self, replica: &ApiHandle) {
-        replica.shared.vault.get_or_init(|| self.main.vault().clone());
-        replica.shared.parent.get_or_init(|| self.main.shared.backend.state.clone());
         self.with_row(replica.identity().group, |row| row.replica = Some(replica.clone()));
     }
 

@@ -15,7 +15,7 @@ use confman_consensus::raft::{
     Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
 };
 use confman_core::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
-use confman_core::config::{FollowerWrites, RequestConfig};
+use confman_core::config::{FollowerWrites, RequestConfig, RolloutWaits};
 use confman_core::host::{BoxFuture, Clock, Entropy, Host, Lifeline, Rng, Spawn, TaskHandle, fake};
 use confman_core::model::{Applied, Command, Requester};
 use confman_storage::audit::AuditHandle;
@@ -25,8 +25,11 @@ use tokio::sync::watch;
 
 pub use self::state::FakeState;
 use crate::features::Services;
+use crate::features::hooks::HookOptions;
 use crate::replica::actor::{ApiHandle, Identity};
 use crate::replica::backend::{Backend, Consensus, OpenBackup, Peers, State};
+use crate::replica::{ReadError, ReplicaOptions, Vault};
+use crate::secrets::MasterKeys;
 
 /// Longer than any test. Some tasks of a node set timers forever, so time advances even in a deadlock.
 const DEADLOCK: Duration = Duration::from_secs(24 * 3600);
@@ -117,11 +120,11 @@ impl World {
 
     /// Like [`World::node`], but with at most `in_flight_max` writes in flight.
     pub fn node_with(&self, id: u64, in_flight_max: usize) -> FakeNode {
-        self.replica(id, GroupId::MAIN, in_flight_max)
+        self.replica(id, GroupId::MAIN, in_flight_max, None)
     }
 
-    /// The same in any group.
-    pub fn replica(&self, id: u64, group: GroupId, in_flight_max: usize) -> FakeNode {
+    /// The same in any group. Its keyring is in `main`, or else in its own state.
+    pub fn replica(&self, id: u64, group: GroupId, in_flight_max: usize, main: Option<&FakeState>) -> FakeNode {
         let host = self.host();
         let state = FakeState::new();
         let consensus = Arc::new(FakeConsensus::new(id, state.clone()));
@@ -133,7 +136,10 @@ impl World {
             state: Arc::new(state.clone()),
             audit: AuditHandle::start(&host, GroupId::MAIN, Arc::new(move || views.view())),
             open_backup: backup_of(&state),
+            open_backup_at: Arc::new(|_| Box::pin(ready(Err(ReadError::Overloaded)))),
             peers: peers.clone(),
+            vault: Arc::new(Vault::new(host.clone(), Arc::new(main.unwrap_or(&state).clone()), MasterKeys::default())),
+            parent: None,
         };
         let config = RequestConfig {
             write_timeout: Duration::from_secs(5),
@@ -149,8 +155,9 @@ impl World {
             version: "0.1.0".to_owned(),
             unencrypted: Default::default(),
         };
-        let api = ApiHandle::start(&host, &config, identity, backend);
-        FakeNode { services: Services::new(api.clone()), api, host, consensus, state, peers }
+        let api = ApiHandle::start(&host, &config, identity, backend, ReplicaOptions::default());
+        let services = Services::new(api.clone(), RolloutWaits::default(), HookOptions::default());
+        FakeNode { services, api, host, consensus, state, peers }
     }
 }
 

@@ -20,7 +20,7 @@ use tokio::sync::Mutex;
 
 use super::fetch::{NoOffer, Offer, Sources};
 use super::{Context, Replica, ReplicaRecord, Scope, fetch, placement, record};
-use crate::node::replica::{Joining, Surroundings};
+use crate::node::replica::{Joining, Place, Surroundings};
 use crate::node::{StartError, storage};
 
 limits! {
@@ -359,8 +359,8 @@ impl Keeper {
 
     async fn start<R: AsyncRuntime>(&self, opened: &Opened) -> Result<Replica, StartError> {
         let (context @ Context { config, peers, traces, .. }, host) = (&*self.context, &opened.scope.host);
-        let joining = Some(Joining { context, votes_from: opened.votes_from, is_newborn: opened.is_newborn });
-        let surroundings = Surroundings { config, peers, journal: &context.journal, traces: traces.clone(), joining };
+        let place = Place::Further(Joining { context, votes_from: opened.votes_from, is_newborn: opened.is_newborn });
+        let surroundings = Surroundings { config, peers, journal: &context.journal, traces: traces.clone(), place };
         let replica = Replica::start::<R>(host, opened.storage.clone(), surroundings).await?;
         replica.raft.share_heartbeats().await;
         host.spawn("placement", placement::run(self.context.clone(), self.group, replica.raft.clone()));

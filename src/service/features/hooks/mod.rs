@@ -14,7 +14,7 @@ mod slack;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
@@ -124,6 +124,15 @@ fn new_events(view: &StateView, position: LogId, count: usize) -> Result<NewEven
     Ok(NewEvents { events, parents, end, applied: view.applied(), is_all })
 }
 
+/// The settings of a node for hooks.
+#[derive(Default)]
+pub struct HookOptions {
+    /// Without them, hooks are off.
+    pub receivers: Option<Arc<dyn Receivers>>,
+    /// The URL of the console, for links in messages.
+    pub console_page: Option<String>,
+}
+
 /// Reads the events for hooks, and counts their failures.
 pub struct Hooks {
     groups: Arc<Locator>,
@@ -131,8 +140,7 @@ pub struct Hooks {
     entries: Arc<EntryReads>,
     audit: Arc<AuditLog>,
     inherited: Arc<InheritedEvents>,
-    receivers: OnceLock<Arc<dyn Receivers>>,
-    console_page: OnceLock<String>,
+    options: HookOptions,
     /// For each hook and group that this node serves, the number of failed attempts since the last delivery.
     failures: Mutex<BTreeMap<(String, GroupId), u32>>,
     /// The number of paused hooks, if this node leads group 0.
@@ -146,6 +154,7 @@ impl Hooks {
         entries: &Arc<EntryReads>,
         audit: &Arc<AuditLog>,
         inherited: &Arc<InheritedEvents>,
+        options: HookOptions,
     ) -> Arc<Hooks> {
         Arc::new(Hooks {
             groups: groups.clone(),
@@ -153,29 +162,19 @@ impl Hooks {
             entries: entries.clone(),
             audit: audit.clone(),
             inherited: inherited.clone(),
-            receivers: OnceLock::default(),
-            console_page: OnceLock::default(),
+            options,
             failures: Mutex::default(),
             paused: AtomicUsize::default(),
         })
     }
 
-    /// Lets hooks call receivers. Without it, they are off.
-    pub fn set_receivers(&self, receivers: Arc<dyn Receivers>) {
-        self.receivers.get_or_init(|| receivers);
-    }
-
-    pub fn set_console_page(&self, url: String) {
-        self.console_page.get_or_init(|| url);
-    }
-
     /// The URL of the console, for links in messages.
     pub fn console_page(&self) -> Option<String> {
-        self.console_page.get().cloned()
+        self.options.console_page.clone()
     }
 
     pub fn receivers(&self) -> Option<&dyn Receivers> {
-        self.receivers.get().map(|receivers| &**receivers)
+        self.options.receivers.as_deref()
     }
 
     /// The failed attempts since the last delivery, for each hook and group that this node serves.

@@ -8,7 +8,7 @@ use confman_consensus::raft::{Staleness, Timing};
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, NodeId};
 use confman_core::config::{RaftConfig, format_duration};
-use confman_core::metrics::{Subject, Trouble, WeakChecks};
+use confman_core::metrics::{Subject, Trouble};
 use confman_core::wire::Warning;
 use serde::{Deserialize, Serialize};
 
@@ -73,9 +73,9 @@ impl ApiHandle {
             overdue.extend(status.overdue_timers.clone());
             overdue.extend(status.overdue_rollouts.clone());
         }
-        let missing_key = self.shared.vault.get().and_then(|vault| vault.missing_key());
+        let missing_key = self.vault().missing_key();
         let stalled = stalled.map(|(group, age)| (group, age.time)).collect();
-        let mut troubles = self.shared.checks.get().map(WeakChecks::run).unwrap_or_default();
+        let mut troubles = self.shared.checks.run();
         troubles.extend(overdue_trouble(&overdue));
         let timers = TimerTrouble { failed, overdue: overdue.into_keys().collect() };
         Health { slow_links, stalled, missing_key, timers, troubles }

@@ -270,7 +270,7 @@ impl ApiHandle {
             version: self.shared.identity.version.clone(),
             key_set: self.shared.key_set.load(Ordering::Relaxed),
             clock: self.shared.host.clock.uncorrected_wall(),
-            history: *self.shared.history.lock().expect("no holder of this lock can panic"),
+            history: self.shared.history,
             groups: vec![GroupReport {
                 group: self.shared.identity.group,
                 role: if raft.role == RaftRole::Stopped { RaftRole::Learner } else { raft.role },
@@ -314,11 +314,6 @@ impl ApiHandle {
         }
         let upgrade = self.upgrade_of(&members);
         (ClusterView { members, alarms, upgrade }, health)
-    }
-
-    /// Sets the history limits that this node reports.
-    pub fn publish_history(&self, limits: HistoryLimits) {
-        *self.shared.history.lock().expect("no holder of this lock can panic") = limits;
     }
 
     /// Asks the voters for their clocks and history limits.

@@ -121,13 +121,8 @@ pub(crate) fn is_allowed_at_any_level(op: &Op) -> bool {
 }
 
 impl ApiHandle {
-    /// Sets the formats that this node reports.
-    pub fn publish_formats(&self, formats: Formats) {
-        *self.shared.formats.lock().expect("no holder of this lock can panic") = formats;
-    }
-
     pub(crate) fn formats(&self) -> Formats {
-        *self.shared.formats.lock().expect("no holder of this lock can panic")
+        self.shared.formats
     }
 
     pub(crate) fn reads(&self) -> Reads {

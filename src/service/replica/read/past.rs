@@ -209,7 +209,7 @@ impl ApiHandle {
     /// A function like [`StateView::revision_at`] that also finds revisions before the split of this group. Their audit
     /// events are in group 0.
     pub fn revision_finder(&self) -> impl Fn(&StateView, WallTime) -> Result<Option<LogId>, StoreError> + use<> {
-        let parent = self.shared.parent.get().cloned();
+        let parent = self.shared.backend.parent.clone();
         move |view, time| match (view.revision_at(time)?, &parent) {
             (None, Some(parent)) => parent.view().revision_at(time),
             (found, _) => Ok(found),

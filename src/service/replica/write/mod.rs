@@ -7,7 +7,7 @@ mod repeats;
 pub(crate) mod trace;
 
 use std::pin::pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use confman_consensus::peer::{FrameKind, PeerTarget};
@@ -30,7 +30,6 @@ use super::prepare::quotas::{Erasures, count_ahead};
 use super::prepare::schemas::{SchemaChecks, read_for};
 use super::prepare::sealing::Unsealed;
 use super::prepare::typing::keep_types;
-use super::vault::Vault;
 use crate::replica::cluster::upgrade::is_allowed_at_any_level;
 
 limits! {
@@ -178,18 +177,10 @@ pub(crate) struct Routing {
     /// A new policy or new parents hold other writes back, once those have overtaken their check.
     turn: RwLock<()>,
     erasures: Erasures,
-    /// That of group 0. Another replica gets it when its node adds it.
-    vault: Arc<OnceLock<Arc<Vault>>>,
 }
 
 impl Routing {
-    pub fn new(
-        host: Host,
-        identity: Identity,
-        backend: Backend,
-        tracer: Arc<Tracer>,
-        vault: Arc<OnceLock<Arc<Vault>>>,
-    ) -> Routing {
+    pub fn new(host: Host, identity: Identity, backend: Backend, tracer: Arc<Tracer>) -> Routing {
         Routing {
             host,
             identity,
@@ -200,7 +191,6 @@ impl Routing {
             schemas: Arc::default(),
             turn: RwLock::default(),
             erasures: Erasures::default(),
-            vault,
         }
     }
 
@@ -292,7 +282,7 @@ impl Routing {
             return Attempt::TryAgain;
         }
         let (Routing { host, backend, .. }, mut is_asked) = (self, false);
-        let Some(vault) = self.vault.get() else { return Attempt::TryAgain };
+        let vault = &backend.vault;
         // A large write waits for the others once, and keeps its place if it must be prepared again. A repeat and a
         // dry run add nothing to the log, so they do not wait.
         let bytes = Box::pin(self.written_bytes(write)).await;

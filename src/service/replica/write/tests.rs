@@ -73,7 +73,7 @@ fn the_leader_proposes_and_says_what_came_of_it() {
 
 #[test]
 fn another_group_refuses_reads_below_the_oldest_served_level() {
-    let node = World::new().replica(1, GroupId(1), 100);
+    let node = World::new().replica(1, GroupId(1), 100, None);
     node.state.set_level(Level::EVIDENCE);
     assert!(matches!(node.api.readable(), Err(crate::replica::ReadError::NotCaughtUp { .. })));
     node.state.set_level(Level::OLDEST_SERVED);
@@ -292,9 +292,10 @@ fn a_change_that_a_leader_hands_over_is_taken_to_the_next() {
 #[test]
 fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyring() {
     let (world, master) = (World::new(), MasterKey::new([1; 32]));
-    let (main, node) = (world.node(1), world.replica(1, GroupId(1), 100));
+    let main = world.node(1);
+    let node = world.replica(1, GroupId(1), 100, Some(&main.state));
     let apply = |to: &FakeNode, write: Write| to.state.apply(write, set().actor, set().request_id).revision;
-    let vault = node.api.shared.vault.get_or_init(|| main.api.vault().clone());
+    let vault = node.api.vault();
     vault.set_master_keys(MasterKeys::parse(&master.line()).expect("a key"));
     let (keys, mut sealed) = (vault.with_rng(DataKeys::new), set_with_key().operation);
     vault.seal_write(&keys, &mut sealed, |_| true).expect("it is small");

@@ -1,4 +1,4 @@
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use confman_consensus::raft::Member;
@@ -16,15 +16,21 @@ limits! {
     FOLLOWERS_WAIT: Duration = Duration::from_secs(1);
 }
 
-/// Creates the spans of this node. Does nothing until [`Tracer::start`].
+/// Creates the spans of this node. Does nothing if the node exports none.
 pub struct Tracer {
     host: Host,
-    active: OnceLock<Active>,
+    active: Option<Active>,
+}
+
+/// Where the spans of a node go.
+pub struct TraceExport {
+    pub traces: Arc<dyn Traces>,
+    /// The percentage of requests that are traced if their clients make no sampling decision.
+    pub sample_percent: u64,
 }
 
 struct Active {
     traces: Arc<dyn Traces>,
-    /// The percentage of requests that are traced if their clients make no sampling decision.
     sample_percent: u64,
     rng: Mutex<Rng>,
 }
@@ -38,18 +44,18 @@ pub struct OpenSpan {
 }
 
 impl Tracer {
-    pub(crate) fn new(host: &Host) -> Tracer {
-        Tracer { host: host.clone(), active: OnceLock::new() }
-    }
-
-    pub(crate) fn start(&self, traces: Arc<dyn Traces>, sample_percent: u64) {
-        let rng = Mutex::new(self.host.entropy.fork("trace"));
-        let _ = self.active.set(Active { traces, sample_percent, rng });
+    pub(crate) fn new(host: &Host, export: Option<TraceExport>) -> Tracer {
+        let active = export.map(|TraceExport { traces, sample_percent }| Active {
+            traces,
+            sample_percent,
+            rng: Mutex::new(host.entropy.fork("trace")),
+        });
+        Tracer { host: host.clone(), active }
     }
 
     /// Begins the span of a client's request. `None` if it is not recorded.
     pub fn begin_request(&self, parent: Option<TraceContext>) -> Option<OpenSpan> {
-        let active = self.active.get()?;
+        let active = self.active.as_ref()?;
         if parent.is_some() {
             return self.begin(parent, SpanKind::Server);
         }
@@ -62,7 +68,7 @@ impl Tracer {
 
     /// Begins a span within another one. `None` if that one is not recorded.
     pub(crate) fn begin(&self, parent: Option<TraceContext>, kind: SpanKind) -> Option<OpenSpan> {
-        let (active, parent) = (self.active.get()?, parent.filter(|parent| parent.sampled)?);
+        let (active, parent) = (self.active.as_ref()?, parent.filter(|parent| parent.sampled)?);
         let span = active.rng.lock().expect("no holder of this lock panics").random();
         let context = TraceContext { span, ..parent };
         Some(OpenSpan { context, parent: Some(parent.span), kind, begin: self.host.clock.now() })
@@ -78,7 +84,7 @@ impl Tracer {
     /// entry become spans within it.
     pub(super) fn end_write(&self, span: OpenSpan, written: Option<LogIndex>, consensus: Arc<dyn Consensus>) {
         let end = self.host.clock.now();
-        let Some(active) = self.active.get() else { return };
+        let Some(active) = self.active.as_ref() else { return };
         let mut spans = vec![closed(&span, "write".to_owned(), end, Vec::new(), written.is_none())];
         let Some(index) = written else { return self.export(spans) };
         let (host, traces) = (self.host.clone(), active.traces.clone());
@@ -104,7 +110,7 @@ impl Tracer {
     }
 
     fn export(&self, spans: Vec<Span>) {
-        if let Some(active) = self.active.get() {
+        if let Some(active) = self.active.as_ref() {
             active.traces.export(spans, self.host.clock.now());
         }
     }

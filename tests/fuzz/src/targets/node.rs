@@ -26,7 +26,7 @@ use confman_core::model::{
 };
 use confman_server::http::{HttpState, Options};
 use confman_service::features::Services;
-use confman_service::replica::{ApiHandle, Backend, Consensus, Identity, Peers, State};
+use confman_service::replica::{ApiHandle, Backend, Consensus, Identity, Peers, State, Vault};
 use confman_storage::apply::ApplyStatus;
 use confman_storage::audit::AuditHandle;
 use confman_storage::keys::meta::Summary;
@@ -247,6 +247,9 @@ impl FakeNode {
             state: layers.clone(),
             audit: AuditHandle::start(&host, GroupId::MAIN, Arc::new(move || views.view())),
             open_backup: Arc::new(|| Box::pin(ready(Ok((APPLIED, stream::empty().boxed()))))),
+            open_backup_at: Arc::new(|_| Box::pin(ready(Ok((APPLIED, stream::empty().boxed()))))),
+            vault: Arc::new(Vault::new(host.clone(), layers.clone(), Default::default())),
+            parent: None,
             peers: layers,
         };
         let config = RequestConfig {
@@ -259,7 +262,8 @@ impl FakeNode {
         let (cluster, version) = ("test".to_owned(), "0.1.0".to_owned());
         let identity =
             Identity { cluster, node: NodeId(1), group: GroupId::MAIN, version, unencrypted: Default::default() };
-        let services = Services::new(ApiHandle::start(&host, &config, identity, backend));
+        let api = ApiHandle::start(&host, &config, identity, backend, Default::default());
+        let services = Services::new(api, Default::default(), Default::default());
         FakeNode { outside, services, seen }
     }
 
