@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::AlarmName;
 use confman_core::host::BoxFuture;
 use confman_core::metrics::{Metrics, Trouble};
 use tokio::time::{Instant, timeout};
@@ -106,7 +107,11 @@ impl PeerNames {
         let is_failing = |it: &Unanswered| it.first.elapsed() >= FAILING_AFTER && it.last.elapsed() < REPORTED_FOR;
         let detail = "gets no response from its resolver for the names of other nodes, and reaches only those whose \
                       addresses it remembers. Check /etc/resolv.conf and the name servers before you restart it";
-        self.state().unanswered.as_ref().is_some_and(is_failing).then(|| Trouble::new("resolver-failing", detail))
+        self.state()
+            .unanswered
+            .as_ref()
+            .is_some_and(is_failing)
+            .then(|| Trouble::new(AlarmName::ResolverFailing, detail))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

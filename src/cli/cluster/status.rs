@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_client::Error;
-use confman_core::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Group, Slug, Warning};
+use confman_core::wire::{Cluster, ClusterNode, Formats, Group, Slug, Warning};
 use serde::Serialize;
 
 use crate::Failure;
@@ -69,17 +69,7 @@ impl Status {
 }
 
 fn alarms(cluster: &Cluster) -> impl Iterator<Item = Warning> {
-    let named = cluster.alarms.iter().cloned().map(|Alarm { kind, nodes, detail }| {
-        let kind = match kind {
-            AlarmKind::StateHashMismatch => "state-hash-mismatch",
-            AlarmKind::StateDamaged => "state-damaged",
-            AlarmKind::ApiKeysDiffer => "api-keys-differ",
-            AlarmKind::HistoryDiffers => "history-differs",
-            AlarmKind::ClocksDiffer => "clocks-differ",
-            AlarmKind::NotAMember => "not-a-member",
-        };
-        Warning::new(kind, nodes, detail)
-    });
+    let named = cluster.alarms.iter().cloned().map(|alarm| Warning::new(alarm.kind.name(), alarm.nodes, alarm.detail));
     named.chain(cluster.warnings.iter().cloned())
 }
 
@@ -173,13 +163,13 @@ fn row(node: &ClusterNode) -> Vec<Cell> {
 
 #[cfg(test)]
 mod tests {
-    use confman_core::base::ALARMS;
+    use confman_core::base::AlarmName;
 
     #[test]
     fn each_alarm_has_a_runbook() {
         let page =
             std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/alarms.md")).expect("the page");
-        for alarm in ALARMS {
+        for alarm in AlarmName::ALL.iter().map(|name| name.as_str()) {
             assert!(page.contains(&format!("\n### {alarm}\n")), "src/docs/alarms.md needs an entry for {alarm}");
         }
     }

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
+use confman_core::base::AlarmName;
 use confman_core::config::LOG_DEFAULT;
 use confman_real::output::{OutputHealth, STDERR};
 use confman_server::node::{Journal, Metrics, Trouble};
@@ -88,7 +89,7 @@ fn trouble(health: &OutputHealth) -> Option<Trouble> {
          so far. Repair what takes its log: journald, the log driver, or the disk of the log file",
         health.dropped
     );
-    Some(Trouble::new("log-dropped", detail))
+    Some(Trouble::new(AlarmName::LogDropped, detail))
 }
 
 pub(super) fn filter(log: &str) -> Result<EnvFilter, Failure> {

@@ -4,6 +4,7 @@
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
 
+use confman_core::base::AlarmName;
 use confman_core::config::Loaded;
 use confman_real::{Detached, PortTls, STUCK_AFTER};
 use confman_server::node::{MasterKeys, Metrics, Node, Trouble};
@@ -42,7 +43,7 @@ impl<'a> Reloader<'a> {
             let own = failure.lock().expect("no holder of this lock can panic").clone();
             let causes = Vec::from_iter(own.into_iter().chain(ports.iter().filter_map(PortTls::file_error))).join("; ");
             let detail = || format!("cannot use a file: {causes}. Repair it before a restart, and send SIGHUP");
-            (!causes.is_empty()).then(|| Trouble::new("key-file", detail()))
+            (!causes.is_empty()).then(|| Trouble::new(AlarmName::KeyFile, detail()))
         });
     }
 

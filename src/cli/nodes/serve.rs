@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_core::base::AlarmName;
 use confman_core::base::limits::THREAD_STACK_BYTES;
 use confman_core::config::{IssuerConfig, Loaded, NodeConfig, TlsConfig, Unencrypted};
 use confman_core::host::{BoxFuture, Host, Transport};
@@ -126,7 +127,7 @@ impl Tls {
         metrics.register_check(move || {
             let Finding { what, .. } = port.check(Some(&host)).into_iter().find(|finding| finding.is_certain)?;
             let detail = format!("has a certificate that clients refuse: {what}. Replace it, or correct the clock");
-            Some(Trouble::new("port-dead", detail))
+            Some(Trouble::new(AlarmName::PortDead, detail))
         });
     }
 

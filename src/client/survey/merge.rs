@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use confman_core::base::AlarmName;
 use confman_core::wire::diagnosis::{self, diagnose, log_id};
 use confman_core::wire::{Alarm, AlarmKind, Cluster, ClusterNode, Formats, Warning};
 
@@ -24,7 +25,7 @@ fn is_new(view: &Cluster) -> bool {
 pub(super) fn is_current(view: &Cluster) -> bool {
     let own = view.replica(view.node, 0).filter(|own| own.caught_up);
     let has_leader = own.and_then(|own| own.leader).is_some_and(|leader| view.reaches(leader));
-    let is_stalled = view.warnings.iter().any(|it| it.kind == "no-progress" && it.nodes == [view.node]);
+    let is_stalled = view.warnings.iter().any(|it| it.kind == AlarmName::NoProgress && it.nodes == [view.node]);
     is_member(view) && has_leader && !is_stalled
 }
 
@@ -134,7 +135,7 @@ fn reported_warnings(views: &[&Cluster]) -> Vec<Warning> {
     for view in views {
         let is_new = |warning: &&Warning| {
             let covers = |it: &Warning| it.kind == warning.kind && warning.nodes.iter().all(|n| it.nodes.contains(n));
-            !diagnosis::KINDS.contains(&&*warning.kind) && !all.iter().any(covers)
+            diagnosis::KINDS.iter().all(|name| warning.kind != *name) && !all.iter().any(covers)
         };
         let new = Vec::from_iter(view.warnings.iter().filter(is_new).cloned());
         all.extend(new);

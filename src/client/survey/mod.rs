@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use confman_core::base::AlarmName;
 use confman_core::host::until;
 use confman_core::wire::{Cluster, Group, Keyring, Warning};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -52,7 +53,7 @@ impl Survey {
 
     /// A node that hangs in its start tells the cause only to clients, like a full disk.
     fn quote_unready_nodes(&mut self, unready: &BTreeSet<String>) {
-        for warning in self.cluster.warnings.iter_mut().filter(|warning| warning.kind == "unreachable") {
+        for warning in self.cluster.warnings.iter_mut().filter(|warning| warning.kind == AlarmName::Unreachable) {
             if let Some(member) = self.cluster.nodes.iter().find(|member| warning.nodes == [member.node])
                 && let Some(Err(Error::Unavailable { why })) = self.views.get(&member.url)
                 && unready.contains(&member.url)
@@ -80,7 +81,7 @@ impl Survey {
                     "node {node} responds to other nodes, but does not serve this client ({error}). Check its http.url, \
                      its certificate, its [auth] settings, the firewall, and its log"
                 );
-                warnings.push(Warning::new("no-service", [node], detail));
+                warnings.push(Warning::new(AlarmName::NoService, [node], detail));
             }
         }
         warnings

@@ -1,5 +1,6 @@
 //! The verdicts for views that disagree.
 
+use confman_core::base::AlarmName;
 use confman_core::wire::diagnosis::CallFailure;
 use confman_core::wire::{Alarm, AlarmKind, Formats};
 use serde_json::json;
@@ -45,8 +46,8 @@ fn verdict(report: &Cluster) -> String {
 #[test]
 fn a_node_that_is_cut_off_is_named_and_not_believed() {
     let mut alone = view(1, &[1], None);
-    alone.warnings.push(Warning::new("no-majority", [2, 3], String::new()));
-    alone.warnings.push(Warning::new("disk-full", [1], String::new()));
+    alone.warnings.push(Warning::new(AlarmName::NoMajority, [2, 3], String::new()));
+    alone.warnings.push(Warning::new(AlarmName::DiskFull, [1], String::new()));
     alone.nodes[2].error = Some("refused in the handshake: no [wrong-secret]".to_owned());
     alone.nodes[2].error_kind = Some(CallFailure::Secret);
     let report = merged(&[alone, view(2, &[2, 3], Some(3)), view(3, &[2, 3], Some(3))]);
@@ -64,7 +65,7 @@ fn a_survey_is_stale_unless_a_node_gets_the_changes_of_its_leader() {
     let mut follower = view(1, &[1, 2, 3], Some(2));
     assert!(!is_stale(follower.clone()));
     assert!(is_stale(view(1, &[1, 3], Some(2))));
-    follower.warnings.push(Warning::new("no-progress", [1], String::new()));
+    follower.warnings.push(Warning::new(AlarmName::NoProgress, [1], String::new()));
     assert!(is_stale(follower));
 }
 

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use confman_core::base::limits::{COMPUTE_HERE_BYTES, limits};
-use confman_core::base::{LogId, Pauses, RaisedTroubles, Trouble};
+use confman_core::base::{AlarmName, LogId, Pauses, RaisedTroubles, Trouble};
 use confman_core::host::{BoxFuture, DiskWork, Host};
 use confman_storage::apply::DiskSpace;
 use confman_storage::log::{SnapshotFile, SnapshotMeta, SnapshotReceiver, Snapshots};
@@ -190,7 +190,7 @@ impl<R: AsyncRuntime> Server<R> {
         tracing::warn!(why, "cannot store the snapshot of the leader");
         let detail =
             format!("cannot store the snapshot of its leader: {why}. It keeps trying. Check its disk and its log");
-        let _alarm = self.troubles.raise(Trouble::new("snapshot-failing", detail));
+        let _alarm = self.troubles.raise(Trouble::new(AlarmName::SnapshotFailing, detail));
         self.host.sleep(pause).await;
     }
 

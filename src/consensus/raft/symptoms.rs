@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_core::base::{NodeId, Trouble};
+use confman_core::base::{AlarmName, NodeId, Trouble};
 
 use super::{Handicaps, RaftHandle};
 
@@ -41,7 +41,7 @@ impl RaftHandle {
             "leads although it {handicap}, because node {node} could not lead a short time ago. It tries again at ever \
              longer intervals. Repair either node, or use `confman cluster transfer`"
         );
-        (self.host.clock.now() < until).then(|| Trouble::new("handover-postponed", detail))
+        (self.host.clock.now() < until).then(|| Trouble::new(AlarmName::HandoverPostponed, detail))
     }
 
     /// The followers that have lost entries which they had acknowledged.

@@ -24,7 +24,7 @@ mod trouble;
 mod url;
 mod versioned;
 
-pub use alarms::ALARMS;
+pub use alarms::AlarmName;
 #[cfg(feature = "node")]
 pub use build::IS_OPTIMISED;
 pub use encoding::{Encoding, Malformed};

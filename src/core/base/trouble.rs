@@ -4,14 +4,14 @@ use std::sync::{Arc, Mutex, Weak};
 
 use serde::{Deserialize, Serialize};
 
-use super::{ALARMS, NodeId};
+use super::{AlarmName, NodeId};
 
 /// A condition of one node that needs an operator. It becomes a warning of `GET /api/v1/cluster` on every node.
 ///
 /// It is sent between nodes, so the order of fields is fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trouble {
-    /// One of [`ALARMS`], like `disk-full`. A newer node may send others.
+    /// An [`AlarmName`], like `disk-full`. A newer node may send others.
     pub kind: String,
     /// The cause and the next step. It continues a sentence that begins with "node 3 ".
     pub detail: String,
@@ -32,9 +32,8 @@ pub enum Subject {
 }
 
 impl Trouble {
-    pub fn new(kind: &'static str, detail: impl Into<String>) -> Trouble {
-        debug_assert!(ALARMS.contains(&kind), "the alarm {kind} needs a runbook");
-        Trouble { kind: kind.to_owned(), detail: detail.into(), subject: Subject::Own }
+    pub fn new(kind: AlarmName, detail: impl Into<String>) -> Trouble {
+        Trouble { kind: kind.as_str().to_owned(), detail: detail.into(), subject: Subject::Own }
     }
 
     pub fn about(self, subject: Subject) -> Trouble {

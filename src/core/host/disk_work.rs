@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::base::Trouble;
+use crate::base::{AlarmName, Trouble};
 
 /// Work that needs space on the disk of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl DiskWork {
             "needs {missing_mib} MiB more free disk space for {self}. Free some space, enlarge the disk, or keep less \
              history. It then continues by itself"
         );
-        Trouble::new("disk-tight", detail)
+        Trouble::new(AlarmName::DiskTight, detail)
     }
 }
 

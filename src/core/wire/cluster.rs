@@ -1,6 +1,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::diagnosis::CallFailure;
+use crate::base::AlarmName;
 
 /// The cluster as one node sees it now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -165,6 +166,29 @@ pub enum AlarmKind {
     ClocksDiffer,
     /// The node that answers was removed from the cluster, or is not added yet.
     NotAMember,
+}
+
+#[doc(hidden)]
+impl AlarmKind {
+    pub const ALL: [AlarmKind; 6] = [
+        AlarmKind::StateHashMismatch,
+        AlarmKind::StateDamaged,
+        AlarmKind::ApiKeysDiffer,
+        AlarmKind::HistoryDiffers,
+        AlarmKind::ClocksDiffer,
+        AlarmKind::NotAMember,
+    ];
+
+    pub fn name(self) -> AlarmName {
+        match self {
+            AlarmKind::StateHashMismatch => AlarmName::StateHashMismatch,
+            AlarmKind::StateDamaged => AlarmName::StateDamaged,
+            AlarmKind::ApiKeysDiffer => AlarmName::ApiKeysDiffer,
+            AlarmKind::HistoryDiffers => AlarmName::HistoryDiffers,
+            AlarmKind::ClocksDiffer => AlarmName::ClocksDiffer,
+            AlarmKind::NotAMember => AlarmName::NotAMember,
+        }
+    }
 }
 
 /// The process can serve.

@@ -6,11 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{AlarmKind, Cluster, ClusterGroup, ClusterNode, Group, Warning};
-use crate::base::{Level, LogId};
+use crate::base::{AlarmName, Level, LogId};
 
 /// The kinds that [`diagnose`] returns.
-pub const KINDS: [&str; 6] =
-    ["no-majority", "no-leader", "unreachable", "cut-off", "link-broken", "upgrade-unfinished"];
+pub const KINDS: [AlarmName; 6] = [
+    AlarmName::NoMajority,
+    AlarmName::NoLeader,
+    AlarmName::Unreachable,
+    AlarmName::CutOff,
+    AlarmName::LinkBroken,
+    AlarmName::UpgradeUnfinished,
+];
 
 /// Why a call between nodes has failed. The most specific causes come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -77,9 +83,8 @@ impl<'a> FailedCall<'a> {
 
 impl Warning {
     #[doc(hidden)]
-    pub fn new(kind: &str, nodes: impl IntoIterator<Item = u64>, detail: String) -> Warning {
-        debug_assert!(crate::base::ALARMS.contains(&kind), "the alarm {kind} needs a runbook");
-        Warning { kind: kind.to_owned(), nodes: nodes.into_iter().collect(), detail }
+    pub fn new(kind: AlarmName, nodes: impl IntoIterator<Item = u64>, detail: String) -> Warning {
+        Warning { kind: kind.as_str().to_owned(), nodes: nodes.into_iter().collect(), detail }
     }
 }
 
@@ -137,7 +142,7 @@ impl Cluster {
         let newest = self.nodes.iter().filter_map(release).max()?;
         let old = self.nodes.iter().filter(|member| release(member).is_some_and(|release| release < newest));
         let detail = "the members run different versions. Run the new version on all of them".to_owned();
-        let warning = Warning::new("upgrade-unfinished", old.map(|member| member.node), detail);
+        let warning = Warning::new(AlarmName::UpgradeUnfinished, old.map(|member| member.node), detail);
         let is_known = self.formats.as_ref().is_some_and(|formats| formats.next.is_some());
         (!is_known && !warning.nodes.is_empty()).then_some(warning)
     }
@@ -185,7 +190,7 @@ fn without_leader(group: &Group, writes: &str, views: &[&Cluster], if_majority_i
             "{writes} wait for an election, which takes a few seconds. If it lasts, repair what the other alarms name, \
              and check the disks of the voters and the network between them"
         );
-        return Warning::new("no-leader", [], detail);
+        return Warning::new(AlarmName::NoLeader, [], detail);
     }
     let count = working.len();
     let detail = if count >= majority {
@@ -198,7 +203,7 @@ fn without_leader(group: &Group, writes: &str, views: &[&Cluster], if_majority_i
              majority is {majority}. Start the others or repair the network. {if_majority_is_silent}"
         )
     };
-    Warning::new("no-majority", group.down.iter().copied(), detail)
+    Warning::new(AlarmName::NoMajority, group.down.iter().copied(), detail)
 }
 
 /// Names a node that nobody reaches, a node that has lost all its links, and both ends of each other broken link.
@@ -226,15 +231,15 @@ fn of_connections(report: &Cluster, views: &[&Cluster]) -> Vec<Warning> {
         alone.clear();
     }
     let mut warnings =
-        Vec::from_iter(silent.values().map(|call| Warning::new("unreachable", [call.to], call.describe())));
+        Vec::from_iter(silent.values().map(|call| Warning::new(AlarmName::Unreachable, [call.to], call.describe())));
     for node in &alone {
         let own = links.iter().filter(|(ends, _)| ends.contains(node)).map(|(_, call)| call);
         let cause = own.min().map(FailedCall::describe).unwrap_or_default();
         let detail = format!("node {node} runs, but is cut off from all other nodes. For example, {cause}");
-        warnings.push(Warning::new("cut-off", [*node], detail));
+        warnings.push(Warning::new(AlarmName::CutOff, [*node], detail));
     }
     for (ends, call) in links.iter().filter(|(ends, _)| !ends.iter().any(|end| alone.contains(end))) {
-        warnings.push(Warning::new("link-broken", *ends, format!("both nodes run, but {}", call.describe())));
+        warnings.push(Warning::new(AlarmName::LinkBroken, *ends, format!("both nodes run, but {}", call.describe())));
     }
     warnings
 }
@@ -254,5 +259,5 @@ fn of_upgrade(report: &Cluster) -> Option<Warning> {
         let version = env!("CARGO_PKG_VERSION");
         format!("nodes of version {version} serve no client below format level {served}. {step}")
     };
-    Some(Warning::new("upgrade-unfinished", formats.outdated.iter().copied(), detail))
+    Some(Warning::new(AlarmName::UpgradeUnfinished, formats.outdated.iter().copied(), detail))
 }

@@ -8,6 +8,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use confman_core::base::AlarmName;
 use confman_core::metrics::{Metrics, Trouble};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpSocket;
@@ -89,11 +90,11 @@ impl Watchdog {
         if state.exhausted_at.is_some_and(|at| at.elapsed() < EXHAUSTED_FOR) {
             let detail = "has run out of file descriptors, and cannot accept connections. Raise its limit of open \
                           files (LimitNOFILE in systemd), or that of the machine (fs.file-max)";
-            return Some(Trouble::new("descriptors-exhausted", detail));
+            return Some(Trouble::new(AlarmName::DescriptorsExhausted, detail));
         }
         let detail = "accepts no connections on its HTTP port. Check the firewall and the load of its machine, or \
                       restart it";
-        (state.can_probe && state.missed > MISSED_MAX).then(|| Trouble::new("port-dead", detail))
+        (state.can_probe && state.missed > MISSED_MAX).then(|| Trouble::new(AlarmName::PortDead, detail))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use confman_core::base::AlarmName;
 use confman_core::metrics::{Metrics, Trouble};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -91,7 +92,7 @@ fn trouble(expiries: &[(&str, OffsetDateTime)], now: OffsetDateTime) -> Option<T
     }
     let detail =
         || format!("needs new certificates: {}. Renew them, or new connections fail: see /docs/tls", ending.join(", "));
-    (!ending.is_empty()).then(|| Trouble::new("certificate-expires", detail()))
+    (!ending.is_empty()).then(|| Trouble::new(AlarmName::CertificateExpires, detail()))
 }
 
 #[cfg(test)]

@@ -19,7 +19,7 @@ use confman_consensus::raft::{
     ChangeRequest, Member, MemberChange, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at,
 };
 use confman_core::base::limits::limits;
-use confman_core::base::{LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
+use confman_core::base::{AlarmName, LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
 use confman_core::config::MemberConfig;
 use confman_core::host::{Clock, Host};
 use futures_util::future::join_all;
@@ -390,7 +390,7 @@ impl AddressUpdater {
         tracing::warn!(address, "this node cannot be reached at its peer.address: correct the setting");
         let detail =
             format!("cannot be reached at its new peer.address {address}. Correct the setting, and restart it");
-        self.troubles.raise(Trouble::new("address-wrong", detail))
+        self.troubles.raise(Trouble::new(AlarmName::AddressWrong, detail))
     }
 
     async fn is_reachable_at(&self, address: &str) -> bool {

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use confman_consensus::peer::{PeerHandle, PeerTarget};
 use confman_consensus::raft::{self, RaftHandle, Staleness};
-use confman_core::base::NodeId;
 use confman_core::base::limits::limits;
+use confman_core::base::{AlarmName, NodeId};
 use confman_core::host::{DiskWork, Host, Pace, Work};
 use confman_core::metrics::{Metrics, Subject, Trouble};
 use confman_storage::apply::ApplyHandle;
@@ -77,7 +77,7 @@ impl Checks {
                  leads. Free some space, enlarge the disk, or keep less history",
                 status.disk_free >> 20
             );
-            return vec![Trouble::new("disk-full", detail)];
+            return vec![Trouble::new(AlarmName::DiskFull, detail)];
         }
         let replicas = self.replicas();
         let longest = |time: fn(&RaftHandle) -> Duration| replicas.iter().map(time).max().unwrap_or_default();
@@ -87,16 +87,16 @@ impl Checks {
         let waiting = longest(|it| it.log_times().waiting);
         let usual = longest(|it| it.log_times().usual);
         if waiting >= STUCK_AFTER.get() {
-            add("disk-stuck", format!("has waited {} s for the disk of its log", waiting.as_secs()));
+            add(AlarmName::DiskStuck, format!("has waited {} s for the disk of its log", waiting.as_secs()));
         } else if usual >= SLOW_SYNC.get() {
-            add("disk-slow", format!("has a slow disk: a sync of its log takes {} ms", usual.as_millis()));
+            add(AlarmName::DiskSlow, format!("has a slow disk: a sync of its log takes {} ms", usual.as_millis()));
         }
         let waiting = longest(|it| it.store_times().waiting).max(self.reads.wait(now));
         let usual = longest(|it| it.store_times().usual);
         if waiting >= STUCK_AFTER.get() {
-            add("store-stuck", format!("has waited {} s for its store", waiting.as_secs()));
+            add(AlarmName::StoreStuck, format!("has waited {} s for its store", waiting.as_secs()));
         } else if usual >= SLOW_APPLY.get() {
-            add("store-slow", format!("has a slow store: it takes {} ms to apply a write", usual.as_millis()));
+            add(AlarmName::StoreSlow, format!("has a slow store: it takes {} ms to apply a write", usual.as_millis()));
         }
         troubles
     }
@@ -121,7 +121,7 @@ impl Checks {
         let seconds = ages.filter(|age| age.staleness == Staleness::CatchingUp).map(|age| age.time.as_secs()).max()?;
         let detail =
             format!("catches up, and its data may be {seconds} s old. If that lasts, check its disk and its bandwidth");
-        Some(Trouble::new("catching-up", detail))
+        Some(Trouble::new(AlarmName::CatchingUp, detail))
     }
 
     fn of_other_members(&self) -> Vec<Trouble> {
@@ -129,16 +129,16 @@ impl Checks {
         for node in self.raft.rolled_back() {
             let detail = "has lost log entries that it had acknowledged: its disk was rolled back to an old copy. Stop \
                           it, delete its data directory, and use `confman cluster replace`";
-            troubles.push(Trouble::new("rolled-back", detail).about(Subject::Member(node)));
+            troubles.push(Trouble::new(AlarmName::RolledBack, detail).about(Subject::Member(node)));
         }
         for node in self.peers.unstable_links() {
             let detail =
                 format!("keeps losing contact with node {node}. Check the network, and both for pauses and restarts");
-            troubles.push(Trouble::new("link-unstable", detail).about(Subject::Link(node)));
+            troubles.push(Trouble::new(AlarmName::LinkUnstable, detail).about(Subject::Link(node)));
         }
         for node in self.narrow_links().iter() {
             let detail = format!("reaches node {node} only with small packets. Correct the MTU of the network");
-            troubles.push(Trouble::new("link-mtu", detail).about(Subject::Link(*node)));
+            troubles.push(Trouble::new(AlarmName::LinkMtu, detail).about(Subject::Link(*node)));
         }
         troubles
     }

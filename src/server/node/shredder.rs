@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
-use confman_core::base::{LogId, Pauses, Trouble};
+use confman_core::base::{AlarmName, LogId, Pauses, Trouble};
 use confman_core::host::{DiskWork, Work};
 use confman_core::model::Op;
 use confman_service::features::duties::Duties;
@@ -75,7 +75,7 @@ impl Shredder {
                         "still has the values in its files that were erased at {erasure}: {why}. It tries again within {} s",
                         pause.as_secs()
                     );
-                    let _alarm = apply.raised_troubles().raise(Trouble::new("erasure-unfinished", detail));
+                    let _alarm = apply.raised_troubles().raise(Trouble::new(AlarmName::ErasureUnfinished, detail));
                     host.sleep(pause).await;
                 }
             }

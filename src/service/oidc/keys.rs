@@ -5,7 +5,7 @@ use std::sync::{Arc, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman_core::base::{HttpUrl, Monotonic, sha256};
+use confman_core::base::{AlarmName, HttpUrl, Monotonic, sha256};
 use confman_core::config::{IssuerConfig, is_safe_url};
 use confman_core::host::{Host, Transport};
 use confman_core::metrics::{Metrics, Trouble};
@@ -148,7 +148,7 @@ impl SigningKeys {
                 "cannot fetch the keys of an identity provider, and refuses the tokens that need them: {why}. Check \
                  the provider, and the resolver, the authority and the token file of this node"
             );
-            Some(Trouble::new("issuer-keys-missing", detail))
+            Some(Trouble::new(AlarmName::IssuerKeysMissing, detail))
         });
     }
 

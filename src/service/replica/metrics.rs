@@ -7,13 +7,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use confman_consensus::raft::{RaftRole, RaftStatus, Standing};
-use confman_core::base::LogId;
 use confman_core::base::limits::limits;
+use confman_core::base::{AlarmName, LogId};
 use confman_core::metrics::Report;
 use confman_core::model::{Grants, QuotaState, Role};
+use confman_core::wire::AlarmKind;
 
 use super::actor::ApiHandle;
-use super::cluster::AlarmKind;
 
 limits! {
     /// How long a scrape waits for the stores.
@@ -77,7 +77,7 @@ impl ApiHandle {
             health.timers.overdue.len() as f64,
         )?;
         // With one kind that is always there, a healthy node has the metric too.
-        let mut troubles = BTreeMap::from([("disk-full".to_owned(), 0.0)]);
+        let mut troubles = BTreeMap::from([(AlarmName::DiskFull.as_str().to_owned(), 0.0)]);
         for warning in self.own_warnings() {
             *troubles.entry(warning.kind).or_default() += 1.0;
         }
@@ -207,7 +207,7 @@ impl ApiHandle {
         }
         let by_kind = AlarmKind::ALL.map(|kind| {
             let count = alarms.get(&kind).copied().unwrap_or(0);
-            ([("kind", kind.name())], f64::from(count))
+            ([("kind", kind.name().as_str())], f64::from(count))
         });
         report.gauges("confman_alarms", "Conditions that need an operator.", by_kind)
     }

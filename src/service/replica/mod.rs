@@ -51,7 +51,7 @@ pub use self::cluster::handicaps::report_handicaps;
 pub use self::cluster::timers::{OVERDUE_AFTER, Obstacle};
 pub use self::cluster::upgrade::{Formats, Reads, Upgrade, Waits, outdated_advice, raise_level};
 pub use self::cluster::{
-    Alarm, AlarmKind, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
+    Alarm, ClusterView, GroupReport, HistoryLimits, MemberView, NodeReport, Readiness, VoterReports,
 };
 pub use self::read::fresh::Freshness;
 pub use self::read::list::{ListAnswer, ListRequest, UnreadEntries};

@@ -1,7 +1,7 @@
 //! Typed requests between nodes ([`FrameKind::Group`](confman_consensus::peer::FrameKind)).
 //!
 //! A feature declares each of its requests next to its code: an [`Rpc`] goes to any replica of a group, and a [`NodeRpc`]
-//! to one node. `service/requests.rs` decodes them. The order of all fields and variants is fixed.
+//! to one node. `features/requests.rs` decodes them. The order of all fields and variants is fixed.
 
 use std::marker::PhantomData;
 use std::time::Duration;

@@ -7,7 +7,7 @@ use confman_core::config::Unencrypted;
 use confman_core::model::Role;
 use confman_core::wire::diagnosis::diagnose;
 use confman_core::wire::{self, Slug};
-use confman_service::replica::{Alarm, AlarmKind, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
+use confman_service::replica::{Alarm, ClusterView, GroupReport, MemberView, RaftRole, Waits, raise_level};
 
 use super::groups;
 use crate::http::HttpState;
@@ -156,14 +156,7 @@ fn entries_upto(id: Option<LogId>) -> u64 {
 
 fn alarm(alarm: &Alarm) -> wire::Alarm {
     wire::Alarm {
-        kind: match alarm.kind {
-            AlarmKind::StateHashMismatch => wire::AlarmKind::StateHashMismatch,
-            AlarmKind::StateDamaged => wire::AlarmKind::StateDamaged,
-            AlarmKind::ApiKeysDiffer => wire::AlarmKind::ApiKeysDiffer,
-            AlarmKind::HistoryDiffers => wire::AlarmKind::HistoryDiffers,
-            AlarmKind::ClocksDiffer => wire::AlarmKind::ClocksDiffer,
-            AlarmKind::NotAMember => wire::AlarmKind::NotAMember,
-        },
+        kind: alarm.kind,
         nodes: alarm.nodes.iter().map(|node| node.0).collect(),
         detail: alarm.detail.clone(),
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use confman_consensus::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, NodeId, Subject, Trouble};
+use confman_core::base::{AlarmName, GroupId, NodeId, Subject, Trouble};
 use confman_core::model::{GroupMembers, GroupOp, Registry};
 
 use super::Context;
@@ -67,7 +67,7 @@ fn trouble(group: GroupId) -> Trouble {
         "the move of group {group} waits for a node, and goes on by itself. If that node is not just catching up, repair \
          it, or choose other nodes with `confman group move`"
     );
-    Trouble::new("move-waits", detail).about(Subject::Cluster)
+    Trouble::new(AlarmName::MoveWaits, detail).about(Subject::Cluster)
 }
 
 enum Step {

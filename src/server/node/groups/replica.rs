@@ -8,7 +8,7 @@ use bytes::Bytes;
 use confman_consensus::raft;
 use confman_consensus::raft::{CopyDoesNotFit, GroupStorage, RaftHandle, RaftRole};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, LogId, Pauses, Term, Trouble};
+use confman_core::base::{AlarmName, GroupId, LogId, Pauses, Term, Trouble};
 use confman_core::host::DiskWork;
 use confman_core::model::GroupState;
 use confman_service::routing::Readied;
@@ -237,7 +237,7 @@ impl Keeper {
         );
         let pause = pauses.after_failure();
         let is_repeated = pause > RETRY_PAUSE.get();
-        let trouble = Trouble::new("replica-failing", detail);
+        let trouble = Trouble::new(AlarmName::ReplicaFailing, detail);
         let _alarm = is_repeated.then(|| self.context.main.raised_troubles().raise(trouble));
         self.context.host.sleep(pause).await;
     }

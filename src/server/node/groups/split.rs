@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use confman_consensus::raft::RaftRole;
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, NodeId, Subject, Trouble};
+use confman_core::base::{AlarmName, GroupId, NodeId, Subject, Trouble};
 use confman_core::model::{GroupOp, Phase};
 use confman_service::replica::LeaderRequest;
 use confman_service::routing::Readied;
@@ -86,5 +86,5 @@ fn trouble(group: GroupId, late: impl Iterator<Item = NodeId>) -> Trouble {
         "the split for group {group} waits for {late}. Until it ends, no history is removed. If the copy is just large, \
          wait. Otherwise repair what the other alarms name, or use `confman group cancel`"
     );
-    Trouble::new("split-waits", detail).about(Subject::Cluster)
+    Trouble::new(AlarmName::SplitWaits, detail).about(Subject::Cluster)
 }

@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, LogId, LogIndex};
+use confman_core::base::{AlarmName, GroupId, LogId, LogIndex};
 use confman_core::host::{Receivers, StoreError, Work};
 use confman_core::metrics::{Metrics, Subject, Trouble};
 use confman_core::model::{AuditEvent, Entry, EventFilter, Hook, Inheritance, Namespace, Role};
@@ -194,7 +194,7 @@ impl Hooks {
     fn failing_trouble(&self) -> Option<Trouble> {
         let has_one = self.hook_failures().values().any(|failures| *failures >= ALARM_AFTER_FAILURES.get());
         let detail = "cannot deliver the events of a hook, and keeps trying. `confman hook list` shows which one";
-        has_one.then(|| Trouble::new("hooks-failing", detail))
+        has_one.then(|| Trouble::new(AlarmName::HooksFailing, detail))
     }
 
     fn paused_trouble(&self) -> Option<Trouble> {
@@ -203,7 +203,7 @@ impl Hooks {
             "the restore has paused {count} of the hooks, and they send nothing. `confman hook list` shows them: set each \
              one again, or delete it"
         );
-        Some(Trouble::new("hooks-paused", detail).about(Subject::Cluster))
+        Some(Trouble::new(AlarmName::HooksPaused, detail).about(Subject::Cluster))
     }
 
     /// The failures of hooks, as one scrape sees them. Hooks that it may not see are summed under one label, so that an

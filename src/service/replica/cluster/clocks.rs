@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use confman_core::base::limits::limits;
-use confman_core::base::{NodeId, WallTime};
-use confman_core::wire::Warning;
+use confman_core::base::{AlarmName, NodeId, WallTime};
+use confman_core::wire::{AlarmKind, Warning};
 
-use super::{Alarm, AlarmKind, MemberView};
+use super::{Alarm, MemberView};
 
 limits! {
     /// How far a clock may be from the others. A report may be as old as its deadline, half a second.
@@ -55,7 +55,7 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
          keys that expire earlier are refused, and new timers of changes and rollouts wait. If the clocks are wrong, \
          correct them. Otherwise wait, or copy the entries to a new cluster, because a restore keeps log time"
     );
-    Some(Warning::new("log-time-ahead", [], detail))
+    Some(Warning::new(AlarmName::LogTimeAhead, [], detail))
 }
 
 /// A warning if log time waits for a slow clock. Call it if too few clocks are known to outvote that one.
@@ -81,7 +81,7 @@ pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> 
         "{cause}, and too few other voters respond to outvote that. With a slow clock, API keys do not expire, and timers \
          wait. Correct the wrong clock, or start the other voters"
     );
-    Some(Warning::new("log-time-stopped", certainly_slow, detail))
+    Some(Warning::new(AlarmName::LogTimeStopped, certainly_slow, detail))
 }
 
 /// The latest time that the clocks of a majority of `voters` have passed. A single clock that runs ahead does not

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman_consensus::raft::{Candidate, Handicap, Handicaps, RaftHandle, RaftRole};
-use confman_core::base::NodeId;
 use confman_core::base::limits::limits;
+use confman_core::base::{AlarmName, NodeId};
 
 use super::health::Health;
 use crate::replica::ApiHandle;
@@ -16,20 +16,16 @@ limits! {
 }
 
 fn handicap(health: &Health) -> Option<Handicap> {
-    if has_trouble(health, &["descriptors-exhausted"]) {
+    if health.has_any(&[AlarmName::DescriptorsExhausted]) {
         return Some(Handicap::NoDescriptors);
     }
-    if has_trouble(health, &["port-dead"]) {
+    if health.has_any(&[AlarmName::PortDead]) {
         return Some(Handicap::NoClients);
     }
     if health.missing_key.is_some() {
         return Some(Handicap::NoMasterKey);
     }
-    has_trouble(health, &["issuer-keys-missing"]).then_some(Handicap::IssuerUnreachable)
-}
-
-fn has_trouble(health: &Health, kinds: &[&str]) -> bool {
-    health.troubles.iter().any(|trouble| kinds.contains(&trouble.kind.as_str()))
+    health.has_any(&[AlarmName::IssuerKeysMissing]).then_some(Handicap::IssuerUnreachable)
 }
 
 /// Runs for as long as the replica. `main` is the replica of group 0 on the same node.
@@ -55,7 +51,7 @@ async fn candidates(replica: &ApiHandle, main: &ApiHandle) -> BTreeMap<NodeId, C
         let (Ok(report), Some(health)) = (&member.report, health.get(&member.node)) else { continue };
         let serves =
             report.groups.iter().any(|it| it.group == replica.identity().group && it.caught_up && it.alarm.is_none());
-        if serves && !has_trouble(health, &["disk-full", "disk-stuck", "store-stuck"]) {
+        if serves && !health.has_any(&[AlarmName::DiskFull, AlarmName::DiskStuck, AlarmName::StoreStuck]) {
             candidates.insert(member.node, Candidate { handicap: handicap(health), alarms: health.troubles.len() });
         }
     }

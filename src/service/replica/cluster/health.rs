@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use confman_consensus::raft::{Staleness, Timing};
 use confman_core::base::limits::limits;
-use confman_core::base::{GroupId, NodeId};
+use confman_core::base::{AlarmName, GroupId, NodeId};
 use confman_core::config::{RaftConfig, format_duration};
 use confman_core::metrics::{Subject, Trouble};
 use confman_core::wire::Warning;
 use serde::{Deserialize, Serialize};
 
-use super::timers::{OVERDUE, named, overdue_trouble};
+use super::timers::{named, overdue_trouble};
 use super::{MemberView, clocks};
 use crate::replica::{ApiHandle, GroupView};
 
@@ -46,6 +46,12 @@ pub struct TimerTrouble {
     pub failed: BTreeSet<String>,
     /// Their time has passed, and they still wait.
     pub overdue: BTreeSet<String>,
+}
+
+impl Health {
+    pub(super) fn has_any(&self, names: &[AlarmName]) -> bool {
+        self.troubles.iter().any(|trouble| names.iter().any(|name| trouble.kind == *name))
+    }
 }
 
 impl ApiHandle {
@@ -108,7 +114,7 @@ impl ApiHandle {
         let node = self.identity().node;
         let mut health = self.health();
         // It has a metric of its own, and this node has not caused it.
-        health.troubles.retain(|trouble| trouble.kind != OVERDUE);
+        health.troubles.retain(|trouble| trouble.kind != AlarmName::ChangeOverdue);
         let mut warnings = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(node, trouble)));
         warnings.extend(self.slow_link(&[(node, health)].into()));
         warnings.extend(self.shared.log_time_ahead.lock().expect("no holder of this lock can panic").clone());
@@ -155,7 +161,7 @@ fn of_safety_nets(node: NodeId, Health { missing_key, timers, .. }: &Health) -> 
              also a comment, ends this warning"
         )
     });
-    let all = [("master-key-missing", missing), ("change-failed", failed)];
+    let all = [(AlarmName::MasterKeyMissing, missing), (AlarmName::ChangeFailed, failed)];
     all.into_iter().filter_map(move |(kind, detail)| Some(Warning::new(kind, [node.0], detail?)))
 }
 
@@ -171,7 +177,7 @@ fn no_progress_anywhere(group: &GroupView) -> Warning {
          voters and the network between them",
         group.group
     );
-    Warning::new("no-progress", [], detail)
+    Warning::new(AlarmName::NoProgress, [], detail)
 }
 
 /// A node is not to blame if its group has no leader, or stands still.
@@ -182,7 +188,7 @@ fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupV
     let seconds = stalled.clone().map(|(_, age)| age.as_secs()).max()?;
     let names = Vec::from_iter(stalled.map(|(group, _)| format!("group {group}")));
     let place = if groups.len() > 1 { format!(" in {}", names.join(", ")) } else { String::new() };
-    let lacks_space = health[&node].troubles.iter().any(|it| ["disk-full", "disk-tight"].contains(&it.kind.as_str()));
+    let lacks_space = health[&node].has_any(&[AlarmName::DiskFull, AlarmName::DiskTight]);
     let advice = if lacks_space {
         "Its disk lacks space: free that first"
     } else {
@@ -191,7 +197,7 @@ fn no_progress(node: NodeId, health: &BTreeMap<NodeId, Health>, groups: &[GroupV
     let has_data = seconds < AGE_WITHOUT_DATA.get().as_secs();
     let data = if has_data { format!("its data may be {seconds} s old") } else { "it has no data yet".to_owned() };
     let detail = format!("node {node} makes no progress{place}, and {data}. {advice}");
-    Some(Warning::new("no-progress", [node.0], detail))
+    Some(Warning::new(AlarmName::NoProgress, [node.0], detail))
 }
 
 fn slow_link(config: &RaftConfig, health: &BTreeMap<NodeId, Health>) -> Option<Warning> {
@@ -210,7 +216,7 @@ fn slow_link(config: &RaftConfig, health: &BTreeMap<NodeId, Health>) -> Option<W
         format_duration(advice.election_timeout_max)
     );
     let nodes = Vec::from_iter(BTreeSet::from_iter(links.into_keys().flatten()));
-    Some(Warning::new("slow-link", nodes, detail))
+    Some(Warning::new(AlarmName::SlowLink, nodes, detail))
 }
 
 #[cfg(test)]

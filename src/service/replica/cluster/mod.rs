@@ -20,6 +20,7 @@ use confman_consensus::raft::{Member, RaftRole, RaftStatus, Staleness, Standing}
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, Level, LogId, LogIndex, NodeId, Term, WallTime};
 use confman_core::config::{HistoryConfig, Unencrypted};
+use confman_core::wire::AlarmKind;
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
@@ -134,46 +135,6 @@ pub struct Alarm {
     pub nodes: Vec<NodeId>,
     /// A description of the condition, and what to do.
     pub detail: String,
-}
-
-/// See [`Alarm`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum AlarmKind {
-    /// Two members have different states at the same applied id. The alarm stays until this node restarts.
-    StateHashMismatch,
-    /// A member found its state damaged, and does not serve it.
-    StateDamaged,
-    /// Two members do not know the same API keys.
-    ApiKeysDiffer,
-    /// Two members have different history limits.
-    HistoryDiffers,
-    /// The clock of a member differs too much from the others.
-    ClocksDiffer,
-    /// The responding node is not a member: it was removed, was not added yet, or runs on a copied data directory.
-    NotAMember,
-}
-
-impl AlarmKind {
-    pub const ALL: [AlarmKind; 6] = [
-        AlarmKind::StateHashMismatch,
-        AlarmKind::StateDamaged,
-        AlarmKind::ApiKeysDiffer,
-        AlarmKind::HistoryDiffers,
-        AlarmKind::ClocksDiffer,
-        AlarmKind::NotAMember,
-    ];
-
-    /// The name of the kind in metrics and in the API.
-    pub fn name(self) -> &'static str {
-        match self {
-            AlarmKind::StateHashMismatch => "state-hash-mismatch",
-            AlarmKind::StateDamaged => "state-damaged",
-            AlarmKind::ApiKeysDiffer => "api-keys-differ",
-            AlarmKind::HistoryDiffers => "history-differs",
-            AlarmKind::ClocksDiffer => "clocks-differ",
-            AlarmKind::NotAMember => "not-a-member",
-        }
-    }
 }
 
 /// The state mismatches seen so far, by group and pair of nodes. They stay until this node restarts.

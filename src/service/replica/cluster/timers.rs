@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::MutexGuard;
 use std::time::Duration;
 
+use confman_core::base::AlarmName;
 use confman_core::base::limits::limits;
 use confman_core::metrics::Trouble;
 use confman_core::model::{Applied, Denial, Outcome};
@@ -15,9 +16,6 @@ limits! {
     pub OVERDUE_AFTER: Duration = Duration::from_secs(5);
     IDS_NAMED_MAX: usize = 10;
 }
-
-/// The kind of that warning.
-pub(super) const OVERDUE: &str = "change-overdue";
 
 /// Why a step that is due has not been made. Each of these can pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
@@ -85,7 +83,7 @@ pub(super) fn overdue_trouble(overdue: &BTreeMap<String, Obstacle>) -> Option<Tr
     for (obstacle, ids) in &by_obstacle {
         detail += &format!(". {obstacle} ({})", named(ids)?);
     }
-    (!overdue.is_empty()).then(|| Trouble::new(OVERDUE, detail))
+    (!overdue.is_empty()).then(|| Trouble::new(AlarmName::ChangeOverdue, detail))
 }
 
 /// The first ids as text. `None` if there are none.
