@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_consensus::raft::{ChangeRequest, MemberChange};
+use confman_consensus::raft::{MemberChange, MembershipRequest};
 use confman_core::base::{GroupId, NodeId, RequestId};
 use confman_service::replica::{LeaderRequest, OnFollower};
 use serde_json::json;
@@ -127,7 +127,7 @@ async fn transfer(cluster: &Cluster, group: GroupId, from: u64, to: u64) -> Resu
     let (process, leader) = cluster.node(from).ok_or("the leader has stopped")?;
     let replica = leader.groups().and_then(|it| it.local(group)).ok_or("the leader has no replica")?;
     let request = LeaderRequest {
-        operation: ChangeRequest { change: MemberChange::Lead { node: NodeId(to) }, force: false },
+        operation: MembershipRequest { change: MemberChange::Lead { node: NodeId(to) }, force: false },
         actor: "simulator".to_owned(),
         request_id: RequestId::from_random(to.into()),
         on_follower: OnFollower::Refuse,

@@ -17,7 +17,7 @@ use openraft::errors::{ClientWriteError, InitializeError, RaftError};
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::age::{Age, Ageing};
-use super::members::{ChangeError, ChangeRequest, Changed, MemberChange};
+use super::members::{ChangeError, Changed, MemberChange, MembershipRequest};
 use super::membership_change::{MembershipChange, Waiter};
 use super::purge::Purges;
 use super::read_index::{ReadIndexError, ReadIndexHandle};
@@ -73,7 +73,7 @@ pub(super) enum Msg {
         response: oneshot::Sender<Result<(), String>>,
     },
     Change {
-        request: ChangeRequest,
+        request: MembershipRequest,
         waiter: Waiter,
     },
     /// The membership is joint, perhaps because of an earlier leader.
@@ -147,7 +147,11 @@ impl RaftHandle {
 
     /// Changes the members or the leader, see [`MemberChange`]. Only the leader can, one change at a time. Returns when
     /// the change is committed, or at `deadline`.
-    pub async fn change_membership(&self, request: ChangeRequest, deadline: Monotonic) -> Result<Changed, ChangeError> {
+    pub async fn change_membership(
+        &self,
+        request: MembershipRequest,
+        deadline: Monotonic,
+    ) -> Result<Changed, ChangeError> {
         self.change_membership_for(Requester::cluster(), request, deadline).await
     }
 
@@ -155,7 +159,7 @@ impl RaftHandle {
     pub async fn change_membership_for(
         &self,
         requester: Requester,
-        request: ChangeRequest,
+        request: MembershipRequest,
         deadline: Monotonic,
     ) -> Result<Changed, ChangeError> {
         let (response, outcome) = oneshot::channel();
@@ -302,7 +306,7 @@ pub(super) struct Actor<R: AsyncRuntime> {
     pub(super) purges: Purges,
     pub(super) change: Option<RunningChange>,
     /// Begins when the running change has ended: for example the removal of the node that it waits for.
-    pub(super) next_change: Option<(ChangeRequest, Waiter)>,
+    pub(super) next_change: Option<(MembershipRequest, Waiter)>,
     pub(super) change_ended: mpsc::Sender<()>,
 }
 
@@ -363,7 +367,7 @@ impl<R: AsyncRuntime> Actor<R> {
         }
     }
 
-    fn change_members(&mut self, request: ChangeRequest, mut waiter: Waiter) {
+    fn change_members(&mut self, request: MembershipRequest, mut waiter: Waiter) {
         let Some(running) = &self.change else { return self.begin_change(request, waiter) };
         // Removing the node that a change waits for cancels that change.
         let cancels = match request.change {
@@ -383,7 +387,7 @@ impl<R: AsyncRuntime> Actor<R> {
         ))));
     }
 
-    fn begin_change(&mut self, request: ChangeRequest, mut waiter: Waiter) {
+    fn begin_change(&mut self, request: MembershipRequest, mut waiter: Waiter) {
         if self.status.borrow().role != RaftRole::Leader {
             return waiter.respond(Err(ChangeError::NotLeader));
         }

@@ -62,7 +62,7 @@ pub enum MemberChange {
 
 /// A change, and whether to force it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangeRequest {
+pub struct MembershipRequest {
     pub change: MemberChange,
     /// Makes the change even if too few voters respond to commit it, or would respond after it.
     pub force: bool,

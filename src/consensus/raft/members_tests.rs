@@ -5,7 +5,7 @@ use std::time::Duration;
 use confman_core::base::NodeId;
 
 use super::test_cluster::{TestCluster, TestNode, address, url};
-use super::{ChangeError, ChangeRequest, Changed, MemberChange, RaftRole};
+use super::{ChangeError, Changed, MemberChange, MembershipRequest, RaftRole};
 
 /// The delay of a frame.
 const DELAY: Duration = Duration::from_millis(5);
@@ -22,7 +22,7 @@ fn replace(old: NodeId, node: NodeId) -> MemberChange {
 }
 
 async fn change_by(node: &TestNode, change: MemberChange, force: bool, within_ms: u64) -> Result<Changed, ChangeError> {
-    node.raft.change_membership(ChangeRequest { change, force }, node.deadline(within_ms)).await
+    node.raft.change_membership(MembershipRequest { change, force }, node.deadline(within_ms)).await
 }
 
 /// Asks the leader, and the next leader if the leadership was transferred.

@@ -18,7 +18,7 @@ use super::catch_up::{CatchUpError, response_deadline};
 use super::health::HANGS_AFTER;
 use super::joint;
 use super::members::{
-    BaseMembership, ChangeError, ChangeRequest, Changed, Forceable, MemberChange, conflict, unused_id,
+    BaseMembership, ChangeError, Changed, Forceable, MemberChange, MembershipRequest, conflict, unused_id,
 };
 use super::ping::{Pong, ping};
 use super::probe::{ProbeError, probe};
@@ -69,7 +69,7 @@ impl Waiter {
 
 impl<R: AsyncRuntime> MembershipChange<R> {
     /// Executes the change and responds. The change may continue after the response.
-    pub async fn run(mut self, request: ChangeRequest, mut waiter: Waiter) {
+    pub async fn run(mut self, request: MembershipRequest, mut waiter: Waiter) {
         let what = request.change.to_string();
         let outcome = self.execute(request, &mut waiter).await;
         match &outcome {
@@ -85,8 +85,8 @@ impl<R: AsyncRuntime> MembershipChange<R> {
         waiter.respond(outcome);
     }
 
-    async fn execute(&mut self, request: ChangeRequest, waiter: &mut Waiter) -> Result<Changed, ChangeError> {
-        let ChangeRequest { change, force } = request;
+    async fn execute(&mut self, request: MembershipRequest, waiter: &mut Waiter) -> Result<Changed, ChangeError> {
+        let MembershipRequest { change, force } = request;
         if !matches!(change, MemberChange::Lead { .. }) {
             self.finish_joint(force).await?;
         }

@@ -90,7 +90,7 @@ pub use actor::{ProposeError, RaftHandle};
 pub use age::{Age, Staleness};
 pub use birth::{CopyDoesNotFit, derive_replica};
 pub use confman_storage::log::{Replication, Steps};
-pub use members::{ChangeError, ChangeRequest, Changed, Forceable, MemberChange};
+pub use members::{ChangeError, Changed, Forceable, MemberChange, MembershipRequest};
 pub use ping::{is_ping, large_frames_pass};
 pub use probe::{ProbeError, ProbeResponse, answer_probe, probe, probe_at};
 pub use read_index::ReadIndexError;

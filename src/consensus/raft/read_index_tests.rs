@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 
 use super::read_index::{PEER_ROUNDS_MAX, READERS_MAX, ReadIndexRequest, ReadIndexResponse};
 use super::test_cluster::{TestCluster, TestNode};
-use super::{ChangeRequest, MemberChange, ReadIndexError, codec};
+use super::{MemberChange, MembershipRequest, ReadIndexError, codec};
 use crate::peer::FrameKind;
 
 /// The delay of a frame.
@@ -52,7 +52,7 @@ async fn reads_go_on_while_the_last_other_voter_is_removed() {
     let leader = cluster.leader().await;
     leader.write("v").await;
     let other = cluster.nodes.iter().find(|node| node.id != leader.id).unwrap();
-    let request = ChangeRequest { change: MemberChange::Remove { node: other.id }, force: false };
+    let request = MembershipRequest { change: MemberChange::Remove { node: other.id }, force: false };
     let reads = async {
         // A round is running at each step of the change.
         tokio::time::sleep(DELAY).await;

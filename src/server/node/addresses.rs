@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use confman_consensus::peer::{Addresses, PeerError, PeerHandle, Refusal, RefusalCode};
 use confman_consensus::raft::{
-    ChangeRequest, Member, MemberChange, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at,
+    Member, MemberChange, MembershipRequest, ProbeError, RaftHandle, RaftStatus, Standing, probe, probe_at,
 };
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, LogId, Monotonic, NodeId, Raised, RaisedTroubles, Trouble};
@@ -379,7 +379,7 @@ impl AddressUpdater {
             let change = MemberChange::Move { node: *node, peer, url };
             let deadline = self.host.clock.now().after(UPDATE_TIMEOUT.get());
             // This is repeated until both are the same.
-            if let Err(why) = self.raft.change_membership(ChangeRequest { change, force: false }, deadline).await {
+            if let Err(why) = self.raft.change_membership(MembershipRequest { change, force: false }, deadline).await {
                 tracing::debug!(member = node.0, %why, "cannot update the address of a member yet");
             }
         }

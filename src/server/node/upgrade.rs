@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_consensus::raft::{ChangeRequest, MemberChange, RaftHandle, RaftRole};
+use confman_consensus::raft::{MemberChange, MembershipRequest, RaftHandle, RaftRole};
 use confman_core::base::limits::limits;
 use confman_core::base::{Level, RequestId, WallTime};
 use confman_core::host::Host;
@@ -82,7 +82,7 @@ async fn hand_over_if_outdated(host: &Host, api: &ApiHandle, raft: &RaftHandle) 
         return;
     }
     let Some(node) = api.older_voter().await else { return };
-    let request = ChangeRequest { change: MemberChange::Lead { node }, force: false };
+    let request = MembershipRequest { change: MemberChange::Lead { node }, force: false };
     match raft.change_membership(request, host.clock.now().after(PROPOSAL_TIMEOUT.get())).await {
         Ok(_) => tracing::info!(to = node.0, "transferred the leadership to a node that serves this format level"),
         Err(error) => tracing::debug!(%error, "cannot transfer the leadership yet"),

@@ -8,7 +8,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bytes::Bytes;
-use confman_consensus::raft::{ChangeRequest, Changed, Steps};
+use confman_consensus::raft::{Changed, MembershipRequest, Steps};
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, LogIndex, Monotonic, NodeId};
 use confman_core::config::{RequestConfig, Unencrypted};
@@ -228,7 +228,7 @@ impl ApiHandle {
     }
 
     /// Changes the cluster's members, or transfers leadership. Any node accepts the request, as for a write.
-    pub async fn change_members(&self, request: LeaderRequest<ChangeRequest>) -> Result<Changed, WriteError> {
+    pub async fn change_members(&self, request: LeaderRequest<MembershipRequest>) -> Result<Changed, WriteError> {
         match self.send(request.map(Operation::ChangeMembers), MEMBERS_TIMEOUT.get()).await? {
             Done::MembersChanged(changed) => Ok(changed),
             Done::Written(_) => Err(WriteError::OutcomeUnknown),

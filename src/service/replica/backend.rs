@@ -7,7 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_consensus::peer::{FrameKind, Lane, PeerError, PeerHandle, PeerTarget};
 use confman_consensus::raft::{
-    Age, ChangeError, ChangeRequest, Changed, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication, Steps,
+    Age, ChangeError, Changed, MembershipRequest, ProposeError, RaftHandle, RaftStatus, ReadIndexError, Replication,
+    Steps,
 };
 use confman_core::base::limits::limits;
 use confman_core::base::{GroupId, HeardTime, LogId, LogIndex, Monotonic, NodeId, WallTime};
@@ -58,7 +59,7 @@ pub trait Consensus: Send + Sync {
     fn change_members(
         &self,
         requester: Requester,
-        request: ChangeRequest,
+        request: MembershipRequest,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>>;
     fn read_index(&self, deadline: Monotonic) -> BoxFuture<'static, Result<LogId, ReadIndexError>>;
@@ -94,7 +95,7 @@ impl Consensus for RaftHandle {
     fn change_members(
         &self,
         requester: Requester,
-        request: ChangeRequest,
+        request: MembershipRequest,
         deadline: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         let raft = self.clone();

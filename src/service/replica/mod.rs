@@ -34,7 +34,7 @@ pub(crate) mod write;
 // The methods of a replica take or return these, and protocols do not import the layers below.
 pub use confman_consensus::peer::PeerError;
 pub use confman_consensus::raft::{
-    Age, ChangeError, ChangeRequest, Changed, MemberChange, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+    Age, ChangeError, Changed, MemberChange, MembershipRequest, ProposeError, RaftRole, RaftStatus, ReadIndexError,
     Staleness, Standing,
 };
 pub use confman_storage::audit::{Recipient, Verification};

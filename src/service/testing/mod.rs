@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
 use confman_consensus::raft::{
-    Age, ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+    Age, ChangeError, Changed, Member, MembershipRequest, ProposeError, RaftRole, RaftStatus, ReadIndexError,
 };
 use confman_core::base::{GroupId, LogId, Monotonic, NodeId, StorageId, Term, WallTime};
 use confman_core::config::{FollowerWrites, RequestConfig, RolloutWaits};
@@ -237,7 +237,7 @@ pub struct FakeConsensus {
     script: Mutex<VecDeque<Scripted>>,
     change_script: Mutex<VecDeque<Result<Changed, ChangeError>>>,
     /// The membership changes that were requested.
-    pub changes: Mutex<Vec<ChangeRequest>>,
+    pub changes: Mutex<Vec<MembershipRequest>>,
     /// The result of a read index round. Defaults to the last applied entry.
     confirms: Mutex<Option<Result<LogId, ReadIndexError>>>,
     /// The number of read index rounds that were requested.
@@ -311,7 +311,7 @@ impl Consensus for FakeConsensus {
     fn change_members(
         &self,
         _: Requester,
-        request: ChangeRequest,
+        request: MembershipRequest,
         _: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         self.changes.lock().unwrap().push(request);

@@ -10,7 +10,7 @@ use confman_core::wire::{
 };
 use confman_service::features::Credentials;
 use confman_service::replica::{
-    ChangeRequest, Changed, Freshness, LeaderRequest, MemberChange, RaftStatus, Readiness, WriteError,
+    Changed, Freshness, LeaderRequest, MemberChange, MembershipRequest, RaftStatus, Readiness, WriteError,
 };
 
 use crate::http::HttpState;
@@ -201,7 +201,7 @@ async fn change(state: &HttpState, call: Call, change: MemberChange) -> Result<C
         state.confirm(call.caller())?;
     }
     let request = LeaderRequest {
-        operation: ChangeRequest { change, force },
+        operation: MembershipRequest { change, force },
         actor: call.caller().principal.clone(),
         request_id: call.context.request_id.clone(),
         on_follower: on_follower(state, &call.headers),

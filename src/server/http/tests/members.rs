@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use confman_core::base::{LogId, NodeId};
-use confman_service::replica::{ChangeError, ChangeRequest, Changed, MemberChange, Standing};
+use confman_service::replica::{ChangeError, Changed, MemberChange, MembershipRequest, Standing};
 use expect_test::expect;
 
 use super::{ADMIN, JSON, READER, Rest};
@@ -86,7 +86,7 @@ fn a_change_is_asked_for_as_the_path_says_and_answered_as_it_came_out() {
     assert_eq!(rest.put("/api/v1/cluster/members/4", r#"{"voter":true}"#).status, 200);
     assert_eq!(rest.send("DELETE /api/v1/cluster/members/3?force=true", &[ADMIN], "").status, 204);
     assert_eq!(post(&rest, "/api/v1/cluster/leader", r#"{"node":3}"#).json(), serde_json::json!({ "node": 3 }));
-    let asked = |change, force| ChangeRequest { change, force };
+    let asked = |change, force| MembershipRequest { change, force };
     assert_eq!(
         *rest.node.consensus.changes.lock().expect("no panic"),
         [

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use confman_consensus::raft::{ChangeRequest, Member, MemberChange, RaftHandle, RaftStatus};
+use confman_consensus::raft::{Member, MemberChange, MembershipRequest, RaftHandle, RaftStatus};
 use confman_core::base::limits::limits;
 use confman_core::base::{AlarmName, GroupId, NodeId, Subject, Trouble};
 use confman_core::model::{GroupMembers, GroupOp, Registry};
@@ -40,7 +40,7 @@ pub(super) async fn run(context: Arc<Context>, group: GroupId, raft: RaftHandle)
             Some(Step::Change(change)) => {
                 // The change logs why it has failed.
                 raft.change_membership(
-                    ChangeRequest { change, force: false },
+                    MembershipRequest { change, force: false },
                     host.clock.now().after(CHANGE_TIMEOUT.get()),
                 )
                 .await

@@ -97,7 +97,7 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
 mod tests {
     use std::sync::Arc;
 
-    use confman_consensus::raft::{ChangeRequest, Changed, MemberChange};
+    use confman_consensus::raft::{Changed, MemberChange, MembershipRequest};
     use confman_core::base::LogId;
     use confman_core::model::{Applied, Condition, Content, Key, Namespace, Op, Outcome, Revisions, ValueType, Write};
     use expect_test::expect;
@@ -108,7 +108,8 @@ mod tests {
     #[test]
     fn messages_keep_their_bytes() {
         let at = LogId::new(2, 7);
-        let (namespace, key) = (Namespace::parse("a/b").expect("a namespace"), Key::parse("k").expect("a key"));
+        let namespace = Namespace::parse("a/b").expect("a namespace");
+        let key = Key::parse("k").expect("a key");
         let condition = Condition { if_match: Some(Revisions::OneOf(vec![at])), if_none_match: None };
         let write = Write { condition, ..Write::from(Op::Rollback { namespace, key, revision: at }) };
         let (peer, url) = ("p:1".to_owned(), "http://u".to_owned());
@@ -132,7 +133,7 @@ mod tests {
             ForwardReply::NoSuchMember(NodeId(4)),
         ];
         let mut bytes = hex::encode(encode(&request(Operation::Write(Arc::new(write))))) + "\n";
-        bytes += &hex::encode(encode(&request(Operation::ChangeMembers(ChangeRequest { change, force: true }))));
+        bytes += &hex::encode(encode(&request(Operation::ChangeMembers(MembershipRequest { change, force: true }))));
         for reply in replies {
             bytes += &format!("\n{}", hex::encode(encode(&reply)));
         }

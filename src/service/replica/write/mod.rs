@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_consensus::peer::{FrameKind, PeerTarget};
-use confman_consensus::raft::{ChangeError, ChangeRequest, Changed, Forceable, Member, ProposeError, RaftStatus};
+use confman_consensus::raft::{ChangeError, Changed, Forceable, Member, MembershipRequest, ProposeError, RaftStatus};
 use confman_core::base::limits::{LARGE_WRITE_BYTES, LARGE_WRITES_BYTES, limits};
 use confman_core::base::{Level, Monotonic, NodeId, RequestId, Term, TraceContext, WallTime};
 use confman_core::host::{Host, Work};
@@ -46,7 +46,7 @@ limits! {
     MEMBERS_APPLIED_WAIT: Duration = Duration::from_secs(1);
 }
 
-/// A request to the leader: a [`Write`], which includes its condition and its idempotency key, or a [`ChangeRequest`].
+/// A request to the leader: a [`Write`], which includes its condition and its idempotency key, or a [`MembershipRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeaderRequest<T> {
     pub operation: T,
@@ -82,7 +82,7 @@ impl<T> LeaderRequest<T> {
 pub(crate) enum Operation {
     /// Shared, because it may be large and is sent again if the leader changes.
     Write(Arc<Write>),
-    ChangeMembers(ChangeRequest),
+    ChangeMembers(MembershipRequest),
 }
 
 impl Operation {
@@ -202,7 +202,9 @@ impl Routing {
     pub async fn send(&self, request: &LeaderRequest<Operation>, deadline: Monotonic) -> Result<Done, WriteError> {
         let is_forwarded = request.on_follower == OnFollower::Refuse;
         let mut give_up = deadline.min(self.host.clock.now().after(LEADER_WAIT_MAX.get()));
-        let (mut ruled_out, mut begun, mut is_in_doubt) = (None, false, false);
+        let mut ruled_out = None;
+        let mut begun = false;
+        let mut is_in_doubt = false;
         let mut retry = RETRY_FIRST.get();
         loop {
             let status = self.backend.status.borrow().clone();
@@ -281,7 +283,8 @@ impl Routing {
         if write.is_dry_run() && self.backend.consensus.read_index(deadline).await.is_err() {
             return Attempt::TryAgain;
         }
-        let (Routing { host, backend, .. }, mut is_asked) = (self, false);
+        let Routing { host, backend, .. } = self;
+        let mut is_asked = false;
         let vault = &backend.vault;
         // A large write waits for the others once, and keeps its place if it must be prepared again. A repeat and a
         // dry run add nothing to the log, so they do not wait.
@@ -379,7 +382,8 @@ impl Routing {
 
     /// What a command would do in the current state.
     async fn dry_run(&self, command: Command) -> Result<Done, WriteError> {
-        let (view, stamp) = (self.backend.state.view(), self.host.clock.wall());
+        let view = self.backend.state.view();
+        let stamp = self.host.clock.wall();
         let run =
             move || model::apply(&model_view(&view), view.applied().unwrap_or_default(), &Command { stamp, ..command });
         let effects = self.host.offload(Work::Read, run).await.map_err(|_| WriteError::Overloaded)?;
@@ -433,10 +437,10 @@ impl Routing {
     async fn change_members(
         &self,
         LeaderRequest { actor, request_id, .. }: &LeaderRequest<Operation>,
-        change: &ChangeRequest,
+        change: &MembershipRequest,
         deadline: Monotonic,
     ) -> Attempt {
-        let ChangeRequest { change: what, force } = change;
+        let MembershipRequest { change: what, force } = change;
         tracing::info!(%request_id, actor, force, "membership: {what} was asked for");
         let requester = Requester { actor: actor.clone(), request_id: request_id.clone() };
         let changed = self.backend.consensus.change_members(requester, change.clone(), deadline);

@@ -49,7 +49,8 @@ fn a_leader_counts_once_it_is_known_where_it_is() {
 
 /// The result of one write, and its duration in milliseconds.
 fn write(world: &World, node: &FakeNode, request: LeaderRequest<Write>) -> (Result<LogId, WriteError>, u128) {
-    let (api, before) = (node.api.clone(), world.elapsed());
+    let api = node.api.clone();
+    let before = world.elapsed();
     let result = world.run(async move { api.write(request).await });
     (result.map(|applied| applied.revision), (world.elapsed() - before).as_millis())
 }
@@ -106,7 +107,9 @@ fn a_write_waits_a_while_for_a_leader_and_then_says_that_there_is_none() {
     node.consensus.change(|status| status.leader = None);
     assert_eq!(write(&world, &node, set()), (Err(WriteError::NoLeader), 1500));
 
-    let (api, consensus, clock) = (node.api.clone(), node.consensus.clone(), node.host.clone());
+    let api = node.api.clone();
+    let consensus = node.consensus.clone();
+    let clock = node.host.clone();
     node.host.spawn("election", async move {
         clock.sleep(Duration::from_millis(700)).await;
         consensus.change(|status| (status.leader, status.term.0) = (Some(NodeId(2)), 6));
@@ -118,14 +121,16 @@ fn a_write_waits_a_while_for_a_leader_and_then_says_that_there_is_none() {
 #[test]
 fn a_follower_redirects_or_forwards_and_answers_after_its_own_apply() {
     let world = World::new();
-    let (leader, follower) = (world.node(1), world.node(2));
+    let leader = world.node(1);
+    let follower = world.node(2);
     follower.peers.connect(1, &leader.api);
     let redirect = LeaderRequest { on_follower: OnFollower::Redirect, ..set() };
     let not_leader = WriteError::NotLeader { leader_url: "http://n1:7400".to_owned() };
     assert_eq!(write(&world, &follower, redirect), (Err(not_leader), 0));
     assert_eq!(leader.state.applied(), Some(LogId::new(5, 0)), "a redirect does nothing");
 
-    let (state, clock) = (follower.state.clone(), follower.host.clone());
+    let state = follower.state.clone();
+    let clock = follower.host.clone();
     follower.host.spawn("replication", async move {
         clock.sleep(Duration::from_millis(30)).await;
         let LeaderRequest { operation, actor, request_id, .. } = set();
@@ -141,7 +146,8 @@ fn a_follower_redirects_or_forwards_and_answers_after_its_own_apply() {
 #[test]
 fn a_forward_that_may_have_arrived_is_unknown_and_one_that_did_not_is_tried_again() {
     let world = World::new();
-    let (leader, follower) = (world.node(1), world.node(2));
+    let leader = world.node(1);
+    let follower = world.node(2);
     follower.peers.connect(1, &leader.api);
     follower.peers.answer(1, Err(PeerError::Broken("broken".to_owned())));
     assert_eq!(write(&world, &follower, set()), (Err(WriteError::OutcomeUnknown), 0));
@@ -152,7 +158,9 @@ fn a_forward_that_may_have_arrived_is_unknown_and_one_that_did_not_is_tried_agai
     follower.peers.answer(1, Err(PeerError::Unreachable("refused".to_owned())));
     assert_eq!(write(&world, &follower, set()), (Err(WriteError::NoLeader), 1500));
 
-    let (peers, state, clock) = (follower.peers.clone(), follower.state.clone(), follower.host.clone());
+    let peers = follower.peers.clone();
+    let state = follower.state.clone();
+    let clock = follower.host.clone();
     follower.host.spawn("repair", async move {
         let LeaderRequest { operation, actor, request_id, .. } = set();
         state.apply(operation, actor, request_id);
@@ -165,7 +173,8 @@ fn a_forward_that_may_have_arrived_is_unknown_and_one_that_did_not_is_tried_agai
 #[test]
 fn the_leaders_errors_come_back_through_a_forward() {
     let world = World::new();
-    let (leader, follower) = (world.node(1), world.node(2));
+    let leader = world.node(1);
+    let follower = world.node(2);
     follower.peers.connect(1, &leader.api);
     for (from, to) in [
         (ProposeError::Overloaded, WriteError::Overloaded),
@@ -183,7 +192,8 @@ fn the_leaders_errors_come_back_through_a_forward() {
 #[test]
 fn a_forwarded_write_goes_no_further() {
     let world = World::new();
-    let (second, third) = (world.node(2), world.node(3));
+    let second = world.node(2);
+    let third = world.node(3);
     // Each of them believes that another node leads.
     second.consensus.change(|status| status.leader = Some(NodeId(3)));
     second.peers.connect(3, &third.api);
@@ -198,7 +208,10 @@ fn no_more_than_the_bound_are_held_and_a_stop_lets_them_end() {
     let world = World::new();
     let node = world.node_with(1, 2);
     node.consensus.script([Scripted::Hang, Scripted::Hang]);
-    let (a, b, c, d) = (node.api.clone(), node.api.clone(), node.api.clone(), node.api.clone());
+    let a = node.api.clone();
+    let b = node.api.clone();
+    let c = node.api.clone();
+    let d = node.api.clone();
     let held = async move { futures_util::future::join(a.write(set()), b.write(set())).await };
     let third = async move {
         let refused = c.write(set()).await;
@@ -218,24 +231,26 @@ fn no_more_than_the_bound_are_held_and_a_stop_lets_them_end() {
 fn absent_is_an_outcome_and_not_an_error() {
     let world = World::new();
     let node = world.node(1);
-    let (namespace, key) = (Namespace::parse("a").expect("a namespace"), Key::parse("k").expect("a key"));
+    let namespace = Namespace::parse("a").expect("a namespace");
+    let key = Key::parse("k").expect("a key");
     let request = LeaderRequest { operation: Op::Delete { namespace, key }.into(), ..set() };
     let api = node.api.clone();
     let applied = world.run(async move { api.write(request).await }).expect("applied");
     assert_eq!(applied.outcome, Outcome::Absent);
 }
 
-fn remove(node: u64) -> LeaderRequest<ChangeRequest> {
-    set().map(|_| ChangeRequest { change: MemberChange::Remove { node: NodeId(node) }, force: false })
+fn remove(node: u64) -> LeaderRequest<MembershipRequest> {
+    set().map(|_| MembershipRequest { change: MemberChange::Remove { node: NodeId(node) }, force: false })
 }
 
 /// The result of a membership change, and its duration in milliseconds.
 fn change(
     world: &World,
     node: &FakeNode,
-    request: LeaderRequest<ChangeRequest>,
+    request: LeaderRequest<MembershipRequest>,
 ) -> (Result<Changed, WriteError>, u128) {
-    let (api, before) = (node.api.clone(), world.elapsed());
+    let api = node.api.clone();
+    let before = world.elapsed();
     let result = world.run(async move { api.change_members(request).await });
     (result, (world.elapsed() - before).as_millis())
 }
@@ -243,7 +258,8 @@ fn change(
 #[test]
 fn a_change_of_members_goes_where_writes_go() {
     let world = World::new();
-    let (leader, follower) = (world.node(1), world.node(2));
+    let leader = world.node(1);
+    let follower = world.node(2);
     follower.peers.connect(1, &leader.api);
     let at = leader.state.applied();
     assert_eq!(change(&world, &follower, remove(3)), (Ok(Changed { at, pending: false }), 0));
@@ -269,11 +285,13 @@ fn a_change_of_members_goes_where_writes_go() {
 #[test]
 fn a_change_that_a_leader_hands_over_is_taken_to_the_next() {
     let world = World::new();
-    let (first, second) = (world.node(1), world.node(2));
+    let first = world.node(1);
+    let second = world.node(2);
     first.peers.connect(2, &second.api);
     second.consensus.change(|status| (status.leader, status.term.0) = (Some(NodeId(2)), 6));
     first.consensus.script_changes((0..10).map(|_| Err(ChangeError::NotLeader)));
-    let (consensus, clock) = (first.consensus.clone(), first.host.clone());
+    let consensus = first.consensus.clone();
+    let clock = first.host.clone();
     first.host.spawn("election", async move {
         clock.sleep(Duration::from_millis(300)).await;
         consensus.change(|status| (status.leader, status.term.0) = (Some(NodeId(2)), 6));
@@ -291,13 +309,15 @@ fn a_change_that_a_leader_hands_over_is_taken_to_the_next() {
 
 #[test]
 fn the_repeat_of_a_write_to_a_secret_is_no_mismatch_on_a_leader_without_the_keyring() {
-    let (world, master) = (World::new(), MasterKey::new([1; 32]));
+    let world = World::new();
+    let master = MasterKey::new([1; 32]);
     let main = world.node(1);
     let node = world.replica(1, GroupId(1), 100, Some(&main.state));
     let apply = |to: &FakeNode, write: Write| to.state.apply(write, set().actor, set().request_id).revision;
     let vault = node.api.vault();
     vault.set_master_keys(MasterKeys::parse(&master.line()).expect("a key"));
-    let (keys, mut sealed) = (vault.with_rng(DataKeys::new), set_with_key().operation);
+    let keys = vault.with_rng(DataKeys::new);
+    let mut sealed = set_with_key().operation;
     vault.seal_write(&keys, &mut sealed, |_| true).expect("it is small");
     let first = apply(&node, sealed);
     assert_eq!(write(&world, &node, set_with_key()).0, Err(WriteError::Overloaded));
@@ -321,7 +341,8 @@ fn a_forward_ends_with_its_leader_and_is_repeated_only_with_an_idempotency_key()
         let node = world.node(2);
         node.peers.hang(1);
         node.consensus.script(script);
-        let (consensus, host) = (node.consensus.clone(), node.host.clone());
+        let consensus = node.consensus.clone();
+        let host = node.host.clone();
         node.host.spawn("election", async move {
             host.sleep(Duration::from_millis(490)).await;
             consensus.change(|status| (status.leader, status.term) = (Some(NodeId(2)), Term(6)));

@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use confman_consensus::peer::{FrameKind, PeerError, PeerTarget};
 use confman_consensus::raft::{
-    ChangeError, ChangeRequest, Changed, Member, ProposeError, RaftRole, RaftStatus, ReadIndexError,
+    ChangeError, Changed, Member, MembershipRequest, ProposeError, RaftRole, RaftStatus, ReadIndexError,
 };
 use confman_core::base::{GroupId, Level, LogId, LogIndex, Monotonic, NodeId, StorageId, WallTime};
 use confman_core::config::{ApiKey, FollowerWrites, RequestConfig, Role};
@@ -378,7 +378,7 @@ impl Consensus for Layers {
     fn change_members(
         &self,
         _: Requester,
-        _: ChangeRequest,
+        _: MembershipRequest,
         _: Monotonic,
     ) -> BoxFuture<'static, Result<Changed, ChangeError>> {
         Box::pin(ready(Err(ChangeError::Conflict("it is a test".to_owned()))))
