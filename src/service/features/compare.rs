@@ -39,7 +39,8 @@ impl Comparisons {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<DiffAnswer, ReadError> {
-        let (query, [(one, mut from), (other, mut to)]) = (Query::Comparison(sides).encode_with(is_effective), sides);
+        let query = Query::Comparison(sides).encode_with(is_effective);
+        let [(one, mut from), (other, mut to)] = sides;
         let mut after = None;
         if let Some(cursor) = self.groups.main().open_cursor(page.cursor, &query)? {
             let Position::AfterDifference { key, from: first } = cursor.position else {
@@ -55,7 +56,8 @@ impl Comparisons {
             })
         };
         let heirs_bytes = if is_effective { heir_bytes(one) + heir_bytes(other) } else { 0 };
-        let (mut differences, mut steps) = (Vec::new(), 0);
+        let mut differences = Vec::new();
+        let mut steps = 0;
         loop {
             let later = read(other, to, &after).await?;
             let is_together =

@@ -46,7 +46,8 @@ impl Duties {
 
     /// The first resources of a kind. `None` if the store cannot be read, which Apply reports.
     pub async fn records<R: Resource>(&self, of: &ApplyHandle, limit: usize) -> Option<Vec<Record>> {
-        let (view, kind) = (of.view(), R::KIND.byte);
+        let view = of.view();
+        let kind = R::KIND.byte;
         let read = move |view: &StateView| model_view(view).resources(kind, limit).ok();
         match view.read_in_memory(read) {
             Some(found) => found,
@@ -61,7 +62,8 @@ impl Duties {
 
     async fn send(&self, to: &ApiHandle, op: Op, on_follower: OnFollower) -> Result<Applied, WriteError> {
         let request_id = RequestId::from_random(self.host.entropy.fork("duties").random());
-        let (operation, actor) = (Write::from(op), "confman".to_owned());
+        let operation = Write::from(op);
+        let actor = "confman".to_owned();
         to.write(LeaderRequest { operation, actor, request_id, on_follower, trace: None }).await
     }
 }

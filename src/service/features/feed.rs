@@ -79,7 +79,8 @@ impl Feeds {
         let followed = heir.clone().map_or_else(|| filter.clone(), |heir| following(vec![heir]));
         let ReadAnswer { applied, value: mut watcher } = self.watches.watch(from, followed, wanted).await?;
         if let Some(heir) = heir {
-            let (start, any) = (watcher.start(), wanted.only_timeout());
+            let start = watcher.start();
+            let any = wanted.only_timeout();
             let ask = || {
                 self.gateway.ask(self.groups.group_of(&heir), &any, LineageQuery { namespace: heir.clone(), at: start })
             };
@@ -153,8 +154,8 @@ impl Feed {
             match event {
                 Event::Encoded(bytes) => message.push(bytes),
                 Event::Secret(change) => {
-                    let ([before, after], (namespace, key)) =
-                        (change.entries().map(Option::<&Entry>::cloned), change.name());
+                    let [before, after] = change.entries().map(Option::<&Entry>::cloned);
+                    let (namespace, key) = change.name();
                     self.add(namespace, Difference { key: key.clone(), before, after }, message).await?;
                 }
             }
@@ -198,7 +199,9 @@ impl Feed {
             return Ok(());
         }
         let previous = self.show(before, namespace).await?;
-        let (namespace, key, revision) = (namespace.to_string(), key.to_string(), message.id.to_string());
+        let namespace = namespace.to_string();
+        let key = key.to_string();
+        let revision = message.id.to_string();
         let event = WatchEvent { action, namespace, key, revision, entry, previous };
         message.push(serde_json::to_vec(&event).expect("wire shapes are plain data with string keys").into());
         Ok(())

@@ -28,8 +28,8 @@ impl Services {
             if !self.groups.main().is_initialized() {
                 continue;
             }
-            let stalled =
-                BTreeSet::from_iter(self.groups.registry().ids().filter(|group| self.contacts.is_stalled(*group)));
+            let stalled: BTreeSet<_> =
+                self.groups.registry().ids().filter(|group| self.contacts.is_stalled(*group)).collect();
             for group in stalled.difference(&known) {
                 tracing::warn!(stale_group = group.0, "this node gets no changes: its data is stale");
             }

@@ -139,7 +139,7 @@ impl Journal {
     pub async fn debug_report(&self, main: &ApiHandle) -> DebugReport {
         let replicas = join_all(Vec::from_iter(main.all_replicas().map(describe))).await;
         let memory = self.lock();
-        let mut warnings = Vec::from_iter(memory.warnings.values().flatten().cloned());
+        let mut warnings: Vec<_> = memory.warnings.values().flatten().cloned().collect();
         warnings.sort_by(|one, other| one.time.cmp(&other.time));
         DebugReport {
             node: main.identity().node.0,

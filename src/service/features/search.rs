@@ -72,7 +72,7 @@ impl Search {
         // The page ends where the first one does that has more.
         let mut next = shares.iter().filter_map(|share| share.value.next.clone()).min();
         let name = |found: &Match| (found.namespace.clone(), found.key.clone());
-        let mut matches = Vec::from_iter(shares.into_iter().flat_map(|share| share.value.matches));
+        let mut matches: Vec<_> = shares.into_iter().flat_map(|share| share.value.matches).collect();
         matches.retain(|found| next.as_ref().is_none_or(|end| name(found) <= *end));
         matches.sort_by_cached_key(name);
         if matches.len() > page.limit {

@@ -60,9 +60,8 @@ impl Secrets {
 
     /// The keys for a new secret. The first one creates the keyring.
     pub(crate) async fn data_keys(&self, request_id: &RequestId) -> Result<Arc<DataKeys>, SubmitError> {
-        let (vault, keys) = (self.groups.main().vault(), async || {
-            self.groups.main().vault().current_keys().await.map_err(|_| WriteError::Overloaded)
-        });
+        let vault = self.groups.main().vault();
+        let keys = async || self.groups.main().vault().current_keys().await.map_err(|_| WriteError::Overloaded);
         if let Keys::Unused = keys().await? {
             self.groups.main().catch_up().await?;
         }
@@ -77,7 +76,8 @@ impl Secrets {
             if let Some(id) = Box::pin(self.key_of_others(&master.id())).await {
                 operation = creation(masters.find(&id).ok_or(SubmitError::Denied(Denial::Locked(id)))?);
             }
-            let (actor, request_id) = ("confman".to_owned(), request_id.clone());
+            let actor = "confman".to_owned();
+            let request_id = request_id.clone();
             let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
             // The write of the client was not executed.
             self.writes
@@ -113,7 +113,8 @@ impl Secrets {
     /// The keyring with the newest master key of this node, and one more data key. The caller writes it.
     pub async fn rotated_keyring(&self) -> Result<Keyring, SubmitError> {
         self.groups.main().catch_up().await?;
-        let (vault, masters) = (self.groups.main().vault(), self.groups.main().vault().master_keys());
+        let vault = self.groups.main().vault();
+        let masters = self.groups.main().vault().master_keys();
         let old = match vault.current_keys().await.map_err(|_| WriteError::Overloaded)? {
             Keys::Unused => None,
             keys => Some(opened(keys)?),
@@ -166,7 +167,8 @@ impl Secrets {
             (node, self.transport.call(node, GroupId::MAIN, ListMasterKeys, STATUS_TIMEOUT.get()).await.ok())
         };
         let members =
-            join_all(Vec::from_iter(self.groups.main().members().members.keys().copied()).into_iter().map(ask)).await;
+            join_all(self.groups.main().members().members.keys().copied().collect::<Vec<_>>().into_iter().map(ask))
+                .await;
         Ok(KeyStatus { keyring, members: members.into_iter().collect() })
     }
 }

@@ -134,7 +134,8 @@ struct Written {
 impl Written {
     /// The warnings that need no schema, and the values for the advisory schemas of descendants.
     fn read(&self, view: &StateView) -> Result<(Vec<String>, Subject), StoreError> {
-        let (mut warnings, mut subject) = (Vec::new(), Subject::default());
+        let mut warnings = Vec::new();
+        let mut subject = Subject::default();
         let has_policies = view.may_have::<Policy>();
         for (namespace, keys) in &self.keys {
             let (state, Some(mut ancestors)) = (model_view(view), view.lineage(namespace, None)?) else { continue };
@@ -173,7 +174,7 @@ impl Written {
 
     /// The prefix of a policy with stages that it does not require, above these namespaces or their descendants.
     fn optional_stages<V: View>(&self, state: &V) -> Result<Option<Namespace>, V::Error> {
-        let written = Vec::from_iter(self.keys.keys().cloned());
+        let written: Vec<_> = self.keys.keys().cloned().collect();
         let reached = depth_first(&written, |parent| Inheritance::children_of(state, parent, usize::MAX))?;
         let mut policies = Policies::above(state, &reached)?.0.into_iter();
         Ok(policies.find(|(_, (_, policy))| policy.has_stages() && !policy.requires_stages()).map(|(prefix, _)| prefix))

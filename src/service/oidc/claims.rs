@@ -28,7 +28,7 @@ pub(super) fn require(claims: &Claims, name: &str, (table, key): (&str, &str), w
         _ => return Err(TokenError::Invalid(format!("it has no valid claim {name}"))),
     };
     if texts.iter().all(|text| text != wanted) {
-        let own = Vec::from_iter(texts.iter().filter_map(Value::as_str).take(QUOTED_MAX).map(quoted)).join(" or ");
+        let own = texts.iter().filter_map(Value::as_str).take(QUOTED_MAX).map(quoted).collect::<Vec<_>>().join(" or ");
         return Err(TokenError::Invalid(format!(
             "its {key} is not {wanted}: to accept it, set {table}.{key} to {}",
             if own.is_empty() { "one that the provider sends" } else { &own }
@@ -65,7 +65,8 @@ pub(super) fn expiry(claims: &Claims, now: WallTime, leeway: Duration) -> Result
 /// The author of what the client changes. It begins with the name of the issuer, so a client that can choose its own
 /// name cannot pretend to be the principal of an API key or of another issuer.
 pub(super) fn principal(claims: &Claims, issuer: &IssuerConfig) -> Result<String, TokenError> {
-    let (claim, table) = (&issuer.oidc.principal_claim, issuer.table());
+    let claim = &issuer.oidc.principal_claim;
+    let table = issuer.table();
     let found = find(claims, claim).ok_or_else(|| {
         let of_email = if claim == "email" { " that the provider has verified" } else { "" };
         TokenError::Invalid(format!("it has no claim {claim}{of_email}: {table}.principalClaim can name another one"))
@@ -138,7 +139,9 @@ mod tests {
     }
 
     fn naming(claim: &str) -> IssuerConfig {
-        let (issuer, audience, principal_claim) = (String::new(), String::new(), claim.to_owned());
+        let issuer = String::new();
+        let audience = String::new();
+        let principal_claim = claim.to_owned();
         IssuerConfig::main(OidcConfig { issuer, audience, authority: None, principal_claim, grants: Vec::new() })
     }
 

@@ -95,7 +95,8 @@ impl SigningKeys {
             waiting: Semaphore::new(WAITING_MAX),
             lack: Arc::default(),
         });
-        let (host, inner) = (host.clone(), Arc::downgrade(&keys));
+        let host = host.clone();
+        let inner = Arc::downgrade(&keys);
         host.clone().spawn("oidc-keys", async move {
             let mut refresh_at = host.clock.now();
             while let Some(keys) = inner.upgrade().map(SigningKeys) {
@@ -122,7 +123,8 @@ impl SigningKeys {
         if is_known() || header.alg.family() == AlgorithmFamily::Hmac {
             return Ok(());
         }
-        let (asked_at, id) = (self.0.host.clock.now(), header.kid.as_ref().map(|id| sha256(&[id.as_bytes()])));
+        let asked_at = self.0.host.clock.now();
+        let id = header.kid.as_ref().map(|id| sha256(&[id.as_bytes()]));
         let _place = self.0.waiting.try_acquire().map_err(|_| TokenError::NoKeys)?;
         let mut attempts = self.fetch_again().await;
         // The check of the signature decides for a token that names no key.

@@ -166,7 +166,8 @@ impl IdentityProvider {
     /// `transport` connects to the provider. Its keys are fetched from now on.
     pub fn new(host: &Host, transport: Arc<dyn Transport>, issuer: IssuerConfig) -> IdentityProvider {
         signature::install();
-        let (keys, rules) = (SigningKeys::new(host, transport, &issuer), RwLock::new(Rules::new(&issuer)));
+        let keys = SigningKeys::new(host, transport, &issuer);
+        let rules = RwLock::new(Rules::new(&issuer));
         IdentityProvider { issuer, host: host.clone(), keys, rules, sessions: Mutex::default() }
     }
 
@@ -251,7 +252,8 @@ impl IdentityProvider {
             return Ok(session);
         }
         let claims = self.verify(token).await?;
-        let (rules, now) = (self.rules(), self.host.clock.wall());
+        let rules = self.rules();
+        let now = self.host.clock.wall();
         let expires_at = claims::expiry(&claims, now, LEEWAY)?;
         let principal = claims::principal(&claims, &self.issuer)?;
         let person = Person::new(&claims, &self.issuer.name, &rules);

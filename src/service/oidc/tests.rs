@@ -16,7 +16,8 @@ use super::{IdentityProvider, Session, TokenError, is_token};
 const NOW: u64 = 1_700_000_000;
 
 fn start() -> (FakeHost, FakeProvider, IdentityProvider) {
-    let (fake, provider) = (host(), FakeProvider::default());
+    let fake = host();
+    let provider = FakeProvider::default();
     let node = IdentityProvider::new(&fake.host, Arc::new(provider.clone()), IssuerConfig::main(config()));
     (fake, provider, node)
 }
@@ -127,7 +128,7 @@ async fn a_key_that_cannot_be_fetched_is_reported_until_the_provider_is_back() {
     let (_fake, provider, node) = start();
     let metrics = confman_core::metrics::Metrics::default();
     let node = node.reporting_to(&metrics);
-    let kinds = || Vec::from_iter(metrics.troubles().into_iter().map(|trouble| trouble.kind));
+    let kinds = || metrics.troubles().into_iter().map(|trouble| trouble.kind).collect::<Vec<_>>();
     let token = || provider.token(&claims("ann", &["ops"], NOW + 6_000));
     assert!(verify(&node, &token()).await.is_ok());
 
@@ -165,7 +166,8 @@ async fn keys_come_only_from_the_issuer_and_over_https() {
 async fn new_rules_end_sessions() {
     let (_fake, provider, node) = start();
     let token = provider.token(&claims("a", &["ops"], NOW + 600));
-    let (session, digest) = (verify(&node, &token).await.expect("a valid token"), node.digest());
+    let session = verify(&node, &token).await.expect("a valid token");
+    let digest = node.digest();
     let mut changed = config();
     changed.grants.reverse();
     node.reload(&[IssuerConfig::main(changed.clone())]);
@@ -268,7 +270,8 @@ async fn the_keys_outlast_a_restart_but_not_a_change_of_the_issuer() {
 
 #[tokio::test(start_paused = true)]
 async fn a_claim_gives_a_namespace_only_if_it_is_one_segment() {
-    let (fake, provider) = (host(), FakeProvider::default());
+    let fake = host();
+    let provider = FakeProvider::default();
     let condition = Some(("groups".to_owned(), "pods".to_owned()));
     let templates = vec![GrantTemplate { condition, roles: vec![(Role::Reader, Some("prod/{team}".to_owned()))] }];
     let issuer = IssuerConfig { name: "pods".to_owned(), templates, ..IssuerConfig::main(config()) };

@@ -33,7 +33,8 @@ impl ApiHandle {
 
     /// Reads the quotas of all replicas for the next report. If a store is slow, the last result stays.
     pub async fn measure_quotas(&self) {
-        let (host, everything) = (&self.shared.host, Arc::new(Grants::everywhere(Role::Reader)));
+        let host = &self.shared.host;
+        let everything = Arc::new(Grants::everywhere(Role::Reader));
         let deadline = host.clock.now().after(QUOTAS_WAIT.get());
         let mut highest = 0.0_f64;
         for api in Vec::from_iter(self.all_replicas()) {
@@ -50,7 +51,8 @@ impl ApiHandle {
     }
 
     fn report_health(&self, report: &mut Report<'_>) -> fmt::Result {
-        let (health, oldest) = (self.health(), self.all_replicas().map(|api| api.age().time).max());
+        let health = self.health();
+        let oldest = self.all_replicas().map(|api| api.age().time).max();
         report.gauge(
             "confman_age_seconds",
             "How long ago all replicas on this node were last sure to be current.",
@@ -146,7 +148,8 @@ impl ApiHandle {
 
     fn report_raft(&self, report: &mut Report<'_>, status: &RaftStatus) -> fmt::Result {
         let entries = |id: Option<LogId>| id.map_or(0, |id| id.index.0 + 1);
-        let (committed, applied) = (entries(status.committed), entries(self.shared.backend.state.status().applied));
+        let committed = entries(status.committed);
+        let applied = entries(self.shared.backend.state.status().applied);
         let has_leader = flag(status.leader.is_some());
         report.gauge("confman_raft_has_leader", "1 if this node knows a leader that responds.", has_leader)?;
         // An isolated leader keeps its role until it hears of another leader.

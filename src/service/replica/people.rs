@@ -38,10 +38,10 @@ impl ApiHandle {
         }
         let view = self.shared.backend.state.view();
         let people = view.api_keys().people();
-        let mut matching = Vec::from_iter(session.person().values.iter().flat_map(|value| people.grants_for(value)));
+        let mut matching: Vec<_> = session.person().values.iter().flat_map(|value| people.grants_for(value)).collect();
         matching.retain(|named| !self.has_expired(&named.grant));
         matching.sort_unstable_by_key(|named| named.set_at);
-        let mut all = Vec::from_iter(session.grants.iter().cloned());
+        let mut all: Vec<_> = session.grants.iter().cloned().collect();
         for named in matching {
             if all.len() + named.grant.grants.iter().count() > TOKEN_GRANTS_MAX {
                 rights.ignored.push(named.name.clone());

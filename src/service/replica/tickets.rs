@@ -83,8 +83,10 @@ impl ApiHandle {
             return self.shared.tickets.take(ticket.as_bytes(), now);
         }
         let address = self.shared.backend.status.borrow().members.get(&giver)?.peer.clone();
-        let (to, group) = (PeerTarget { node: giver, address }, self.shared.identity.group);
-        let (body, deadline) = (Bytes::copy_from_slice(ticket.as_bytes()), now.after(ASKED_FOR.get()));
+        let to = PeerTarget { node: giver, address };
+        let group = self.shared.identity.group;
+        let body = Bytes::copy_from_slice(ticket.as_bytes());
+        let deadline = now.after(ASKED_FOR.get());
         let call = self.shared.backend.peers.call(to, group, FrameKind::Ticket, body, deadline);
         let answer = self.shared.host.until(deadline, call).await?;
         answer.ok().filter(|holder| !holder.is_empty())

@@ -155,7 +155,8 @@ impl Vault {
     pub(crate) fn log_read(&self, principal: &str, Entry { namespace, key, revision, .. }: &Entry) {
         let index = revision.index.0.to_be_bytes();
         let names = [principal, namespace.as_str(), key.as_str()].map(str::as_bytes);
-        let (read, now) = (sha256(&[&index, names[0], &[0], names[1], &[0], names[2]]), self.host.clock.now());
+        let read = sha256(&[&index, names[0], &[0], names[1], &[0], names[2]]);
+        let now = self.host.clock.now();
         let mut inner = self.lock();
         if now.since(inner.logged_since) >= READ_LOG_INTERVAL.get() || inner.logged.len() >= READS_KEPT_MAX.get() {
             (inner.logged, inner.logged_since) = (BTreeSet::new(), now);
@@ -186,12 +187,15 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_secret_from_a_node_that_is_ahead_waits_for_its_keyring() {
-        let (fake, state, master) = (fake::host(), FakeState::new(), MasterKey::new([1; 32]));
+        let fake = fake::host();
+        let state = FakeState::new();
+        let master = MasterKey::new([1; 32]);
         let apply = |write: Write| state.apply(write, "confman".to_owned(), RequestId::default());
         let vault = Vault::new(fake.host.clone(), Arc::new(state.clone()), MasterKeys::parse(&master.line()).unwrap());
         let first = vault.with_rng(DataKeys::new);
         let rotated = vault.with_rng(|rng| first.rotated(rng));
-        let (namespace, key) = (Namespace::parse("n").unwrap(), Key::parse("k").unwrap());
+        let namespace = Namespace::parse("n").unwrap();
+        let key = Key::parse("k").unwrap();
         let mut content = Content::new("", ValueType::String);
         content.seal(vault.seal(&rotated, (&namespace, &key), "plain"));
         let values = [(namespace.clone(), key.clone(), content)];

@@ -171,7 +171,8 @@ impl Digests {
         if !values.withheld.is_empty() {
             return None;
         }
-        let by_key = BTreeMap::from_iter(values.items.iter().map(|entry| (entry.key.clone(), sha256(&[&json(entry)]))));
+        let by_key: BTreeMap<_, _> =
+            values.items.iter().map(|entry| (entry.key.clone(), sha256(&[&json(entry)]))).collect();
         if let Some(base) = base {
             values.items.retain(|entry| by_key.get(&entry.key) != base.by_key.get(&entry.key));
             values.removed = Some(base.by_key.keys().filter(|key| !by_key.contains_key(*key)).cloned().collect());
@@ -219,7 +220,7 @@ impl Weighted for Body {
 /// The part of a lineage that the entries are inherited from. A single ancestor needs no order.
 fn ancestors(values: &InstanceValues, lineage: &[Namespace]) -> Vec<String> {
     let entries = values.items.iter().chain(values.published.iter().flatten());
-    let sources = BTreeSet::from_iter(entries.filter_map(|entry| entry.from.as_ref()));
+    let sources: BTreeSet<_> = entries.filter_map(|entry| entry.from.as_ref()).collect();
     if sources.len() < 2 {
         return Vec::new();
     }

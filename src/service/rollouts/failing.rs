@@ -98,7 +98,7 @@ fn condition<'a>(
 /// The process that has failed its requests for the longest time, if at least half of those with requests fail them.
 pub(super) fn failing_requests(processes: &Processes) -> Option<&Report> {
     let serving = Vec::from_iter(processes.alive().filter(|report| report.details.requests.total() > 0));
-    let failing = Vec::from_iter(serving.iter().filter_map(|it| Some((it.course.failing_requests()?.lasted, *it))));
+    let failing: Vec<_> = serving.iter().filter_map(|it| Some((it.course.failing_requests()?.lasted, *it))).collect();
     if 2 * failing.len() < serving.len() {
         return None;
     }

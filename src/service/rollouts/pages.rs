@@ -91,7 +91,7 @@ impl Listing<'_> {
 }
 
 pub(super) fn summarize(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> ReportingInstances {
-    let principals = BTreeSet::from_iter(candidates.iter().map(|candidate| candidate.key.id.principal.clone()));
+    let principals: BTreeSet<_> = candidates.iter().map(|candidate| candidate.key.id.principal.clone()).collect();
     ReportingInstances {
         names: candidates.len() as u64,
         processes: candidates.iter().map(|candidate| candidate.processes.alive().count() as u64).sum(),
@@ -106,7 +106,8 @@ fn warnings(rollout: &RolloutView, candidates: &[Candidate<'_>]) -> Vec<String> 
     let Some(plan) = &rollout.plan else { return warnings };
     for (number, stage) in (1..).zip(&plan.stages) {
         if !stage.labels.is_empty() && !candidates.iter().any(|it| it.processes.have_labels(&stage.labels)) {
-            let labels = Vec::from_iter(stage.labels.iter().map(|(name, value)| format!("{name}={value}"))).join(",");
+            let labels =
+                stage.labels.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(",");
             warnings.push(format!("the labels {labels} of stage {number} match no instance"));
         }
     }

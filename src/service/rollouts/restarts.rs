@@ -18,7 +18,8 @@ pub(crate) struct Restarts {
 
 /// The keys of the map are those that the instances name.
 pub(super) fn by_keys(collected: &CollectedReports) -> BTreeMap<Vec<String>, Restarts> {
-    let alive = Vec::from_iter(collected.instances.iter().filter(|(_, processes)| processes.alive().next().is_some()));
+    let alive: Vec<_> =
+        collected.instances.iter().filter(|(_, processes)| processes.alive().next().is_some()).collect();
     let mut all = BTreeMap::<_, Restarts>::new();
     for instances in alive.chunk_by(|(one, _), (other, _)| one.namespace == other.namespace) {
         let keys = first_keys(instances.iter().flat_map(|(_, processes)| processes.restart_keys()));

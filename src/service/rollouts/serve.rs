@@ -164,7 +164,7 @@ fn read_overlay(view: &StateView, rolling: &RollingChanges, followed: &Followed)
         picked.filter(|id| record_of(*id).is_none_or(|record| record.retirement.is_none())).cloned().collect();
     let rollout = attempt.progress.stage.rollout;
     let sources = lineage(view, namespace, None)?.namespaces;
-    let ops = Vec::from_iter(change.draft.txn.ops().iter().filter(|op| sources.contains(op.name().0)).cloned());
+    let ops: Vec<_> = change.draft.txn.ops().iter().filter(|op| sources.contains(op.name().0)).cloned().collect();
     let ops = change.with_labels(&state, &ops)?;
     let proposal = Proposal { ops: &ops, ..proposal_of(&change, rollout, attempt.started_at) };
     let effects = read_effects(view, followed, &proposal)?;

@@ -394,7 +394,8 @@ impl Phase {
     fn revise(&mut self, round: &Round<'_>, cohorts: &Cohorts<'_>, added: CanaryRecords) -> Option<CanaryRecords> {
         let mut canaries = cohorts.values().flat_map(|cohort| &cohort.canaries);
         let has_news = |it: &Examined<'_>| {
-            let (now, logged) = (it.record, it.canary.record);
+            let now = it.record;
+            let logged = it.canary.record;
             now.since != logged.since || now.fate() != logged.fate() || now.past != logged.past
         };
         let is_urgent = !added.is_empty() || canaries.any(has_news);

@@ -40,7 +40,7 @@ pub(super) struct Succession<'a> {
 impl<'a> Succession<'a> {
     pub fn find(refill: &Refill<'a>, places: Places) -> Option<Succession<'a>> {
         let placed = Vec::from_iter(refill.canaries().filter(|examined| examined.has_place()));
-        let mut replaceable = Vec::from_iter(placed.iter().filter(|it| it.health == Health::Restarting));
+        let mut replaceable: Vec<_> = placed.iter().filter(|it| it.health == Health::Restarting).collect();
         let mut starting = starting(refill);
         // A job is told from a successor only by its end. With jobs around, a deployment must show itself first.
         let has_replaced = refill.canaries().any(|examined| has_made_way(&examined.record));
@@ -63,7 +63,7 @@ impl<'a> Succession<'a> {
             starting = returned.into_iter().take(vacant).chain(new).take(vacant + replaceable.len()).collect();
         }
         let surplus = (placed.len() + starting.len()).saturating_sub(places.count);
-        let replaced = Vec::from_iter(replaceable.iter().take(surplus).map(|examined| &examined.canary.key));
+        let replaced: Vec<_> = replaceable.iter().take(surplus).map(|examined| &examined.canary.key).collect();
         (!starting.is_empty() || !replaced.is_empty()).then_some(Succession { starting, replaced })
     }
 }

@@ -109,7 +109,7 @@ impl Tally {
             Fate::Replaced => format!("{count} replaced by new instances"),
             _ => format!("{count} {}", fate.as_str()),
         };
-        let fates = Vec::from_iter(self.fates.iter().map(describe));
+        let fates: Vec<_> = self.fates.iter().map(describe).collect();
         if fates.is_empty() { why } else { format!("{why} ({})", fates.join(", ")) }
     }
 }

@@ -45,16 +45,16 @@ impl<'a> Turnover<'a> {
         if processes.reports().nth(1).is_some() {
             let mut named = Vec::from_iter(processes.named());
             named.sort_by_key(|(_, report)| Reverse(report.started_ago()));
-            turnover.find_vanished(&Vec::from_iter(named.iter().map(|(_, report)| *report)));
+            turnover.find_vanished(&named.iter().map(|(_, report)| *report).collect::<Vec<_>>());
             turnover.find_restarted(&named);
         }
         turnover
     }
 
     fn find_vanished(&mut self, by_start: &[&'a Report]) {
-        let mut overdue = Vec::from_iter(by_start.iter().copied().filter(|report| report.is_overdue()));
+        let mut overdue: Vec<_> = by_start.iter().copied().filter(|report| report.is_overdue()).collect();
         overdue.sort_by_key(|report| Reverse(report.age));
-        let goodbyes = BTreeSet::from_iter(by_start.iter().filter(|it| it.is_goodbye()).map(|it| it.age));
+        let goodbyes: BTreeSet<_> = by_start.iter().filter(|it| it.is_goodbye()).map(|it| it.age).collect();
         for last in overdue {
             // The successor of a recycled worker may have started during the last poll of a process that died with it.
             let just_before = last.started_ago()..last.started_ago().saturating_add(HANDOVER_MAX.get());

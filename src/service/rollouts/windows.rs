@@ -147,10 +147,10 @@ impl Windows {
             recent = Sample::default();
         }
 
-        let bad = Vec::from_iter(self.closed.iter().filter(|window| window.sample.is_bad()));
+        let bad: Vec<_> = self.closed.iter().filter(|window| window.sample.is_bad()).collect();
         let sample = bad.iter().fold(Sample::default(), |sum, window| sum.plus(window.sample));
         if bad.len() == WINDOWS.get() || bad.iter().filter(|window| window.is_broad).count() >= BAD_WINDOWS_MIN.get() {
-            let mut culprits = BTreeSet::from_iter(bad.iter().flat_map(|window| window.culprits.iter().cloned()));
+            let mut culprits: BTreeSet<_> = bad.iter().flat_map(|window| window.culprits.iter().cloned()).collect();
             culprits.retain(|id| bad.iter().filter(|window| window.culprits.contains(id)).count() > 1);
             return Finding::Harmful { sample, culprits };
         }

@@ -37,7 +37,8 @@ impl Approvals {
             self.groups.main().catch_up().await?;
         }
         let Some(op) = self.voiding(&open) else { return Ok(()) };
-        let (operation, actor) = (Arc::new(Write::from(op)), "confman".to_owned());
+        let operation = Arc::new(Write::from(op));
+        let actor = "confman".to_owned();
         let request_id = RequestId::from_random(self.groups.host().entropy.fork("approvals").random());
         let request = LeaderRequest { operation, actor, request_id, on_follower: OnFollower::Forward, trace: None };
         // The publishing was not executed.
@@ -51,7 +52,8 @@ impl Approvals {
         let exists =
             |key: &ApprovingKey| view.api_keys().get(&key.name).is_some_and(|now| ApprovingKey::of(now).is(key));
         keys.retain(|key| Some(key.seen) <= view.applied() && !exists(key));
-        let (home, id) = (open.id.home.clone()?, open.id.name.clone());
+        let home = open.id.home.clone()?;
+        let id = open.id.name.clone();
         (!keys.is_empty()).then(|| Op::VoidApprovals { home, id, keys })
     }
 }

@@ -93,7 +93,8 @@ impl AuditLog {
         page: PageRequest<'_>,
         wanted: &Wanted,
     ) -> Result<(VersionVector, AuditAnswer, WallTime), ReadError> {
-        let (query, registry) = (Query::Audit { namespace: namespace.as_ref() }.encode(), self.groups.registry());
+        let query = Query::Audit { namespace: namespace.as_ref() }.encode();
+        let registry = self.groups.registry();
         let owner = namespace.as_ref().map(|namespace| registry.routes.group_of(namespace));
         let mut groups = self.groups.listed_groups("", &grants);
         groups.retain(|it| *it == GroupId::MAIN || owner.is_none_or(|owner| owner == *it));
@@ -115,7 +116,7 @@ impl AuditLog {
         let shares = self.gateway.ask_all(&groups, &wanted.only_timeout(), &request).await?;
         let revisions = VersionVector::from_iter(shares.iter().map(|share| share.revision));
         let end = shares.iter().filter_map(|share| share.end).max();
-        let mut records = Vec::from_iter(shares.into_iter().flat_map(|share| share.records));
+        let mut records: Vec<_> = shares.into_iter().flat_map(|share| share.records).collect();
         records.retain(|record| Some(place(&record.event)) >= end);
         records.sort_by_key(|record| std::cmp::Reverse(place(&record.event)));
         let found = records.len();
@@ -257,7 +258,8 @@ async fn audit_share(replica: &ApiHandle, query: AuditQuery, deadline: Monotonic
 
 pub(crate) async fn audit_values(replica: &ApiHandle, events: Vec<AuditEvent>) -> Result<Vec<AuditRecord>, ReadError> {
     let read = move |view: &StateView| {
-        let (mut records, mut bytes) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut bytes = 0;
         for event in &events {
             let record = with_values(view, event.clone())?;
             bytes += record.bytes();

@@ -80,7 +80,9 @@ impl AuditSearch {
             grants = Arc::new(self.inherited.grants_on_sources(heir, wanted).await?);
         }
         let mut all = AuditAnswer { records: Vec::new(), next_cursor: cursor.map(str::to_owned) };
-        let (mut first, mut limit, mut pages) = (None, page.limit, 0);
+        let mut first = None;
+        let mut limit = page.limit;
+        let mut pages = 0;
         while pages < PAGES_SEARCHED_MAX.get() && all.records.len() < page.limit {
             let next = PageRequest { limit, cursor: all.next_cursor.as_deref() };
             let (revisions, mut found, until) =

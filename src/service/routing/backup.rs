@@ -59,7 +59,8 @@ impl Backups {
     async fn at_one_time(&self, wanted: &Wanted) -> Result<Backup, ReadError> {
         let mut last_error = ReadError::Overloaded;
         for margin in MARGINS_MS.map(Duration::from_millis) {
-            let (splits, mut uncut) = (self.groups.splits(), self.groups_without_cut().await);
+            let splits = self.groups.splits();
+            let mut uncut = self.groups_without_cut().await;
             if last_error != ReadError::Overloaded && self.groups.main().is_disk_full() {
                 // Log time stands still on a node that cannot store entries.
                 uncut.extend(self.groups.registry().ids());
@@ -96,14 +97,15 @@ impl Backups {
     }
 
     async fn sections(&self, time: WallTime, uncut: &BTreeSet<GroupId>, wanted: &Wanted) -> Result<Backup, ReadError> {
-        let (registry, at) = (self.groups.registry(), |group| (!uncut.contains(&group)).then_some(time));
+        let registry = self.groups.registry();
+        let at = |group| (!uncut.contains(&group)).then_some(time);
         let others = registry.groups.keys().map(|&group| self.section(group, at(group), wanted));
         // All requests run to their end. A replica would keep a section that nobody has received for a long time.
         let (main, others) = join(self.groups.main().section(at(GroupId::MAIN)), join_all(others)).await;
         let others = others.into_iter().collect::<Result<_, _>>();
         let mut backup = main?.followed_by(others?);
         if !uncut.is_empty() {
-            let groups = Vec::from_iter(uncut.iter().map(GroupId::to_string)).join(", ");
+            let groups = uncut.iter().map(GroupId::to_string).collect::<Vec<_>>().join(", ");
             backup.warning = Some(format!(
                 "the groups are not at one moment, so the backup may have a write without an earlier one of another \
                  group. These groups have no majority, or a full disk: {groups}"

@@ -113,7 +113,8 @@ impl Watches {
             return Ok(Since::Compacted { oldest, current: view.applied().unwrap_or_default() });
         }
         let taken = BTreeMap::from_iter(taken_after(&view, after));
-        let (own_filter, others) = (filter.clone(), taken.clone());
+        let own_filter = filter.clone();
+        let others = taken.clone();
         let read = move || {
             let is_here = |namespace: &Namespace| !others.contains_key(&view.registry().routes.group_of(namespace));
             view.read_changed_with_parents(

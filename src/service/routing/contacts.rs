@@ -119,7 +119,8 @@ impl Contacts {
         // A replica may catch up after it was read.
         let before =
             Age::oldest(groups.iter().filter_map(|group| self.groups.local(*group)).map(|replica| replica.age()));
-        let (began, found) = (self.groups.host().clock.now(), read.await);
+        let began = self.groups.host().clock.now();
+        let found = read.await;
         let remote = groups.iter().filter(|group| **group != GroupId::MAIN);
         let answers = remote.filter_map(|group| self.with_contact(*group, |row| row.stale_answer));
         (found, Age::oldest(answers.filter(|(at, _)| *at >= began).map(|(_, age)| age).chain([before])))

@@ -180,7 +180,8 @@ impl Gateway {
             }
             let contact = self.contacts.contact(group);
             let position = hosts.iter().position(|host| Some(*host) == contact).unwrap_or_default();
-            let (node, next) = (hosts[position], hosts[(position + 1) % hosts.len()]);
+            let node = hosts[position];
+            let next = hosts[(position + 1) % hosts.len()];
             let reply = self.ask_node(node, group, request, requirements, longest).await;
             let leader = reply.as_ref().ok().and_then(|reply| reply.as_ref()?.leader);
             self.contacts.note_reply(group, leader.unwrap_or(next), leader.is_some());

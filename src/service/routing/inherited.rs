@@ -60,7 +60,7 @@ impl InheritedEvents {
                 by_group.retain(|group, _| registry.routes.groups_under(top).contains(group));
                 let mut found = BTreeSet::new();
                 for (group, events) in by_group {
-                    let ids = Vec::from_iter(events.iter().map(|event| event.id));
+                    let ids: Vec<_> = events.iter().map(|event| event.id).collect();
                     let answers = self
                         .gateway
                         .ask(group, &wanted.only_timeout(), InheritedBy { heirs: heirs.clone(), events })

@@ -85,7 +85,8 @@ impl Lists {
 
     /// The revision that last changed such a page, or a later one. `None` after a split: no single revision tells that.
     pub async fn namespaces_changed(&self, shown: &VersionVector) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
-        let (view, shown) = (self.groups.main().view()?, shown.get(GroupId::MAIN).unwrap_or_default());
+        let view = self.groups.main().view()?;
+        let shown = shown.get(GroupId::MAIN).unwrap_or_default();
         let changed = self.groups.main().look(&view, |view| Ok(view.list_changed(None)?)).await?;
         let value = view.registry().groups.is_empty().then(|| changed.unwrap_or_default().min(shown));
         Ok(ReadAnswer { applied: view.applied(), value })
@@ -151,7 +152,7 @@ impl Lists {
         let ask = || async { self.gateway.ask_all(&self.groups.listed_groups("", &grants), wanted, &request).await };
         let shares = self.groups.between_splits(ask).await?;
         let revisions = shares.iter().filter_map(|share| share.applied).collect();
-        let mut quotas = Vec::from_iter(shares.into_iter().flat_map(|share| share.value));
+        let mut quotas: Vec<_> = shares.into_iter().flat_map(|share| share.value).collect();
         quotas.sort_by(|one, other| one.prefix.cmp(&other.prefix));
         Ok((revisions, quotas))
     }
@@ -160,7 +161,7 @@ impl Lists {
 /// One page from those of all groups. It ends where the first of them does that has more.
 fn merge(pages: Vec<NamespacePage>, limit: usize) -> NamespacePage {
     let end = pages.iter().filter(|page| page.more).filter_map(|page| Some(page.namespaces.last()?.path.clone())).min();
-    let mut namespaces = Vec::from_iter(pages.into_iter().flat_map(|page| page.namespaces));
+    let mut namespaces: Vec<_> = pages.into_iter().flat_map(|page| page.namespaces).collect();
     namespaces.retain(|namespace| end.as_ref().is_none_or(|end| namespace.path <= *end));
     namespaces.sort_by(|one, other| one.path.cmp(&other.path));
     let count = fitting(namespaces.iter().map(namespace_bytes)).min(limit);

@@ -219,7 +219,7 @@ impl Locator {
             Scope::Entry(namespace, _) => vec![self.group_of(namespace)],
             Scope::Prefixes { namespaces, grants, keys } => {
                 let named = keys.iter().map(|(namespace, _)| self.group_of(namespace));
-                Vec::from_iter(BTreeSet::from_iter(named.chain(self.listed_groups(namespaces, grants))))
+                Vec::from_iter(named.chain(self.listed_groups(namespaces, grants)).collect::<BTreeSet<_>>())
             }
         }
     }

@@ -124,7 +124,7 @@ impl EntryReads {
     ) -> Result<BTreeSet<Namespace>, ReadError> {
         let read = || async {
             let mut found = BTreeSet::new();
-            for group in BTreeSet::from_iter(namespaces.iter().map(|namespace| self.groups.group_of(namespace))) {
+            for group in namespaces.iter().map(|namespace| self.groups.group_of(namespace)).collect::<BTreeSet<_>>() {
                 let request = HiddenDescendants { of: namespaces.clone(), grants: grants.clone() };
                 found.append(&mut self.gateway.ask(group, wanted, request).await?);
             }

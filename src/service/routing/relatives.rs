@@ -95,7 +95,7 @@ fn add_descendants(
     mut children_left: usize,
 ) -> Result<bool, StoreError> {
     let state = model_view(view);
-    let mut open = Vec::from_iter(affected.iter().cloned());
+    let mut open: Vec<_> = affected.iter().cloned().collect();
     while let Some(parent) = open.pop() {
         for child in Inheritance::children_of(&state, &parent, children_left + 1)? {
             if children_left == 0 {

@@ -125,7 +125,9 @@ impl ResourceQuery {
             None => {}
         }
         let mut steps = if self.is_backward() { Steps::backward(range) } else { Steps::new(range) };
-        let (mut bytes, mut skipped, mut last) = (0, 0, None);
+        let mut bytes = 0;
+        let mut skipped = 0;
+        let mut last = None;
         while !steps.is_done() {
             for (_, row) in steps.next(view.raw(), usize::MAX)? {
                 let heading = resources::decode_heading(&row).map_err(|error| error.in_store(view.store_name()))?;
@@ -200,7 +202,8 @@ impl Resources {
         if query.name.is_some() {
             // The group that has it is enough.
             let mut asked = FuturesUnordered::from_iter(groups.into_iter().map(ask));
-            let (mut versions, mut failure) = (VersionVector::default(), None);
+            let mut versions = VersionVector::default();
+            let mut failure = None;
             while let Some(share) = asked.next().await {
                 match share {
                     Ok(Versioned { applied, value: page }) if !page.found.is_empty() => {
@@ -218,7 +221,7 @@ impl Resources {
         // The page ends where the first one does that has more.
         let mut next =
             shares.iter().filter_map(|share| share.value.next.clone()).min_by(|one, other| order(one, other));
-        let mut found = Vec::from_iter(shares.into_iter().flat_map(|share| share.value.found));
+        let mut found: Vec<_> = shares.into_iter().flat_map(|share| share.value.found).collect();
         found.retain(|it| next.as_ref().is_none_or(|end| order(it.name(), end).is_le()));
         found.sort_by(|one, other| order(one.name(), other.name()));
         found.dedup_by(|one, other| one.name() == other.name());

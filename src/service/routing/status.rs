@@ -31,11 +31,15 @@ impl GroupStatus {
         let preparing = registry.split.as_ref().filter(|split| split.phase == Phase::Preparing);
         let of_main = |voter: bool| members.iter().filter(|it| it.voter == voter).map(|it| it.node).collect();
         let describe = |group: GroupId| {
-            let (state, preparing) = (registry.groups.get(&group), preparing.filter(|split| split.group == group));
+            let state = registry.groups.get(&group);
+            let preparing = preparing.filter(|split| split.group == group);
             let reporting = if state.is_some() { group } else { GroupId::MAIN };
-            let reports = BTreeMap::from_iter(members.iter().filter_map(|member| {
-                Some((member.node, member.report.as_ref().ok()?.groups.iter().find(|it| it.group == reporting)?))
-            }));
+            let reports: BTreeMap<_, _> = members
+                .iter()
+                .filter_map(|member| {
+                    Some((member.node, member.report.as_ref().ok()?.groups.iter().find(|it| it.group == reporting)?))
+                })
+                .collect();
             let leader = reports.values().filter_map(|it| Some((it.term, it.leader?))).max().map(|(_, leader)| leader);
             let works =
                 |it: &&GroupReport| it.alarm.is_none() && (leader.is_none() || (it.caught_up && it.leader.is_some()));
@@ -78,7 +82,8 @@ impl GroupStatus {
     /// Like [`ApiHandle::ready`]. After its start, a node must also have caught up in each group in which it votes:
     /// otherwise a rolling restart could stop a second voter too early. A group without a majority does not count.
     pub fn ready(&self) -> Readiness {
-        let (readiness, has_caught_up) = (self.groups.main().ready(), &self.has_caught_up);
+        let readiness = self.groups.main().ready();
+        let has_caught_up = &self.has_caught_up;
         if matches!(readiness, Readiness::Ready { .. }) && !has_caught_up.load(Ordering::Relaxed) {
             let is_stranded = |group| {
                 let replica = self.groups.replica(group);

@@ -97,7 +97,8 @@ impl Trees {
     pub async fn tree(&self, scope: &Arc<Scope>, detail: Detail, wanted: &Wanted) -> Result<Tree, ReadError> {
         self.groups
             .between_splits(|| async {
-                let (splits, groups) = (self.groups.splits(), self.groups.groups_of(scope));
+                let splits = self.groups.splits();
+                let groups = self.groups.groups_of(scope);
                 let ask = async |group: GroupId| {
                     let query = BranchQuery { scope: scope.clone(), detail };
                     // Every node has group 0, so its answer need not be encoded.
@@ -111,7 +112,9 @@ impl Trees {
                     [group] => vec![ask(group).await?],
                     _ => Box::pin(try_join_all(groups.iter().copied().map(ask))).await?,
                 };
-                let (epoch, mut all, mut positions) = (self.epoch().await?, Branch::default(), Vec::new());
+                let epoch = self.epoch().await?;
+                let mut all = Branch::default();
+                let mut positions = Vec::new();
                 let mut version = Vec::with_capacity(8 * (2 + 2 * groups.len()));
                 version.extend([epoch, splits as u64].map(u64::to_le_bytes).as_flattened());
                 let mut entry_indexes = Vec::new();
@@ -148,7 +151,8 @@ impl Trees {
         (deadline, is_linearizable): (Monotonic, bool),
         may_go_on: &(dyn Fn() -> bool + Sync),
     ) -> Result<Arc<Tree>, ReadError> {
-        let (host, mut wait) = (self.groups.host(), self.join_wait(scope, &mut seen, is_linearizable));
+        let host = self.groups.host();
+        let mut wait = self.join_wait(scope, &mut seen, is_linearizable);
         loop {
             if let Some(ended) = host.until(host.clock.now().after(ROUND.get()).min(deadline), wait.changed()).await {
                 let (tree, is_stopping) = ended.ok().and(wait.borrow().clone()).unwrap_or(Err(ReadError::Stopping))?;

@@ -152,7 +152,9 @@ impl Violations {
     async fn run_checks(&self, checks: Vec<Check>, wanted: &Wanted) -> Result<(Vec<Violation>, bool), ReadError> {
         let mut all = Vec::new();
         for check in checks {
-            let (before, mut from, mut group) = (all.len(), Some(Bytes::new()), GroupId::MAIN);
+            let before = all.len();
+            let mut from = Some(Bytes::new());
+            let mut group = GroupId::MAIN;
             let mut wanted = wanted.newest();
             while all.len() < VIOLATIONS_MAX.get() {
                 // After a split, the check begins again.
@@ -178,7 +180,8 @@ type Entries = (Vec<(Namespace, Key, Content)>, Option<Bytes>);
 
 impl Check {
     fn entries_from(&self, view: &StateView, from: Bytes) -> Result<Entries, StoreError> {
-        let (mut values, mut bytes) = (Vec::new(), 0);
+        let mut values = Vec::new();
+        let mut bytes = 0;
         let ranges = match &self.ancestor {
             Some(ancestor) => vec![config::range(view.group(), ancestor, "", None)],
             None => config::ranges_with_below(view.group(), &self.prefix).into(),
@@ -208,7 +211,8 @@ impl Check {
 async fn lacking(replica: &ApiHandle, prefix: Namespace, keys: BTreeSet<Key>) -> Result<Vec<Violation>, ReadError> {
     let view = replica.view()?;
     let read = move || {
-        let (mut existing, mut all) = (Vec::new(), Vec::new());
+        let mut existing = Vec::new();
+        let mut all = Vec::new();
         for namespace in view.namespaces_within(&prefix)? {
             existing.extend(view.namespace(&namespace)?.map(|_| namespace));
         }
@@ -281,7 +285,7 @@ impl Rpc for CheckEntries {
         let keys = keys.ok_or(ReadError::Overloaded)??;
         let run = move || {
             let schemas = [(check.prefix, compile(&check.schemas))];
-            Vec::from_iter(values.iter().flat_map(|one| violations(&schemas, one, &keys, &mut Budget::of_write())))
+            values.iter().flat_map(|one| violations(&schemas, one, &keys, &mut Budget::of_write())).collect::<Vec<_>>()
         };
         let found = host.offload(Work::Compute, run).await;
         Ok(Encoded::new(&ViolationPage { found, next }))

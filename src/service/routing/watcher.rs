@@ -71,7 +71,8 @@ impl Watches {
     ) -> Result<ReadAnswer<GroupWatcher>, ReadError> {
         let began = self.groups.host().clock.now();
         self.groups.learn(&from, wanted.timeout).await?;
-        let (registry, in_main) = (self.groups.registry(), from.get(GroupId::MAIN));
+        let registry = self.groups.registry();
+        let in_main = from.get(GroupId::MAIN);
         let mut watch = GroupWatcher {
             watches: self.clone(),
             filter: filter.clone(),
@@ -80,7 +81,7 @@ impl Watches {
             from,
             next_check: self.groups.host().clock.now().after(CHECK_INTERVAL.get()),
         };
-        for group in Vec::from_iter(registry.ids().filter(|group| watch.concerns(*group))) {
+        for group in registry.ids().filter(|group| watch.concerns(*group)).collect::<Vec<_>>() {
             let inherited = in_main.filter(|position| registry.is_in_history(group, *position));
             let named = watch.from.get(group).map(|position| registry.resolve(position));
             let is_further = group != GroupId::MAIN && filter.namespace.is_none();

@@ -165,7 +165,8 @@ impl Writes {
     /// Gives the next writes through this node a later log time than all that a session has seen. Returns false if the
     /// session's time is too far ahead to be true.
     pub async fn order_after(&self, session: &SessionToken) -> Result<bool, WriteError> {
-        let (heard, clock) = (self.groups.heard(), &self.groups.host().clock);
+        let heard = self.groups.heard();
+        let clock = &self.groups.host().clock;
         if session.time == WallTime(0) {
             return Ok(true);
         }
@@ -180,7 +181,8 @@ impl Writes {
         if session.time > known() {
             // The clock of a leader may be ahead. Its response has its log time.
             self.groups.main().catch_up().await?;
-            let (registry, newest) = (self.groups.registry(), Wanted { linearizable: true, ..Wanted::default() });
+            let registry = self.groups.registry();
+            let newest = Wanted { linearizable: true, ..Wanted::default() };
             let seen = registry.ids().filter(|group| session.versions.get(*group).is_some());
             let heads = join_all(seen.map(|group| self.gateway.head(group, &newest))).await;
             if session.time > known() && heads.iter().any(Result::is_err) {

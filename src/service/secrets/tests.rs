@@ -7,12 +7,13 @@ fn name(namespace: &str, key: &str) -> (Namespace, Key) {
 }
 
 fn file(keys: &[u8]) -> MasterKeys {
-    MasterKeys::parse(&String::from_iter(keys.iter().map(|byte| MasterKey::new([*byte; 32]).line()))).unwrap()
+    MasterKeys::parse(&keys.iter().map(|byte| MasterKey::new([*byte; 32]).line()).collect::<String>()).unwrap()
 }
 
 #[test]
 fn a_value_opens_only_unaltered_and_in_its_own_entry() {
-    let (keys, (namespace, key)) = (DataKeys::new(&mut Rng::seed_from_u64(1)), name("a/b", "c"));
+    let keys = DataKeys::new(&mut Rng::seed_from_u64(1));
+    let (namespace, key) = name("a/b", "c");
     let sealed = keys.seal((&namespace, &key), "hunter2", [1; 32]);
     assert_eq!(keys.open((&namespace, &key), &sealed).as_deref(), Ok("hunter2"));
     assert_ne!(keys.seal((&namespace, &key), "hunter2", [2; 32]), sealed);
@@ -30,7 +31,8 @@ fn a_value_opens_only_unaltered_and_in_its_own_entry() {
 
 #[test]
 fn after_a_rotation_the_new_master_key_alone_opens_old_values() {
-    let (mut rng, (namespace, key)) = (Rng::seed_from_u64(1), name("a", "k"));
+    let mut rng = Rng::seed_from_u64(1);
+    let (namespace, key) = name("a", "k");
     let old = DataKeys::new(&mut rng);
     let keyring = old.rotated(&mut rng).wrap(file(&[1, 2]).newest().unwrap(), &mut rng);
     assert!(DataKeys::unwrap(&keyring, &file(&[1])).is_none());
@@ -44,7 +46,8 @@ fn after_a_rotation_the_new_master_key_alone_opens_old_values() {
 /// The value was encrypted with Python's `cryptography`.
 #[test]
 fn the_stored_form_does_not_change() {
-    let (keys, (namespace, key)) = (DataKeys { fingerprints: [0; 32], data: vec![[3; 32]] }, name("a", "k"));
+    let keys = DataKeys { fingerprints: [0; 32], data: vec![[3; 32]] };
+    let (namespace, key) = name("a", "k");
     assert_eq!(
         keys.seal((&namespace, &key), "v", [1; 32]),
         "AQAAAAABAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAc2IHN2hNLQ97bjqu6nmuc0h"

@@ -110,7 +110,8 @@ impl FakeState {
     }
 
     pub fn apply(&self, write: impl Into<Write>, actor: String, request_id: RequestId) -> Applied {
-        let (mut inner, write) = (self.lock(), write.into());
+        let mut inner = self.lock();
+        let write = write.into();
         let stamp = WallTime(inner.summary.log_time.0 + u64::from(write.op == Op::Tick));
         inner.summary.cursor_key.get_or_insert(CursorKey([9; 32]));
         inner.next(ApplyPayload::Command(Arc::new(Command { stamp, actor, request_id, write })))
@@ -150,7 +151,8 @@ impl State for FakeState {
     fn status(&self) -> ApplyStatus {
         let inner = self.lock();
         let Summary { applied, log_time, audit_head, audit_events, .. } = inner.summary;
-        let (state_hash, alarm) = (inner.state_hash, inner.alarm.clone());
+        let state_hash = inner.state_hash;
+        let alarm = inner.alarm.clone();
         ApplyStatus { applied, state_hash, log_time, audit_head, audit_events, alarm }
     }
 

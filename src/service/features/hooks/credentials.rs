@@ -109,7 +109,8 @@ impl HookCredentials {
                 hex::FromHex::from_hex(digits).map(HookSecret).map_err(|_| "the secret is damaged".to_owned())
             }
         });
-        let (url, secret) = (keys.hook_url(record)?, secrets.next().expect("a hook has a secret")?);
+        let url = keys.hook_url(record)?;
+        let secret = secrets.next().expect("a hook has a secret")?;
         let old_secret =
             secrets.flatten().next().filter(|_| hook.overlap_until > Some(self.groups.host().clock.wall()));
         Ok(OpenHook { hook: Hook { url, secret, ..hook }, old_secret })

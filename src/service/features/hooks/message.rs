@@ -65,7 +65,8 @@ pub async fn send_message(
     hook: Result<OpenHook, String>,
     message: Message,
 ) -> (Attempt, Option<Duration>) {
-    let (at, revision) = (host.clock.wall(), message.revision);
+    let at = host.clock.wall();
+    let revision = message.revision;
     let invalid = || "the URL is invalid".to_owned();
     let request = host.compute(message.bytes(), move || request(&hook?, message, at).ok_or_else(invalid)).await;
     let response = match (receivers, request) {
@@ -125,14 +126,15 @@ fn request(OpenHook { hook, old_secret }: &OpenHook, message: Message, now: Wall
         (Some(first), Some((number, count))) => format!("{} {} {number} {count}", first.id, events.len()),
     };
     let id = format!("msg_{}", hex::encode(&sha256(&[&hook.nonce.to_be_bytes(), subject.as_bytes()])[..16]));
-    let (body, seconds) = (body.to_string(), now.0 / 1000);
+    let body = body.to_string();
+    let seconds = now.0 / 1000;
     let sign = |secret: &HookSecret| {
         let mut mac = Hmac::<Sha256>::new_from_slice(&secret.0).expect("HMAC takes a key of any length");
         mac.update(format!("{id}.{seconds}.").as_bytes());
         mac.update(body.as_bytes());
         format!("v1,{}", STANDARD.encode(mac.finalize().into_bytes()))
     };
-    let signature = Vec::from_iter([&hook.secret].into_iter().chain(old_secret).map(sign)).join(" ");
+    let signature = [&hook.secret].into_iter().chain(old_secret).map(sign).collect::<Vec<_>>().join(" ");
     let request = Request::post(&hook.url.0).header(CONTENT_TYPE, "application/json").header(CONNECTION, "close");
     let request = request.header("webhook-id", id).header("webhook-timestamp", seconds);
     request.header("webhook-signature", signature).body(body.into()).ok()

@@ -80,7 +80,7 @@ impl NewEvents {
     }
 
     pub fn select(&self, is_wanted: impl Fn(&AuditEvent) -> bool) -> Vec<Vec<AuditEvent>> {
-        let events = Vec::from_iter(self.events.iter().filter(|event| is_wanted(event)).cloned());
+        let events: Vec<_> = self.events.iter().filter(|event| is_wanted(event)).cloned().collect();
         events.chunk_by(|one, next| one.id.revision == next.id.revision).map(<[_]>::to_vec).collect()
     }
 }
@@ -110,9 +110,9 @@ fn new_events(view: &StateView, position: LogId, count: usize) -> Result<NewEven
     events.retain(|event| event.id.revision.group() == view.group());
     // A new namespace has had no parents before, so it has left none.
     let moved = events.iter().filter(|event| event.is_of_parents() && event.old_digest.is_some());
-    let moved = BTreeSet::from_iter(moved.filter_map(|event| event.namespace.as_ref()));
+    let moved: BTreeSet<_> = moved.filter_map(|event| event.namespace.as_ref()).collect();
     let mut parents = BTreeSet::new();
-    for namespace in BTreeSet::from_iter(events.iter().filter_map(|event| event.namespace.as_ref())) {
+    for namespace in events.iter().filter_map(|event| event.namespace.as_ref()).collect::<BTreeSet<_>>() {
         let may_have_lost_child = !is_all || moved.iter().any(|other| *other != namespace);
         if may_have_lost_child
             || !view.owns(namespace)
@@ -245,7 +245,7 @@ impl Hooks {
     pub async fn heads(&self) -> Result<BTreeMap<GroupId, LogId>, ReadError> {
         let newest = Wanted { linearizable: true, ..Wanted::default() };
         let main = self.gateway.head(GroupId::MAIN, &newest).await?;
-        let others = BTreeSet::from_iter(self.groups.registry().groups.keys().copied());
+        let others: BTreeSet<_> = self.groups.registry().groups.keys().copied().collect();
         let heads = try_join_all(others.iter().map(|group| self.gateway.head(*group, &newest))).await?;
         Ok(others.into_iter().zip(heads).chain([(GroupId::MAIN, main)]).collect())
     }
@@ -300,7 +300,9 @@ impl Hooks {
         replica: &ApiHandle,
         events: &[AuditEvent],
     ) -> Result<(Vec<AuditRecord>, bool), ReadError> {
-        let (mut records, mut is_trimmed, any) = (self.with_values(replica, events).await?, false, Wanted::default());
+        let mut records = self.with_values(replica, events).await?;
+        let mut is_trimmed = false;
+        let any = Wanted::default();
         for AuditRecord { event, old_value, new_value } in &mut records {
             let Some(name) = event.namespace.as_ref().zip(event.key.as_ref()).filter(|_| event.is_inheritable()) else {
                 continue;

@@ -22,7 +22,7 @@ pub(super) fn text(events: &[AuditEvent], console_page: Option<&str>) -> String 
         let named = &events[..count];
         let links = console_page.map(|page| links(named, page)).unwrap_or_default();
         let room = SLACK_BYTES_MAX.get().saturating_sub(links.len());
-        let mut text = Vec::from_iter(named.iter().map(line)).join("\n");
+        let mut text = named.iter().map(line).collect::<Vec<_>>().join("\n");
         if text.len() >= room && count > 1 {
             count -= 1;
             continue;
@@ -46,8 +46,8 @@ fn line(event: &AuditEvent) -> String {
 
 /// Slack makes a link of a bare URL, so the message needs no markup. The text of a user never has a line of its own.
 fn links(events: &[AuditEvent], console_page: &str) -> String {
-    let ids = BTreeSet::from_iter(events.iter().filter_map(|event| event.change.as_deref()));
-    String::from_iter(ids.iter().map(|id| format!("\n{console_page}#/changes?id={id}")))
+    let ids: BTreeSet<_> = events.iter().filter_map(|event| event.change.as_deref()).collect();
+    ids.iter().map(|id| format!("\n{console_page}#/changes?id={id}")).collect::<String>()
 }
 
 /// The text of a user on one line, in which Slack finds no mention and no link markup.

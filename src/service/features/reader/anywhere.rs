@@ -271,8 +271,9 @@ impl Reader<'_> {
         &self,
         namespaces: &BTreeSet<Namespace>,
     ) -> Result<BTreeMap<Namespace, Protection>, Refusal> {
-        let (mut own, all) = (BTreeMap::new(), Arc::new(Grants::everywhere(Role::Reader)));
-        for prefix in BTreeSet::from_iter(namespaces.iter().flat_map(Namespace::with_parents)) {
+        let mut own = BTreeMap::new();
+        let all = Arc::new(Grants::everywhere(Role::Reader));
+        for prefix in namespaces.iter().flat_map(Namespace::with_parents).collect::<BTreeSet<_>>() {
             let query = ResourceQuery::one::<Policy>(all.clone(), prefix.as_str());
             if let Some(Found::Record(policy)) =
                 self.confirmed(self.services.resources.resources(&query, &self.wanted).await)?.1.found.pop()

@@ -98,7 +98,7 @@ impl ExplainFailures {
     /// `None` if the history no longer has the state before the revisions.
     fn advice(&self, states: &States, visits: &[&Visit]) -> Result<Option<Advice>, StoreError> {
         let view = &states.own;
-        let revisions = Vec::from_iter(visits.iter().map(|visit| visit.place.revision));
+        let revisions: Vec<_> = visits.iter().map(|visit| visit.place.revision).collect();
         if view.floor().is_some_and(|floor| revisions.iter().any(|revision| revision.index <= floor.index)) {
             return Ok(None);
         }

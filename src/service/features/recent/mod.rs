@@ -151,7 +151,7 @@ impl Recent {
 
         let revisions = VersionVector::from_iter(shares.iter().filter_map(|share| share.applied));
         let merged = page::merge(shares, query.limit);
-        let read = Vec::from_iter(revisions.iter());
+        let read: Vec<_> = revisions.iter().collect();
         let next = merged.end.map(|Place { time, revision }| Position::BeforeRevision { time, revision, read });
         let next_cursor =
             Cursor::of_next_page(&self.groups.main().view()?, revisions.get(GroupId::MAIN), next, signed)?;

@@ -106,7 +106,7 @@ pub(super) fn merge(shares: Vec<RecentShare>, limit: usize) -> Merged {
         }
         by_place.insert(row.place, row);
     }
-    let rows = Vec::from_iter(by_place.into_values().rev());
+    let rows: Vec<_> = by_place.into_values().rev().collect();
     let mut items = Vec::new();
     let mut newer = None;
     for row in rows.iter().take(limit) {

@@ -9,7 +9,7 @@ use crate::rollouts::{Failure, FailureKind, Restarts};
 
 /// `all` are the failures that the explanation was asked for.
 pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
-    let failures = Vec::from_iter(explanation.failures.iter().map(|n| &all[*n]));
+    let failures: Vec<_> = explanation.failures.iter().map(|n| &all[*n]).collect();
     let sum = |of: fn(&Failure) -> u64| failures.iter().map(|failure| of(failure)).sum::<u64>();
     let Failure { evidence, details, .. } = failures[0];
     let failing = sum(|failure| failure.failing);
@@ -27,9 +27,9 @@ pub(super) fn show(explanation: Explanation, all: &[Failure]) -> RecentProblem {
     let mut parts = vec![format!("{failing} of {instances} {noun}{place} {verb}")];
     parts.extend_from_slice(details);
 
-    let mut others = Vec::from_iter(failures[1..].iter().map(|it| it.evidence.followed.namespace.to_string()));
+    let mut others: Vec<_> = failures[1..].iter().map(|it| it.evidence.followed.namespace.to_string()).collect();
     others.sort_unstable();
-    let writes = Vec::from_iter(explanation.writes.into_iter().map(|row| Row::from(row).show(None)));
+    let writes: Vec<_> = explanation.writes.into_iter().map(|row| Row::from(row).show(None)).collect();
     RecentProblem {
         kind: kind.to_owned(),
         namespace: evidence.followed.namespace.to_string(),

@@ -30,7 +30,7 @@ impl<'a> Scope<'a> {
         for top in grants.iter().filter_map(|grant| grant.prefix.as_ref()) {
             parents.extend(view.parents_ever_within(top)?);
         }
-        let namespaces = Vec::from_iter(parents.keys().cloned());
+        let namespaces: Vec<_> = parents.keys().cloned().collect();
         let count = grants.iter().all(|grant| grant.prefix.is_some()).then_some(namespaces.len());
         let heirs = view.heirs_by_ancestor(&namespaces, parents)?;
         Ok(Scope { view, selected: Selected::Within(grants), heirs, count })
@@ -89,7 +89,7 @@ impl<'a> Scope<'a> {
     /// For each namespace that can have visible events, the index of its last event in a log before an index.
     pub fn last_events(&self, log: &StateView, before: LogIndex) -> Result<BTreeMap<Namespace, LogIndex>, StoreError> {
         let mut found = BTreeMap::new();
-        let mut unknown = Vec::from_iter(self.heirs.keys().cloned());
+        let mut unknown: Vec<_> = self.heirs.keys().cloned().collect();
         match self.selected {
             Selected::Only(namespace) => unknown.push(namespace.clone()),
             Selected::Within(grants) => {

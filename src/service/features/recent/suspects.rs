@@ -117,9 +117,9 @@ impl Suspects {
             }
         }
         // A later write to one of the entries must go too. That is right only if it has written nothing else.
-        let own = Vec::from_iter(parts.iter().flat_map(|part| &part.events));
+        let own: Vec<_> = parts.iter().flat_map(|part| &part.events).collect();
         let has_changed = |event: &&&AuditEvent| self.current_digest(event) != event.new_digest;
-        let changed = Vec::from_iter(own.iter().filter(has_changed).copied());
+        let changed: Vec<_> = own.iter().filter(has_changed).copied().collect();
         let is_part = |visit: &Visit| parts.iter().any(|part| part.place == visit.place);
         let touches = |visit: &&Visit| !is_part(visit) && visit.events.iter().any(|event| has_entry(&changed, event));
         let mut all = Vec::from_iter(newer.filter(touches));

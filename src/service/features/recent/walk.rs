@@ -172,7 +172,7 @@ impl<'a> UnreadLog<'a> {
         }
         let Some(newest) = self.ahead.front().map(|event| event.id.revision) else { return Ok(Vec::new()) };
         let count = self.ahead.partition_point(|event| event.id.revision == newest);
-        let mut events = Vec::from_iter(self.ahead.drain(..count));
+        let mut events: Vec<_> = self.ahead.drain(..count).collect();
         if let Some(oldest) = events.last().map(|event| event.id).filter(|oldest| oldest.n > 0) {
             events.extend(self.view.audit_before(None, Some(oldest), oldest.n as usize)?);
         }

@@ -84,7 +84,7 @@ impl Reached<'_> {
     ) -> Result<Option<Flaw>, StoreError> {
         let namespace = &self.lineage.namespaces[0];
         let created_at = self.view.namespace(namespace)?.map(|state| state.created_at);
-        let returning = BTreeSet::from_iter(changed.values().flatten().copied());
+        let returning: BTreeSet<_> = changed.values().flatten().copied().collect();
         for (revision, keys) in changed {
             let Some(revision) = revision else { continue };
             let Some(then) = self.view.lineage(namespace, Some(LogIndex(revision.index.0 - 1)))? else {

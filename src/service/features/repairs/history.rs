@@ -59,7 +59,7 @@ impl<'a> WayBack<'a> {
         for op in ops {
             all.add(view, op)?;
         }
-        for revision in BTreeSet::from_iter(all.steps.values().filter_map(|step| step.takes_back)) {
+        for revision in all.steps.values().filter_map(|step| step.takes_back).collect::<BTreeSet<_>>() {
             let writes = states.writes_of(revision)?;
             let Some(first) = writes.first() else {
                 all.flaw.get_or_insert(Flaw::NoHistory);

@@ -44,7 +44,7 @@ pub(super) fn that_differ(members: &[MemberView]) -> Option<Alarm> {
 /// A warning if log time is far ahead of the clocks of a majority of the voters. No node is to blame for that any more.
 pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Option<Warning> {
     let voters = members.iter().filter(|member| member.voter);
-    let mut clocks = Vec::from_iter(voters.clone().filter_map(|voter| Some(voter.report.as_ref().ok()?.clock)));
+    let mut clocks: Vec<_> = voters.clone().filter_map(|voter| Some(voter.report.as_ref().ok()?.clock)).collect();
     clocks.sort_unstable();
     let most = *clocks.get(voters.count() / 2)?;
     if log_time <= most.after(OFF_MAX.get()) {
@@ -61,17 +61,17 @@ pub(super) fn behind_log_time(members: &[MemberView], log_time: WallTime) -> Opt
 /// A warning if log time waits for a slow clock. Call it if too few clocks are known to outvote that one.
 pub(super) fn that_stop_log_time(members: &[MemberView], log_time: WallTime) -> Option<Warning> {
     let voters = members.iter().filter(|member| member.voter);
-    let clocks = Vec::from_iter(voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))));
+    let clocks: Vec<_> = voters.filter_map(|it| Some((it.node.0, it.report.as_ref().ok()?.clock))).collect();
     let (ahead, latest) = clocks.iter().copied().max_by_key(|(_, clock)| *clock)?;
     let earlier_than =
-        |time| Vec::from_iter(clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0));
+        |time| clocks.iter().filter(|it| it.1.after(OFF_MAX.get()) < time).map(|it| it.0).collect::<Vec<_>>();
     // A leader may know more clocks than this node.
     if log_time.after(RUNS_WITHIN.get()) > latest || earlier_than(latest).is_empty() {
         return None;
     }
     // Otherwise the other clock may be the wrong one.
     let certainly_slow = earlier_than(log_time);
-    let names = Vec::from_iter(earlier_than(latest).iter().map(|node| format!("node {node}"))).join(" and ");
+    let names = earlier_than(latest).iter().map(|node| format!("node {node}")).collect::<Vec<_>>().join(" and ");
     let cause = if certainly_slow.is_empty() {
         format!("log time goes by the clock of {names}, which is much earlier than that of node {ahead}")
     } else {
@@ -127,7 +127,8 @@ mod tests {
 
     #[test]
     fn a_clock_is_blamed_for_log_time_only_if_it_is_earlier() {
-        let (now, slow) = (Some(NOW), Some(NOW - YEAR));
+        let now = Some(NOW);
+        let slow = Some(NOW - YEAR);
         let blamed = |clocks: &[Option<u64>], log_time| {
             that_stop_log_time(&members(clocks), WallTime(log_time)).map(|warning| warning.nodes)
         };

@@ -57,12 +57,14 @@ impl Health {
 impl ApiHandle {
     /// The extra time that a frame to a node may need now. Zero unless a transfer fills the link.
     pub(super) fn congestion(&self, node: NodeId) -> Duration {
-        let (last, now) = (self.shared.backend.peers.last_transfer(node), self.shared.host.clock.now());
+        let last = self.shared.backend.peers.last_transfer(node);
+        let now = self.shared.host.clock.now();
         last.filter(|at| now.since(*at) < FULL_LINK_DELAY.get()).map_or(Duration::ZERO, |_| FULL_LINK_DELAY.get())
     }
 
     pub(crate) fn health(&self) -> Health {
-        let (replicas, own) = (Vec::from_iter(self.all_replicas()), self.identity().node);
+        let replicas = Vec::from_iter(self.all_replicas());
+        let own = self.identity().node;
         let limit = self.shared.backend.consensus.config().map_or(Duration::MAX, RaftConfig::round_trip_max);
         // No timeout depends on the distance of a learner.
         let votes_with = |node| replicas.iter().map(ApiHandle::members).any(|it| it.is_voter(own) && it.is_voter(node));
@@ -96,7 +98,7 @@ impl ApiHandle {
     ) -> Vec<Warning> {
         let mut warnings = Vec::from_iter(self.log_time_ahead(members));
         for (node, health) in health {
-            let mut reported = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(*node, trouble)));
+            let mut reported: Vec<_> = health.troubles.iter().map(|trouble| of_trouble(*node, trouble)).collect();
             // Both ends report a link, and a node may have been removed since.
             reported.retain(|new| !warnings.iter().any(|known| known.kind == new.kind && known.nodes == new.nodes));
             reported.retain(|new| new.nodes.iter().all(|node| members.iter().any(|member| member.node.0 == *node)));
@@ -115,7 +117,7 @@ impl ApiHandle {
         let mut health = self.health();
         // It has a metric of its own, and this node has not caused it.
         health.troubles.retain(|trouble| trouble.kind != AlarmName::ChangeOverdue);
-        let mut warnings = Vec::from_iter(health.troubles.iter().map(|trouble| of_trouble(node, trouble)));
+        let mut warnings: Vec<_> = health.troubles.iter().map(|trouble| of_trouble(node, trouble)).collect();
         warnings.extend(self.slow_link(&[(node, health)].into()));
         warnings.extend(self.shared.log_time_ahead.lock().expect("no holder of this lock can panic").clone());
         warnings
@@ -215,7 +217,7 @@ fn slow_link(config: &RaftConfig, health: &BTreeMap<NodeId, Health>) -> Option<W
         format_duration(advice.election_timeout_min),
         format_duration(advice.election_timeout_max)
     );
-    let nodes = Vec::from_iter(BTreeSet::from_iter(links.into_keys().flatten()));
+    let nodes = Vec::from_iter(links.into_keys().flatten().collect::<BTreeSet<_>>());
     Some(Warning::new(AlarmName::SlowLink, nodes, detail))
 }
 

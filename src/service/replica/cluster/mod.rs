@@ -321,7 +321,8 @@ impl ApiHandle {
     }
 
     async fn ask_members_and_health(&self) -> (Vec<MemberView>, BTreeMap<NodeId, Health>) {
-        let (status, round_trips) = (&self.members(), &self.shared.backend.peers.round_trips());
+        let status = &self.members();
+        let round_trips = &self.shared.backend.peers.round_trips();
         let reports = status.members.iter().map(|(&node, member)| async move {
             let wait = REPORT_WAIT.get() + round_trips.get(&node).copied().unwrap_or_default() + self.congestion(node);
             let (report, health) = match self.report_of(node, member, wait).await {
@@ -340,7 +341,8 @@ impl ApiHandle {
         let deadline = self.shared.host.clock.now().after(wait);
         // Version 0.6.0 sends its whole report only in response to this body.
         let question = Bytes::from(postcard::to_vec(&(Level::NEWEST, true, true)).expect("numbers always encode"));
-        let (to, group) = (PeerTarget { node, address: member.peer.clone() }, self.shared.identity.group);
+        let to = PeerTarget { node, address: member.peer.clone() };
+        let group = self.shared.identity.group;
         let call = self.shared.backend.peers.call(to, group, FrameKind::Status, question, deadline);
         match self.shared.host.until(deadline, call).await {
             Some(Ok(answer)) => {

@@ -88,7 +88,7 @@ pub(super) fn overdue_trouble(overdue: &BTreeMap<String, Obstacle>) -> Option<Tr
 
 /// The first ids as text. `None` if there are none.
 pub(super) fn named(ids: &BTreeSet<String>) -> Option<String> {
-    let mut first = Vec::from_iter(ids.iter().take(IDS_NAMED_MAX.get()).map(String::as_str));
+    let mut first: Vec<_> = ids.iter().take(IDS_NAMED_MAX.get()).map(String::as_str).collect();
     if first.len() < ids.len() {
         first.push("...");
     }

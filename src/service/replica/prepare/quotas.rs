@@ -17,7 +17,8 @@ pub(crate) async fn count_ahead(
     prefix: &Namespace,
     deadline: Monotonic,
 ) -> Option<Counted> {
-    let (upto, prefix) = (view.applied()?.index, prefix.clone());
+    let upto = view.applied()?.index;
+    let prefix = prefix.clone();
     let count = host.offload(Work::Read, move || {
         let state = model_view(&view);
         if state.quota(&prefix).ok()?.is_some() { None } else { state.usage(&prefix).ok() }

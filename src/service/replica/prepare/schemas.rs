@@ -193,7 +193,7 @@ async fn check_unseen(
         Ok::<_, StoreError>((checks.unseen(&model_view(&view), checked, CHANGES_SINCE_CHECK_MAX.get())?, checks))
     };
     let (Some(unseen), checks) = host.offload(Work::Read, read).await? else { return Ok(None) };
-    let values = Vec::from_iter(unseen.into_iter().map(|entry| (entry.namespace, entry.key, entry.content)));
+    let values: Vec<_> = unseen.into_iter().map(|entry| (entry.namespace, entry.key, entry.content)).collect();
     let keys = vault.keys_for(&values).await?;
     let check = move || {
         checks.schemas.iter().filter(|_| !values.is_empty()).find_map(|(prefix, schemas)| {
@@ -223,10 +223,11 @@ pub(in crate::replica) async fn read_for<T: Send + 'static>(
 
 /// What the check of a write is about, for apply and for the leader.
 fn subject(view: &StateView, write: &Write) -> Result<(Checked, Subject), StoreError> {
-    let (view, mut subject) = (model_view(view), Subject::default());
+    let view = model_view(view);
+    let mut subject = Subject::default();
     let NewValues { values, source } = NewValues::of(&view, &write.op)?;
-    let names = Vec::from_iter(values.iter().map(|(namespace, key, _)| (namespace, key)));
-    let above = Policies::above(&view, BTreeSet::from_iter(names.iter().map(|name| name.0)))?;
+    let names: Vec<_> = values.iter().map(|(namespace, key, _)| (namespace, key)).collect();
+    let above = Policies::above(&view, names.iter().map(|name| name.0).collect::<BTreeSet<_>>())?;
     let policies = SchemaPolicies::of_entries(&view, above, &names)?;
     // Apply refuses an erased value.
     for mut value in values.into_iter().filter(|(.., content)| !content.is_erased()) {
@@ -238,7 +239,8 @@ fn subject(view: &StateView, write: &Write) -> Result<(Checked, Subject), StoreE
         let matching = Vec::from_iter(BTreeSet::from_iter(matching));
         subject.add(&view, value, matching)?;
     }
-    let (named, heirs) = (policies.policies.with_schemas(), policies.heirs);
+    let named = policies.policies.with_schemas();
+    let heirs = policies.heirs;
     Ok((Checked { policies: named, source, violations: Vec::new(), heirs }, subject))
 }
 

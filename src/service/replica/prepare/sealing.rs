@@ -64,11 +64,12 @@ impl Vault {
             // This node has not applied the keyring yet.
             Keys::Unused => return Err(Unsealed::Failed(WriteError::Overloaded)),
         };
-        let (vault, write) = (self.clone(), write.clone());
+        let vault = self.clone();
+        let write = write.clone();
         let sealed = host.compute(write.op.value_bytes(), move || {
             let mut write = Write::clone(&write);
             let Some(source) = exposed.source else {
-                let names = BTreeSet::from_iter(exposed.values.into_iter().map(|(of, key, _)| (of, key)));
+                let names: BTreeSet<_> = exposed.values.into_iter().map(|(of, key, _)| (of, key)).collect();
                 vault.seal_write(&keys, &mut write, |name| names.contains(name))?;
                 return Ok(write);
             };

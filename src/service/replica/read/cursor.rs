@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn a_cursor_opens_for_its_query_and_key_alone() {
-        let (a, b) = (namespace("a"), namespace("b"));
+        let a = namespace("a");
+        let b = namespace("b");
         let longest = Key::parse(&"k".repeat(512)).expect("a key");
         let cursor = Cursor { revision: LogId::new(5, u64::MAX), position: Position::After(longest) };
         let whole = |namespace, prefix, value_type, fields, at| Query::Entries {

@@ -57,7 +57,8 @@ pub(crate) fn page(
 
 impl InheritedQuery {
     fn read(&self, view: &StateView) -> Result<Inherited, ReadError> {
-        let (at, current) = (self.at, view.applied().unwrap_or_default());
+        let at = self.at;
+        let current = view.applied().unwrap_or_default();
         let start_again = ReadError::Compacted { oldest: at, current };
         if view.floor().is_some_and(|floor| floor.index >= at.index) {
             return Err(start_again);
@@ -65,12 +66,15 @@ impl InheritedQuery {
         let from = lineage(view, &self.namespace, Some(LogIndex(at.index.0 - 1)))?;
         let to = lineage(view, &self.namespace, Some(at.index))?;
         let differ = |one: &Entry, other: &Entry| (&one.namespace, one.revision) != (&other.namespace, other.revision);
-        let (mut differences, mut bytes, mut after) = (Vec::new(), 0, None);
+        let mut differences = Vec::new();
+        let mut bytes = 0;
+        let mut after = None;
         let mut keys = self.keys.iter().flatten();
         loop {
             let found = if self.keys.is_some() {
                 let Some(key) = keys.next() else { break };
-                let (before, after) = (view.read_effective_entry(&from, key)?, view.read_effective_entry(&to, key)?);
+                let before = view.read_effective_entry(&from, key)?;
+                let after = view.read_effective_entry(&to, key)?;
                 Vec::from_iter(Difference::between(before, after, differ))
             } else {
                 let limits = (usize::MAX, INHERITED_BYTES_MAX.get());
@@ -99,8 +103,9 @@ impl ApiHandle {
         key: &Key,
         at: Option<Moment>,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        let ((view, at), namespace, key) =
-            (self.view_at(at, self.read_deadline()).await?, namespace.clone(), key.clone());
+        let (view, at) = self.view_at(at, self.read_deadline()).await?;
+        let namespace = namespace.clone();
+        let key = key.clone();
         let read = move |view: &StateView| {
             Ok(view.read_effective_entry(&lineage(view, &namespace, at.map(|at| at.index))?, &key)?)
         };
@@ -109,7 +114,8 @@ impl ApiHandle {
 
     /// Like [`ApiHandle::last_change`], also of its ancestors and their parents.
     pub async fn last_effective_change(&self, namespace: &Namespace) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
-        let (view, namespace) = (self.view()?, namespace.clone());
+        let view = self.view()?;
+        let namespace = namespace.clone();
         let read = move |view: &StateView| Ok(view.lineage_changed(&lineage(view, &namespace, None)?)?);
         Ok(ReadAnswer { applied: view.applied(), value: self.look(&view, read).await? })
     }

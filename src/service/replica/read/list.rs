@@ -72,7 +72,9 @@ struct PageSpace {
 
 impl UnreadEntries {
     fn all(of: Selection<'_>, at: Option<LogId>) -> UnreadEntries {
-        let (namespace, prefix, content) = (of.namespace.clone(), of.prefix.to_owned(), of.content.clone());
+        let namespace = of.namespace.clone();
+        let prefix = of.prefix.to_owned();
+        let content = of.content.clone();
         UnreadEntries {
             namespace,
             prefix,
@@ -98,7 +100,8 @@ impl UnreadEntries {
         let limits = (items.min(self.fitting), bytes.min(part_bytes));
         let (found, lineage) = effective::page(view, of, at, self.after.as_ref(), limits)?;
         let fitting = found.next_bytes.map_or(PAGE_ITEMS_MAX, |next| (part_bytes / next).max(1));
-        let (items, bytes) = (items - found.entries.len(), bytes.saturating_sub(found.bytes));
+        let items = items - found.entries.len();
+        let bytes = bytes.saturating_sub(found.bytes);
         let revision = self.at.or(view.applied());
         let rest = |page| {
             Some(UnreadEntries { at: revision, after: Some(found.next.clone()?), fitting, page, ..self.clone() })
@@ -169,7 +172,8 @@ impl ApiHandle {
 
     /// The revision that last changed an entry of a namespace, in this node's current state.
     pub async fn last_change(&self, namespace: &Namespace) -> Result<ReadAnswer<Option<LogId>>, ReadError> {
-        let (view, namespace) = (self.view()?, namespace.clone());
+        let view = self.view()?;
+        let namespace = namespace.clone();
         let value = self.look(&view, move |view| Ok(view.list_changed(Some(&namespace))?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
@@ -186,7 +190,8 @@ impl ApiHandle {
         let (view, at) = self.view_at(at, self.read_deadline()).await?;
         let unread = UnreadEntries::all(of, at);
         let all = self.look(&view, move |view| {
-            let (mut all, mut part) = (begin(), unread.read_part(view)?);
+            let mut all = begin();
+            let mut part = unread.read_part(view)?;
             let changed = part.changed;
             loop {
                 match (take(&mut all, &part), &part.unread) {

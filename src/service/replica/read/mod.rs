@@ -134,21 +134,25 @@ impl From<AuditError> for ReadError {
 impl ApiHandle {
     /// One entry in this node's current state.
     pub async fn read(&self, namespace: &Namespace, key: &Key) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
-        let (view, namespace, key) = (self.view()?, namespace.clone(), key.clone());
+        let view = self.view()?;
+        let namespace = namespace.clone();
+        let key = key.clone();
         let value = self.look(&view, move |view| Ok(view.read_entry(&namespace, &key)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
 
     /// One namespace in this node's current state.
     pub async fn namespace(&self, namespace: &Namespace) -> Result<ReadAnswer<Option<NamespaceState>>, ReadError> {
-        let (view, namespace) = (self.view()?, namespace.clone());
+        let view = self.view()?;
+        let namespace = namespace.clone();
         let value = self.look(&view, move |view| Ok(view.namespace(&namespace)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
 
     /// The quota that was set for exactly this namespace.
     pub async fn quota(&self, prefix: &Namespace) -> Result<ReadAnswer<Option<QuotaState>>, ReadError> {
-        let (view, prefix) = (self.view()?, prefix.clone());
+        let view = self.view()?;
+        let prefix = prefix.clone();
         let value = self.look(&view, move |view| Ok(view.quota(&prefix)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value })
     }
@@ -238,7 +242,8 @@ impl ApiHandle {
         if let Some(found) = view.read_in_memory(&read) {
             return found;
         }
-        let (view, host) = (view.clone(), &self.shared.host);
+        let view = view.clone();
+        let host = &self.shared.host;
         let read = host.offload(Work::Read, move || read(&view));
         host.until(self.read_deadline(), read).await.unwrap_or(Err(ReadError::Overloaded))
     }

@@ -64,7 +64,8 @@ impl ApiHandle {
         at: Moment,
     ) -> Result<ReadAnswer<Option<Entry>>, ReadError> {
         let (view, at) = self.as_of(at, self.read_deadline()).await?;
-        let (namespace, key) = (namespace.clone(), key.clone());
+        let namespace = namespace.clone();
+        let key = key.clone();
         let state = self.look(&view, move |view| Ok(view.read_key_state_at(&namespace, &key, at.index)?)).await?;
         Ok(ReadAnswer { applied: view.applied(), value: state.and_then(KeyState::live) })
     }
@@ -91,7 +92,9 @@ impl ApiHandle {
                 (view, Some(index), Some(cursor.revision))
             }
         };
-        let (namespace, key, limit) = (namespace.clone(), key.clone(), page.limit);
+        let namespace = namespace.clone();
+        let key = key.clone();
+        let limit = page.limit;
         let page = self.look(&view, move |view| {
             let mut found = view.read_history(&namespace, &key, before, limit, PAGE_ITEMS_BYTES.get())?;
             view.veil_history(&mut found.states)?;
@@ -153,9 +156,11 @@ impl ApiHandle {
                 (view, from, cursor.revision, Some(key))
             }
         };
-        let (namespace, limit) = (namespace.clone(), page.limit);
+        let namespace = namespace.clone();
+        let limit = page.limit;
         let page = self.look(&view, move |view| {
-            let (after, bytes_max) = (after.as_ref(), PAGE_ITEMS_BYTES.get());
+            let after = after.as_ref();
+            let bytes_max = PAGE_ITEMS_BYTES.get();
             let found = if is_effective {
                 let [from, to] = [from, to].map(|at| lineage(view, &namespace, Some(at.index)));
                 view.read_effective_diff((&from?, &to?), ("", after), (limit, bytes_max), Difference::in_content)?

@@ -52,7 +52,9 @@ mod tests {
 
     #[test]
     fn only_a_bulk_write_beside_small_ones_waits() {
-        let (pacing, bulk, at) = (Pacing::default(), BYTES_MIN.get(), |ms| Monotonic(Duration::from_millis(ms)));
+        let pacing = Pacing::default();
+        let bulk = BYTES_MIN.get();
+        let at = |ms| Monotonic(Duration::from_millis(ms));
         pacing.ended(bulk, at(0), at(30));
         assert_eq!(pacing.pause(bulk, at(31)), None);
         assert_eq!(pacing.pause(1, at(32)), None);

@@ -68,7 +68,8 @@ impl Tracer {
 
     /// Begins a span within another one. `None` if that one is not recorded.
     pub(crate) fn begin(&self, parent: Option<TraceContext>, kind: SpanKind) -> Option<OpenSpan> {
-        let (active, parent) = (self.active.as_ref()?, parent.filter(|parent| parent.sampled)?);
+        let active = self.active.as_ref()?;
+        let parent = parent.filter(|parent| parent.sampled)?;
         let span = active.rng.lock().expect("no holder of this lock panics").random();
         let context = TraceContext { span, ..parent };
         Some(OpenSpan { context, parent: Some(parent.span), kind, begin: self.host.clock.now() })
@@ -87,7 +88,8 @@ impl Tracer {
         let Some(active) = self.active.as_ref() else { return };
         let mut spans = vec![closed(&span, "write".to_owned(), end, Vec::new(), written.is_none())];
         let Some(index) = written else { return self.export(spans) };
-        let (host, traces) = (self.host.clone(), active.traces.clone());
+        let host = self.host.clone();
+        let traces = active.traces.clone();
         // The steps have consecutive ids.
         let first_id: u64 = active.rng.lock().expect("no holder of this lock panics").random();
         self.host.spawn("trace-write", async move {

@@ -59,6 +59,6 @@ fn instances_in_a_crash_loop_are_candidates_if_no_other_one_is() {
         let mut collected = collected(&[other]);
         collected.instances.insert(instance(1), processes(&[aged(20, crashed.clone()), crashed.clone()]));
         let candidates = rolling(0, 5).candidates(&collected, &targets(&followed()));
-        assert_eq!(Vec::from_iter(candidates.iter().map(|candidate| candidate.key)), [&instance(expected)]);
+        assert_eq!(candidates.iter().map(|candidate| candidate.key).collect::<Vec<_>>(), [&instance(expected)]);
     }
 }

@@ -37,7 +37,7 @@ fn overlaid(ops: &[TxnOp]) -> (String, bool) {
     let offer = offer_of(Some(published), Effects { selected: replacements.clone(), sources: replacements });
     let layer = offer.overlaid().expect("it has an overlay");
     assert_eq!(layer.selected, layer.sources);
-    let shown = Vec::from_iter(layer.selected.iter().map(|(key, entry)| format!("{key}={}", entry.content.value)));
+    let shown: Vec<_> = layer.selected.iter().map(|(key, entry)| format!("{key}={}", entry.content.value)).collect();
     (shown.join(" "), is_affected)
 }
 
@@ -100,7 +100,7 @@ fn a_delta_has_only_the_differences_unless_a_secret_is_withheld() {
     assert_eq!(next.items.len(), 3);
     next.withheld.clear();
     assert!(Digests::reduce(&mut next, base.as_ref()).is_some());
-    assert_eq!(Vec::from_iter(next.items.iter().map(|item| item.key.as_str())), ["b", "d"]);
+    assert_eq!(next.items.iter().map(|item| item.key.as_str()).collect::<Vec<_>>(), ["b", "d"]);
     assert_eq!(next.removed.unwrap(), ["c"]);
 }
 

@@ -79,6 +79,6 @@ fn the_list_of_canaries_includes_those_without_reports() {
     let listing = Listing { collected: &collected, targets: &targets(&followed), limit: 9 };
     let rollout = rolling(4, 5);
     let page = listing.canaries(&rollout, rollout.canaries(), wall(BAKE));
-    let shown = Vec::from_iter(page.items.iter().map(|item| (item.status, item.healthy)));
+    let shown: Vec<_> = page.items.iter().map(|item| (item.status, item.healthy)).collect();
     assert_eq!(shown, [(Current, Some(true)), (Left, Some(false)), (REJECTED, Some(false)), (Silent, Some(false))]);
 }

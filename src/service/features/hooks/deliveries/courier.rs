@@ -99,16 +99,19 @@ impl Courier {
 
     /// Repeats a message until its receiver accepts it. A single event that is too large loses its values.
     async fn send(&self, events: &[AuditEvent], part: Option<(usize, usize)>) -> Option<Sent> {
-        let (Duties { host, api, services, .. }, revision) = (&self.deliveries.duties, events[0].id.revision);
-        let (name, mut has_values) = (&self.record.id.name, self.hook.has_values);
-        let (mut failures, mut backoff) = (0, BACKOFF_MIN.get());
+        let Duties { host, api, services, .. } = &self.deliveries.duties;
+        let revision = events[0].id.revision;
+        let name = &self.record.id.name;
+        let mut has_values = self.hook.has_values;
+        let mut failures = 0;
+        let mut backoff = BACKOFF_MIN.get();
         loop {
             self.checkpoint().await?;
             let (records, is_trimmed) = match has_values {
                 true => services.hooks.with_public_values(api, events).await.ok()?,
                 false => (events.iter().cloned().map(AuditRecord::bare).collect(), self.hook.has_values),
             };
-            let sizes = Vec::from_iter(records.iter().map(AuditRecord::bytes));
+            let sizes: Vec<_> = records.iter().map(AuditRecord::bytes).collect();
             let console_page = services.hooks.console_page();
             let message = Message { revision, records, part, is_trimmed, console_page, level: api.level() };
             let is_large = message.bytes() > PART_BYTES.get() && self.hook.format == HookFormat::Json;
@@ -116,7 +119,8 @@ impl Courier {
             let (attempt, retry_after) = hooks::send_message(host, services.hooks.receivers(), hook, message).await;
             failures = if attempt.is_delivered() { 0 } else { failures + 1 };
             services.hooks.hook_failures().insert((name.clone(), revision.group()), failures);
-            let (is_refused, result) = (attempt.result == Ok(413), attempt.result.clone());
+            let is_refused = attempt.result == Ok(413);
+            let result = attempt.result.clone();
             self.update(|served| attempt.add_to(&mut served.progress.attempts));
             if failures == 0 {
                 return Some(Sent::Delivered);
@@ -145,7 +149,8 @@ impl Courier {
     /// `None` if this task must end. That includes a message that an admin has skipped.
     async fn checkpoint(&self) -> Option<()> {
         let duties = &self.deliveries.duties;
-        let (view, name) = (duties.main.view(), self.record.id.name.clone());
+        let view = duties.main.view();
+        let name = self.record.id.name.clone();
         let read = move || model_view(&view).resource(Hook::KIND.byte, &name);
         let record = duties.host.offload(Work::Read, read).await.ok()??;
         let is_overtaken = record.body::<Hook>().position(duties.apply.group()) > self.position;
@@ -155,7 +160,9 @@ impl Courier {
 
 /// Each part has at least one event.
 fn split<'a>(events: &'a [AuditEvent], sizes: &[usize], bytes_max: usize) -> Vec<&'a [AuditEvent]> {
-    let (mut parts, mut start, mut bytes) = (Vec::new(), 0, 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
+    let mut bytes = 0;
     for (n, size) in sizes.iter().enumerate() {
         if n > start && bytes + size > bytes_max {
             parts.push(&events[start..n]);

@@ -74,7 +74,8 @@ impl Deliveries {
     async fn hooks(&self) -> Vec<Record> {
         let Duties { main, services, apply, .. } = &self.duties;
         let found = if self.duties.leads() { self.duties.records::<Hook>(main, usize::MAX).await } else { None };
-        let (mut hooks, restored) = (found.unwrap_or_default(), main.view().summary().restored);
+        let mut hooks = found.unwrap_or_default();
+        let restored = main.view().summary().restored;
         let all = hooks.len();
         hooks.retain(|record| !Hook::is_paused(record, restored));
         if apply.group() == main.group() {
@@ -88,7 +89,8 @@ impl Deliveries {
 
     /// Moves each hook that has no courier past the next events, or starts one. Returns whether those were the last ones.
     async fn dispatch(self: &Arc<Self>, hooks: Vec<Record>) -> bool {
-        let (Duties { host, api, services, apply, .. }, mut is_all) = (&self.duties, true);
+        let Duties { host, api, services, apply, .. } = &self.duties;
+        let mut is_all = true;
         let mut waiting = BTreeMap::<LogId, Vec<_>>::new();
         for record in hooks {
             let hook: Hook = record.body();
@@ -106,7 +108,7 @@ impl Deliveries {
         }
         // An old filter must not pass over the events after its replacement.
         let current = if read.is_empty() { Vec::new() } else { self.hooks().await };
-        let current = BTreeMap::from_iter(current.iter().map(|record| (&record.id.name, record.revision)));
+        let current: BTreeMap<_, _> = current.iter().map(|record| (&record.id.name, record.revision)).collect();
         for (new, hooks) in read {
             is_all &= new.is_all;
             for (record, filter, is_effective) in hooks {
@@ -126,7 +128,8 @@ impl Deliveries {
 
     /// `None` while it has a courier.
     fn position(&self, name: &str, hook: &Hook) -> Option<LogId> {
-        let (group, mut all) = (self.duties.apply.group(), self.served());
+        let group = self.duties.apply.group();
+        let mut all = self.served();
         let stored = hook.position(group);
         let served = match all.entry(name.to_owned()) {
             Entry::Occupied(known) if known.get().has_courier => return None,
@@ -158,7 +161,7 @@ impl Deliveries {
                     ..it.progress.clone()
                 })
             };
-            let due = Vec::from_iter(self.served().values_mut().filter_map(take));
+            let due: Vec<_> = self.served().values_mut().filter_map(take).collect();
             if !due.is_empty() {
                 self.report(&due).await;
             }

@@ -46,9 +46,11 @@ pub(super) async fn run(duties: Duties) {
 }
 
 async fn end(duties: Duties, ended: Arc<Record>) {
-    let (Duties { host, main, services, api, .. }, revision, EndedHook(record)) =
-        (&duties, ended.revision, ended.body());
-    let (view, before) = (main.view(), (LogIndex(revision.index.0 - 1), u32::MAX));
+    let Duties { host, main, services, api, .. } = &duties;
+    let revision = ended.revision;
+    let EndedHook(record) = ended.body();
+    let view = main.view();
+    let before = (LogIndex(revision.index.0 - 1), u32::MAX);
     let Ok(events) = host.offload(Work::Read, move || view.audit_after(Some(before), 1)).await else { return };
     let records = events.into_iter().map(AuditRecord::bare).collect();
     let message = Message { revision, records, ..Message::default() };
