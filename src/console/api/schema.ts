@@ -651,7 +651,7 @@ export interface components {
             level: string;
             /**
              * @description The module and the line of the code.
-             * @example confman::real::blocked:42
+             * @example confman_real::blocked:42
              */
             source: string;
             /** @example 2026-01-15T08:00:00.000Z */

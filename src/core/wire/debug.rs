@@ -65,7 +65,7 @@ pub struct DebugWarning {
     #[schemars(extend("examples" = ["WARN"]))]
     pub level: String,
     /// The module and the line of the code.
-    #[schemars(extend("examples" = ["confman::real::blocked:42"]))]
+    #[schemars(extend("examples" = ["confman_real::blocked:42"]))]
     pub source: String,
     /// How many warnings this source has logged since the start, up to this one.
     pub count: u64,
