@@ -107,6 +107,8 @@ pub fn check_imports(sources: &[Source]) -> Vec<Finding> {
         };
         let lines = source.lines.iter().enumerate().map(|(at, line)| (at, &line.code));
         for (at, code) in lines.chain(source.expanded.iter().map(|(at, path)| (*at, path))) {
+            // A text, like the target of a log line, imports nothing.
+            let code = &code.replace("\"confman_", "");
             let of_other_crates = after_each(code, "confman_")
                 .into_iter()
                 .filter_map(|rest| rest.trim_start_matches(is_word).strip_prefix("::"));
