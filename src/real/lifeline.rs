@@ -96,7 +96,7 @@ mod tests {
             unreachable!("the process ended");
         }
         let status = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "real::lifeline::tests::a_fatal_error_ends_the_process_although_the_log_is_stuck"])
+            .args(["--exact", "lifeline::tests::a_fatal_error_ends_the_process_although_the_log_is_stuck"])
             .env(DIE, "1")
             .stdout(Stdio::null())
             .status()
