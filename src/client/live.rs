@@ -29,8 +29,7 @@ impl Client {
     /// It rejects values that do not fit `T`.
     ///
     /// ```no_run
-    /// # use confman_client as confman;
-    /// # async fn example(client: confman::client::Client) -> Result<(), confman::client::LiveError> {
+    /// # async fn example(client: confman_client::Client) -> Result<(), confman_client::LiveError> {
     /// #[derive(serde::Deserialize)]
     /// struct Settings {
     ///     #[serde(rename = "db.url")]
