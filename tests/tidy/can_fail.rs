@@ -109,6 +109,7 @@ fn each_ban_bites() {
     let text = "// Not for madsim.\n#[ignore]\nfn f() {}";
     assert_eq!(found_in(check_bans, "src/cli/lib.rs", text), [1, 2]);
     assert_eq!(found_in(check_bans, "sim-tests/src/lib.rs", text), [2]);
+    assert_eq!(found_in(check_bans, "src/service/routing/a.rs", "impl ApiHandle {"), [1]);
 }
 
 #[test]
