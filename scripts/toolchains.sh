@@ -46,9 +46,21 @@ has_python() {
     python3 -c 'import sys; sys.exit(sys.version_info < (3, 15))' 2>/dev/null
 }
 
+# Runs Maven, and again if a download has failed. Any other failure is final.
 maven() { # arguments...
-    # These runs are too short to gain from the optimising compiler.
-    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet "$@"
+    local output wait_s
+    for wait_s in 5 30 0; do
+        # These runs are too short to gain from the optimising compiler.
+        # Without --update-snapshots, Maven would remember a failed download for a day.
+        if output=$(MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS:-}" mvn --batch-mode --quiet --update-snapshots "$@" 2>&1); then
+            printf '%s' "${output:+$output$'\n'}"
+            return 0
+        fi
+        echo "$output"
+        grep -Eq '^\[ERROR\].*Could not (transfer|find) artifact' <<<"$output" || break
+        sleep "$wait_s"
+    done
+    return 1
 }
 
 download_jars() { # POM, folder
