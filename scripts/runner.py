@@ -13,6 +13,9 @@ from pathlib import Path
 # The programs of the releases are too large for the repository, so even CI may lack them.
 ALLOWED_SKIP = re.compile(r"the tests that run the program of version [\d.]+: \.\./shared/released/\w+ is missing")
 
+# CI may keep only the end of a log, so the summary repeats this many lines of each failed part.
+REPEATED_LINES = 15
+
 
 class Lane(enum.Enum):
     """One part of each lane runs at a time."""
@@ -140,5 +143,7 @@ def run(parts: list[Part], *, may_skip: bool) -> bool:
             failed.append(name)
     if not any(result.skips for result in results.values()):
         print("skipped: nothing")
+    for name in failed:
+        print(f"== the last lines of {name}", *results[name].output.splitlines()[-REPEATED_LINES:], sep="\n")
     print(f"FAILED. Repeat with: scripts/test {' '.join(failed)}" if failed else "GOOD")
     return not failed

@@ -29,6 +29,11 @@ class Runner(unittest.TestCase):
         self.assertEqual(verdicts, {"a": "FAILED", "b": "not run", "c": "not run", "d": "good"})
         self.assertFalse(quietly(runner.run, chosen, may_skip=True))
 
+    def test_the_summary_ends_with_the_last_lines_of_a_failed_part(self):
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            runner.run([Part("a", "", "seq 100; false"), Part("b", "", "echo fine")], may_skip=True)
+        self.assertEqual(output.getvalue().splitlines()[-3:], ["99", "100", "FAILED. Repeat with: scripts/test a"])
+
     def test_a_killed_part_and_an_unexpected_3_fail(self):
         for command in ["kill -9 $$", "exit 3"]:
             self.assertFalse(quietly(runner.run, [Part("a", "", command)], may_skip=True))
