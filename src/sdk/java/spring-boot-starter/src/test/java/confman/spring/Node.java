@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.BindException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.charset.StandardCharsets;
@@ -11,6 +12,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Assumptions;
 import org.springframework.util.FileSystemUtils;
 
@@ -19,6 +22,7 @@ final class Node {
     static final String KEY = "the-api-key-of-the-starter-tests";
 
     private static final String BINARY = System.getenv("CONFMAN_BIN");
+    private static final AtomicInteger NEXT_PORT = new AtomicInteger(9_000 + new Random().nextInt(900));
     private static Node shared;
 
     final String address = "127.0.0.1:" + freePort();
@@ -103,9 +107,14 @@ final class Node {
         return command.directory(folder.toFile());
     }
 
+    /** A port below the range from which the system picks, so that no connection takes it before the node listens. */
     private static int freePort() throws IOException {
-        try (ServerSocket socket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            return socket.getLocalPort();
+        while (true) {
+            try (ServerSocket socket = new ServerSocket(NEXT_PORT.getAndIncrement(), 1, InetAddress.getLoopbackAddress())) {
+                return socket.getLocalPort();
+            } catch (BindException taken) {
+                // Try the next one.
+            }
         }
     }
 }
